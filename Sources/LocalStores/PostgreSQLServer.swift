@@ -37,7 +37,7 @@ package final class PostgreSQLServer: LocalSQLServer {
         let server = try PostgreSQLServer(keepsKeys: true)
         try ServerProcess.run([
             program("initdb"), "-D", server.data, "-U", "admin", "--auth-local=trust", "--auth-host=scram-sha-256",
-            "--no-sync", "--encoding=UTF8", "--locale=C",
+            "--no-sync", "--encoding=UTF8", "--locale=C", "--wal-segsize=1",
         ])
         try server.launch()
         try server.administrate("CREATE DATABASE locks", in: "postgres")
@@ -79,7 +79,7 @@ package final class PostgreSQLServer: LocalSQLServer {
     @discardableResult
     package func administrate(_ text: String, in database: String) throws -> String {
         let output = try ServerProcess.run([
-            "env", "PGOPTIONS=-c default_transaction_read_only=off", "psql", "-X", "-q", "-A", "-t",
+            "env", "PGOPTIONS=-c default_transaction_read_only=off", Self.program("psql"), "-X", "-q", "-A", "-t",
             "-v", "ON_ERROR_STOP=1", "-h", process.folder, "-p", String(port), "-U", "admin", "-d", database, "-c",
             text,
         ])

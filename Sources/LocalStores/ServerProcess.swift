@@ -62,7 +62,8 @@ package final class ServerProcess: Sendable {
             // After a crash, a server may refuse to start until all processes of the last one are gone.
             let isRunning = process.withLock { $0?.poll() == nil && $0 != nil }
             if isRunning {
-                if answers() { return }
+                // Asking starts a client program, which would take the processor from the server.
+                if (try? BlockingClient(port: port)) != nil, answers() { return }
             } else {
                 let child = try ChildProcess(Self.launcher + command, output: log, errors: log)
                 undertaker.started(child)

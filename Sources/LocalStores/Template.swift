@@ -21,7 +21,9 @@ struct Template: Sendable {
         guard file >= 0 else { throw ServerProcess.Failure(description: "\(data).lock cannot be opened") }
         defer { close(file) }
         flock(file, LOCK_EX)
-        if unsafe access(data, F_OK) != 0 { try ServerProcess.run(["mv", try make().data, data]) }
+        guard unsafe access(data, F_OK) != 0 else { return }
+        // The server's folder is removed with the server.
+        try withExtendedLifetime(try make()) { [data] in _ = try ServerProcess.run(["mv", $0.data, data]) }
     }
 }
 #endif
