@@ -204,8 +204,8 @@ extension Engine {
         case .lost(var loss, let callers):
             explain(&loss, slot)
             let refusal = ExtensionRefusal(reason: .lost, votes: loss.votes, pause: loss.pause)
-            batch.directives.append(.answer(.notExtended(lock, refusal, callers: callers)))
             reportLoss(loss, slot, &batch)
+            batch.directives.append(.answer(.notExtended(lock, refusal, callers: callers)))
         }
         if let sign { noteKey(sign, of: node, lock, round: round, &batch) }
     }
@@ -282,10 +282,11 @@ extension Engine {
             lostSlots.append(slot)
             apply(.lost, toContentionOf: slot, &batch)
         }
-        endExtensions(loss.reason == .expired ? .expired : .lost, slot, &batch)
         let held = timeHeld(slot, at: batch.now)
         report(.lost(lock, loss, held: held), &batch)
         batch.directives.append(.answer(.lost(lock, loss)))
+        // After the loss, because a caller runs as soon as it has its answer, and must not find a valid lease.
+        endExtensions(loss.reason == .expired ? .expired : .lost, slot, &batch)
     }
 }
 

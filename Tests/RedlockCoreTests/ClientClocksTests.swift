@@ -47,7 +47,9 @@ struct ClientClocksTests {
             Self.gain(script, .seconds(20))
             script.serve(0)
             for node in 1...2 { script.disconnect(node) }
-            guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
+            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+                return script.complain("not lost")
+            }
             #expect(loss.reason == .clockGained && loss.clockGain == .seconds(20))
         }
     }
@@ -58,7 +60,9 @@ struct ClientClocksTests {
             for node in 0..<3 { script.expireKeys(on: node) }
             Self.gain(script, .seconds(20))
             for node in 0..<3 { script.serve(node) }
-            guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
+            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+                return script.complain("not lost")
+            }
             #expect(loss.reason == .taken && loss.clockGain == .seconds(20))
         }
     }

@@ -292,10 +292,10 @@ extension ExtensionTests {
             script.advance(by: .milliseconds(50))
             #expect(
                 script.news() == [
-                    .notExtended(
-                        lock, ExtensionRefusal(reason: .lost, votes: [.granted, .granted, .granted]), [first, second]),
                     .lost(
                         lock, Loss(reason: .notExtended, validUntil: end, votes: [.granted, .granted, .granted])),
+                    .notExtended(
+                        lock, ExtensionRefusal(reason: .lost, votes: [.granted, .granted, .granted]), [first, second]),
                 ])
         }
     }

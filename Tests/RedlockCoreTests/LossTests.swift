@@ -68,8 +68,8 @@ import Testing
             let votes: [Vote] = .counts((vote, quorum), (.pending, nodes - quorum))
             #expect(
                 script.news() == [
-                    .notExtended(lock, ExtensionRefusal(reason: .lost, votes: votes), [caller]),
                     .lost(lock, Loss(reason: .taken, validUntil: end, votes: votes)),
+                    .notExtended(lock, ExtensionRefusal(reason: .lost, votes: votes), [caller]),
                 ])
         }
     }
@@ -85,8 +85,8 @@ import Testing
             let refusal = ExtensionRefusal(reason: .lost, votes: [.missing])
             #expect(
                 script.news() == [
-                    .notExtended(lock, refusal, [first]), .notExtended(lock, refusal, [second]),
                     .lost(lock, Loss(reason: .taken, validUntil: end, votes: [.missing])),
+                    .notExtended(lock, refusal, [second]), .notExtended(lock, refusal, [first]),
                 ])
         }
     }
@@ -145,8 +145,8 @@ import Testing
             let votes: [Vote] = [.missing, .missing, .missing, .pending]
             #expect(
                 script.news() == [
-                    .notExtended(lock, ExtensionRefusal(reason: .lost, votes: votes), [caller]),
                     .lost(lock, Loss(reason: .taken, validUntil: end, votes: votes)),
+                    .notExtended(lock, ExtensionRefusal(reason: .lost, votes: votes), [caller]),
                 ])
         }
     }

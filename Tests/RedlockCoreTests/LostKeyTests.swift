@@ -42,7 +42,9 @@ struct LostKeyTests {
             script.advance(by: .milliseconds(500))
             script.extend(lock)
             script.serve(0)
-            guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
+            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+                return script.complain("not lost")
+            }
             #expect(loss.reason == .keyGone)
             script.release(lock)
         }
@@ -107,7 +109,9 @@ struct LostKeyTests {
             // Nodes 1 and 2 are silent, so only the answer of node 0 shows that no quorum is left.
             script.extend(lock)
             script.serve(0)
-            guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
+            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+                return script.complain("not lost")
+            }
             #expect(loss.reason == .keyGone)
             #expect(Self.quarantine(script, of: 0) == nil, "no other node has the key, as far as is known")
             script.release(lock)
@@ -138,7 +142,9 @@ struct LostKeyTests {
             for node in 0...4 { Self.strobe(script, node) }
             script.extend(lock)
             for node in 0...4 { script.serve(node) }
-            guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
+            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+                return script.complain("not lost")
+            }
             #expect(loss.reason == .taken)
             for node in 0...4 { #expect(Self.quarantine(script, of: node) == nil) }
             script.release(lock)

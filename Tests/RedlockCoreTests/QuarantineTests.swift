@@ -352,7 +352,7 @@ struct QuarantineTests {
             for node in [1, 2] { Self.replace(node, script) }
             script.extend(lock)
             script.reply([1, 2], .integer(0))
-            guard case .lost(_, let loss)? = script.news().last else { return script.complain("not lost") }
+            guard case .lost(_, let loss)? = script.news().dropLast().last else { return script.complain("not lost") }
             #expect(loss.reason == .taken)
             #expect(loss.votes[1...] == [.missing, .missing])
             Self.letGo(lock, script)

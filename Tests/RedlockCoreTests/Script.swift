@@ -601,6 +601,9 @@ extension Script {
             answered(callers, lock)
         case .notExtended(let lock, let refusal, let callers):
             told.append(.notExtended(lock, refusal, callers))
+            if refusal.reason == .lost, accounts[lock]!.lost == 0 {
+                complain("an extension is refused before the loss")
+            }
             answered(callers, lock)
         case .doubted(let lock, let validUntil):
             doubts.append(validUntil)

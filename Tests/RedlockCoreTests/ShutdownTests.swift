@@ -128,7 +128,7 @@ import Testing
             let second = script.extend(lock)
             script.shutdown()
             let refusal = ExtensionRefusal(reason: .lost, votes: [.granted])
-            #expect(script.news().first == .notExtended(lock, refusal, [first, second]))
+            #expect(script.news().dropFirst().first == .notExtended(lock, refusal, [first, second]))
         }
     }
 

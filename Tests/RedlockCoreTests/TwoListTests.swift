@@ -54,7 +54,9 @@ import Testing
             script.extend(lock)
             script.reply([3, 4], .integer(0))
             // A client that knows only the new list can have them now.
-            guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
+            guard case .lost(lock, let loss)? = script.news().dropLast().last else {
+                return script.complain("not lost")
+            }
             #expect(loss.reason == .taken || loss.reason == .keyGone)
         }
     }

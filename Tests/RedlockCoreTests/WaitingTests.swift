@@ -54,7 +54,7 @@ import Testing
             script.tell(2)
             #expect(script.operations(0).count { if case .extend = $0 { true } else { false } } == 1)
             for node in 0..<3 { script.reply(node, .integer(0)) }
-            guard case .lost(lock, _)? = script.news().last else { return script.complain("not lost") }
+            guard case .lost(lock, _)? = script.news().dropLast().last else { return script.complain("not lost") }
         }
     }
 

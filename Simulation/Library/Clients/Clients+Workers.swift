@@ -226,6 +226,10 @@ extension Clients {
             timeline.mark(.extensionFailed)
             count(callers, &timeline)
             guard let worker = worker(of: lock, client) else { return }
+            if refusal.reason == .lost, workers[worker].phase == .held, !workers[worker].isLost {
+                timeline.record(
+                    .strayAnswer(client: client, "refused an extension because of a loss that it was not told of"))
+            }
             timeline.record(.notExtended(caller: worker, isByNodes: refusal.reason == .notExtended))
             recordPause(refusal.pause, client, &timeline)
             tell(worker, "not extended: \(refusal.reason.words)" + Format.pause(refusal.pause), &timeline)
