@@ -101,9 +101,14 @@ enum PostgreSQLStatements: String, CaseIterable {
 
     /// Null, or a few milliseconds if another transaction is changing the row. That may be the release, which was announced before
     /// this client could hear it. So the client is to ask again soon.
+    ///
+    /// The snapshot decides, because the row is from there: the other transaction may have ended since. `xmax` has the low 32 bits
+    /// of its number, and equals `xmin` if only the row's writer locked it. Savepoints and shared row locks, which only other
+    /// programs use, leave other numbers there; they change no more than the time of the next attempt.
     private static let changing = """
-        CASE WHEN xmax::text <> '0' AND EXISTS (SELECT FROM pg_locks WHERE locktype = 'transactionid'
-        AND transactionid = redlock.xmax AND pid <> pg_backend_pid()) THEN 5 END
+        CASE WHEN xmax::text <> '0' AND xmax <> xmin AND NOT (
+        SELECT txid_visible_in_snapshot(horizon + (redlock.xmax::text::bigint - horizon)::bit(32)::int, seen)
+        FROM txid_current_snapshot() seen, txid_snapshot_xmax(seen) horizon) THEN 5 END
         """
 
     /// The number of clients that are subscribed to the channel `$3`, after it was sent the message `$4`, if that is not empty.

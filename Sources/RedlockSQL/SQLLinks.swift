@@ -83,6 +83,7 @@ package final class SQLLinks: NodeLinks {
 
     package func send(_ command: Command, to nodes: NodeSet) {
         for node in nodes {
+            if command.setsKey { self.nodes[node].poller?.assumeHeld(command.key) }
             let server = self.nodes[node].server
             self.nodes[node].link?.take(SQLScript(command, of: server.store, notifies: server.notifies, label: label))
         }

@@ -42,6 +42,13 @@ final class SQLPoller {
         }
     }
 
+    /// Counts a key as held because this client asks for it. The holder that refuses it may come and go between two reads.
+    func assumeHeld(_ key: [UInt8]) {
+        for index in keys.indices where keys[index].isHeld == false && keys[index].name == key {
+            keys[index].isHeld = true
+        }
+    }
+
     /// The questions that are due. Their replies come together, as an event of the link.
     func questions(at now: Int64) -> [SQLScript] {
         guard let deadline, deadline <= now else { return [] }

@@ -8,11 +8,16 @@ import RedlockRedis
 import TestSupport
 import Testing
 
+#if PostgreSQL
+@testable import RedlockSQL
+#endif
+
 /// What holds for one node of any other store than Redis, beyond what holds for all nodes.
 @Suite("A node of another store", .timeLimit(.minutes(4)))
 struct OtherStoreTests {
     private static let ttl = Duration.seconds(60)
 
+    /// Slow: fifty clients sign in to each store.
     @Test("Of fifty contenders one gets the lock, in each of thirty races", arguments: OtherStore.all)
     func races(on store: OtherStore) async throws {
         let server = try await store.start()
@@ -31,6 +36,7 @@ struct OtherStoreTests {
         for (redlock, _) in contenders { await redlock.shutdown() }
     }
 
+    /// Slow: a lock expires on each store.
     @Test("An expired lock is taken over, and not earlier", arguments: OtherStore.all)
     func expiry(on store: OtherStore) async throws {
         let server = try await store.start()
@@ -44,6 +50,7 @@ struct OtherStoreTests {
         await redlock.shutdown()
     }
 
+    /// Slow: each store recovers from its log twice.
     @Test(
         "A server that is killed while locks are in flight serves again after its restart", arguments: OtherStore.all
     )
@@ -135,6 +142,7 @@ struct OtherStoreTests {
 struct SQLNodeTests {
     private static let ttl = Duration.seconds(60)
 
+    /// Slow: clients delete old rows in portions, by the clock.
     @Test("Rows of expired locks are deleted, and those with a fencing number are kept", arguments: SQLStore.allCases)
     func cleaning(on store: SQLStore) async throws {
         let server = try await store.start()
@@ -220,29 +228,40 @@ struct SQLNodeTests {
     #if PostgreSQL
     @Test("A release that is being committed while a client asks is noticed soon")
     func changing() async throws {
-        let server = try await PostgreSQLServer.start()
+        let server = try await PostgreSQLServer.start(settings: ["-c", "max_prepared_transactions=1"])
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fallbackDelay = .seconds(3_000) }
-        await events.nodesConnected(1)
         server.occupy("resource", for: .seconds(3_000))
         // Nothing announces this release.
-        let release = Task {
-            try await onOwnThread {
-                Result {
-                    try server.administrate(
-                        "BEGIN; UPDATE redlock SET expires = 'epoch' WHERE token = 'other'; SELECT pg_sleep(1); COMMIT")
-                }
-            }.get()
-        }
-        try await eventually("the row is being changed") {
-            await onOwnThread {
-                (try? server.administrate("SELECT xmax::text <> '0' FROM redlock WHERE token = 'other'")) == "t"
-            }
-        }
-        let lease = try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.ttl)
-        _ = try await release.value
-        await lease.release()
+        try server.administrate("BEGIN; \(Self.release); PREPARE TRANSACTION 'release'")
+        async let lease = redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(3_000))
+        try await eventually("it keeps asking") { events.events.contains { $0.kind == .retry && $0.attempt >= 5 } }
+        try server.administrate("COMMIT PREPARED 'release'")
+        try await lease.release()
         await redlock.shutdown()
     }
+
+    @Test(
+        "A client is to ask again soon only if the row has changed since its question began",
+        arguments: [
+            (before: "SELECT", during: release, asksSoon: true),
+            (before: "BEGIN; \(release); ROLLBACK", during: "RESET ALL", asksSoon: false),
+            (before: "SELECT FROM redlock FOR UPDATE", during: "RESET ALL", asksSoon: false),
+        ])
+    func changed(before: String, during: String, asksSoon: Bool) async throws {
+        let server = try await PostgreSQLServer.start()
+        server.occupy("resource", for: .seconds(3_000))
+        try server.administrate("CREATE EXTENSION dblink")
+        try server.administrate(before)
+        // The isolation level keeps the snapshot, as a statement does while it runs.
+        let state = try server.administrate(
+            """
+            BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT dblink_exec('\(server.url)', $$\(during)$$);
+            PREPARE state AS \(PostgreSQLStatements.state.text); EXECUTE state('resource', 'mine')
+            """)
+        #expect(state.hasSuffix("0|5|0") == asksSoon, "\(state)")
+    }
+
+    private static let release = "UPDATE redlock SET expires = 'epoch' WHERE token = 'other'"
     #endif
 
 }
@@ -301,6 +320,7 @@ struct SQLFailureTests {
         ]
     }
 
+    /// Slow: each case breaks a server of its own.
     @Test(arguments: cases)
     func words(_ scene: Case) async throws {
         let server = try await scene.store.start()

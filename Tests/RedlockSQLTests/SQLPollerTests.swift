@@ -46,6 +46,21 @@ struct SQLPollerTests {
         #expect(pushes.take() == [.message(channel: Self.channel("a"), payload: Self.key("0"))], "once")
     }
 
+    @Test("After an attempt, a free key is a message, although no read saw it held")
+    func betweenReads() {
+        let (poller, pushes) = Self.make()
+        func read() -> [Push] {
+            poller.handle(.replies(poller.questions(at: poller.deadline ?? 0).map { _ in .integer(-2) }))
+            return pushes.take()
+        }
+        for name in ["a", "b"] { poller.subscribe(true, to: Self.key(name)) }
+        poller.assumeHeld(Self.key("a"))
+        #expect(read() == ["a", "b"].map { .subscribed(channel: Self.channel($0)) })
+        poller.assumeHeld(Self.key("a"))
+        #expect(read() == [.message(channel: Self.channel("a"), payload: Self.key("0"))])
+        #expect(read() == [])
+    }
+
     @Test("Subscriptions are answered in their order, also if one ended meanwhile or the server fails")
     func order() {
         let (poller, pushes) = Self.make()
