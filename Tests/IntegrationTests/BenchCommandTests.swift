@@ -11,6 +11,7 @@ struct BenchCommandTests {
         try await Programs.run([Programs.redlock, "bench"] + arguments)
     }
 
+    /// Slow: it measures every case.
     @Test("A quick run on its own servers prints figures for every case, as a table and as JSON")
     func quick() async throws {
         let json = try await bench("--local", "--quick", "--time", "30ms", "--leases", "200", "--json")
@@ -37,7 +38,7 @@ struct BenchCommandTests {
 
     @Test("On given nodes it runs only the harmless cases, and leaves no key")
     func nodesGiven() async throws {
-        let cluster = try await startCluster(nodes: 3)
+        let cluster = try await startCluster(nodes: 3, persistence: .none)
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let outcome = try await Programs.run(
             [Programs.redlock, "bench"] + nodes + ["--quick", "--time", "30ms", "--leases", "200", "--json"])

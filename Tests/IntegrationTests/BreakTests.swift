@@ -17,6 +17,7 @@ struct BreakTests {
         await connections.nodesConnected(3)
         let (waiter, events) = try nodes.observed { $0.fallbackDelay = .seconds(3_600) }
         let lease = try await holder.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(10))
+        try await nodes.waitUntilAllHave("r")
         let waiting = Task { try await waiter.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600)) }
         await events.wait(for: .retry)
         try await eventually("the waiter is subscribed") { nodes.allSatisfy { $0.subscribers(to: "r") != 0 } }

@@ -36,7 +36,7 @@ struct CancellationTests {
         // The other nodes hang forever, and the caller does not wait for them.
         await expectCancelled(task)
         for node in nodes { node.resume() }
-        try await eventually("no key is left") { !nodes.hasKey("resource") }
+        try await nodes.waitUntilNoneHas("resource")
         await redlock.shutdown()
     }
 

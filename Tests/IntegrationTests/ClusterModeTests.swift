@@ -22,7 +22,10 @@ extension LocalNode {
 struct ClusterModeTests {
     private func start(_ count: Int) async throws -> LocalCluster {
         let cluster = try await startCluster(nodes: count, options: ["--cluster-enabled", "yes"])
-        for node in cluster.nodes { try await node.takeAllSlots() }
+        // Each server waits for 2 s before it accepts keys.
+        try await withThrowingDiscardingTaskGroup { group in
+            for node in cluster.nodes { group.addTask { try await node.takeAllSlots() } }
+        }
         return cluster
     }
 

@@ -45,7 +45,7 @@ struct CommandEndingTests {
         let process = try #require(await program.readLine().flatMap { Int32($0) })
         takeAway("r", cluster)
         #expect(await program.finish().status == .exited(76))
-        try await eventually("it is gone") { kill(process, 0) != 0 || isZombie(process) }
+        try await eventually("it is gone") { hasEnded(process) }
     }
 
     private static let canDropRights = getuid() == 0
@@ -111,14 +111,10 @@ struct CommandEndingTests {
     func stopSignals(_ signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let script = "trap '' TSTP; echo ready; exec cat"
-        let program = try Conversation(words(cluster, ["--ttl", "1s", "r", "--", "sh", "-c", script]))
+        let program = try Conversation(words(cluster, ["--ttl", "3s", "r", "--", "sh", "-c", script]))
         await program.expect("ready")
         program.process.signal(signal)
-        // The lock is still extended.
-        for _ in 1...2 {
-            try await eventually("it runs down") { cluster.remainingTime(of: "r").contains { $0 < 700 } }
-            try await eventually("it is extended") { cluster.remainingTime(of: "r").contains { $0 > 900 } }
-        }
+        try await cluster.waitForExtension(of: "r")
         await program.expect("still here", to: "still here")
         #expect(await program.finish().status == .exited(0))
     }
@@ -160,7 +156,7 @@ struct CommandEndingTests {
                 """)
         var output = ""
         for name in ["command", "pager"] {
-            let asked = await terminal.read { $0.contains("asks") }
+            let asked = output.contains("asks") ? output : await terminal.read { $0.contains("asks") }
             #expect(asked.contains("asks"))
             terminal.type("one\n")
             let answered = await terminal.read { $0.contains("\(name) one") }
@@ -206,6 +202,7 @@ struct CommandEndingTests {
         #expect(after.contains("taken") && after.contains("code 4"), "\(after)")
     }
 
+    /// Takes the wait of 6 s.
     @Test(
         "On a terminal a long wait prints one line that says what it waits for",
         .enabled(if: Terminal.isAvailable, "there are no terminals"))
@@ -257,7 +254,10 @@ struct CommandEndingTests {
     @Test("A script without #! runs as in a shell; a missing interpreter is named")
     func interpreters() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let folder = cluster.folder
+        // The folder of the servers may be on a file system that executes nothing.
+        let scripts = try TemporaryFolder()
+        defer { withExtendedLifetime(scripts) {} }
+        let folder = scripts.path
         func run(_ name: String, _ text: String, mode: String = "+x") async throws -> Programs.Outcome {
             let path = "\(folder)/\(name)"
             let make = try await Programs.run([
@@ -316,11 +316,12 @@ struct CommandEndingTests {
     func ownWords() async throws {
         let cluster = try await startCluster(nodes: 1)
         let outcome = try await Programs.run(
-            words(cluster, ["--max-hold", "1s", "--ttl", "1s", "r", "--", "sleep", "600"]))
+            words(cluster, ["--max-hold", "4s", "--ttl", "20s", "r", "--", "sleep", "600"]))
         #expect(outcome.status == .exited(76))
         #expect(outcome.lines.first?.contains("(--max-hold)") == true, "\(outcome.lines)")
     }
 
+    /// Slow: it starts the command 72 times.
     @Test(
         "Names are escaped in all output",
         arguments: ["\u{1b}[31m", "\u{9b}31m", "\u{202e}", "\u{2066}", "\u{2028}", "\u{85}", "\r", "\u{200f}"])
@@ -354,9 +355,4 @@ extension String {
         }
         return count
     }
-}
-
-/// Whether a process has ended, but still waits for its parent to collect its status. Some processes 1 never do that.
-private func isZombie(_ process: pid_t) -> Bool {
-    (Folder.text(of: "/proc/\(process)/stat") ?? "").contains(") Z ")
 }

@@ -26,15 +26,11 @@ struct CommandSurroundingsTests {
         defer { close(ownInput) }
         errors.fill()
         let program = try ChildProcess(
-            words(cluster, ["-v", "--ttl", "1s", "r", "--", "sh", "-c", "exec 2>/dev/null; cat"]), input: input,
+            words(cluster, ["-v", "--ttl", "3s", "r", "--", "sh", "-c", "exec 2>/dev/null; cat"]), input: input,
             errors: errors.end)
         close(input)
         try await eventually("the lock is held") { cluster.hasKey("r") }
-        // Each extension is seen by a rise of what is left.
-        for _ in 1...4 {
-            try await eventually("it is extended") { cluster.remainingTime(of: "r").contains { $0 < 700 } }
-            try await eventually("it is extended") { cluster.remainingTime(of: "r").contains { $0 > 900 } }
-        }
+        for _ in 1...4 { try await cluster.waitForExtension(of: "r") }
         let text = await onOwnThread { errors.readBlocking { $0.contains("extended") } }
         #expect(text.contains("command started"))
         shutdown(ownInput, Int32(SHUT_WR))
@@ -51,7 +47,7 @@ struct CommandSurroundingsTests {
         let status = try await onOwnThread {
             Result {
                 try ChildProcess(
-                    words(cluster, ["-v", "--ttl", "1s", "r", "--", "sh", "-c", "exit \(code)"]),
+                    words(cluster, ["-v", "r", "--", "sh", "-c", "exit \(code)"]),
                     errors: errors.end
                 ).wait()
             }
@@ -295,15 +291,5 @@ extension ChildProcess {
     fileprivate var isBlocked: Bool {
         // The kernel names the current system call only while the process is blocked; 1 is write.
         (Folder.text(of: "/proc/\(id)/syscall") ?? "").hasPrefix("1 ")
-    }
-}
-
-extension LocalCluster {
-    /// The remaining life of the key on each node, in milliseconds; negative if the key does not exist.
-    func remainingTime(of key: String) -> [Int] {
-        nodes.map { node in
-            guard case .integer(let left) = node.command("PTTL", key) else { return -3 }
-            return Int(left)
-        }
     }
 }

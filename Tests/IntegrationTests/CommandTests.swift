@@ -66,7 +66,7 @@ struct CommandTests {
             (["walk"], "walk"), ([], "usage"),
         ])
     func usage(_ arguments: [String], _ words: String) async throws {
-        let outcome = try await Programs.run([Programs.redlock] + arguments)
+        let outcome = try await Programs.run(["env", "-u", "REDLOCK_NODES", Programs.redlock] + arguments)
         #expect(outcome.status == .exited(64))
         #expect(outcome.lines.joined().contains(words), "\(outcome.lines)")
     }
@@ -85,9 +85,9 @@ struct CommandTests {
         let cluster = try await startCluster(nodes: 3)
         for node in cluster.nodes { node.command("SET", "r", "other", "PX", "300000") }
         #expect(
-            try await run(cluster, "--node-timeout", "10s", "--wait", "0s", "r", "--", "true").status == .exited(75))
+            try await run(cluster, "--wait", "0s", "r", "--", "true").status == .exited(75))
         #expect(
-            try await run(cluster, "--node-timeout", "10s", "--wait", "300ms", "r", "--", "true").status == .exited(75))
+            try await run(cluster, "--wait", "300ms", "r", "--", "true").status == .exited(75))
         for node in cluster.nodes[..<2] { node.kill() }
         #expect(try await run(cluster, "--wait=0s", "r", "--", "true").status == .exited(69))
     }
@@ -159,7 +159,7 @@ struct CommandTests {
     func flockOptions(_ options: [String], _ status: ChildProcess.Status) async throws {
         let cluster = try await startCluster(nodes: 1)
         cluster.nodes[0].command("SET", "r", "other", "PX", "300000")
-        let words = ["--node", cluster.urls[0], "--node-timeout", "10s"] + options
+        let words = ["--node", cluster.urls[0]] + options
         let held = try await Programs.run([Programs.redlock, "run"] + words + ["r", "--", "true"])
         #expect(held.status == status, "\(held.lines)")
         #expect(held.lines.joined().contains("heldByAnother"))
@@ -178,7 +178,8 @@ struct CommandTests {
     func prefixBytes() async throws {
         let cluster = try await startCluster(nodes: 1)
         // The shell makes bytes that are not valid text.
-        let script = #"exec "$1" run --trust-durable --node "$2" --key-prefix "$(printf '\377é:')" r -- "#
+        let script =
+            #"exec "$1" run --trust-durable --node-timeout 10s --node "$2" --key-prefix "$(printf '\377é:')" r -- "#
         let command = #"sh -c 'echo "$REDLOCK_RESOURCE"; read line'"#
         let program = try Conversation(["sh", "-c", script + command, "sh", Programs.redlock, cluster.urls[0]])
         #expect(await program.readLine() == "r")
@@ -198,12 +199,12 @@ struct CommandTests {
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let script = "trap 'exit 9' USR1; \(Self.background) wait"
         let program = try Conversation(
-            [Programs.redlock, "run", "--node-timeout", "10s"] + nodes + ["r", "--", "sh", "-c", script])
+            [Programs.redlock, "run"] + nodes + ["r", "--", "sh", "-c", script])
         let background = try #require(await program.readLine().flatMap { Int32($0) })
         program.process.signal(signal)
         let outcome = await program.finish()
         #expect(outcome.status == .exited(signal == SIGUSR1 ? 9 : 128 + signal))
-        try await eventually("the whole group is gone") { kill(background, 0) != 0 }
+        try await eventually("the whole group is gone") { hasEnded(background) }
         #expect(!cluster.hasKey("r"))
     }
 
@@ -226,7 +227,7 @@ struct CommandTests {
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         let script = "trap 'echo told' TERM; \(Self.background) wait; sleep 600"
         let program = try Conversation(
-            [Programs.redlock, "run", "--node-timeout", "10s", "--ttl", "1s"] + nodes + ["r", "--", "sh", "-c", script])
+            [Programs.redlock, "run", "--ttl", "2s", "--grace", "2s"] + nodes + ["r", "--", "sh", "-c", script])
         let background = try #require(await program.readLine().flatMap { Int32($0) })
         for node in cluster.nodes[..<2] { node.kill() }
         let outcome = await program.finish()
@@ -234,7 +235,7 @@ struct CommandTests {
         #expect(outcome.lines.contains("told"))
         // The last line before the hint.
         #expect(outcome.lines.dropLast().last?.hasPrefix("redlock: lost 'r'") == true)
-        try await eventually("the whole group is gone") { kill(background, 0) != 0 }
+        try await eventually("the whole group is gone") { hasEnded(background) }
     }
 
     @Test("Standard error reports that a lock is at risk, and that the risk has ended")
@@ -258,7 +259,7 @@ struct CommandTests {
         let cluster = try await startCluster(nodes: 2)
         let port = cluster.nodes[0].port
         let program = try Conversation(
-            [Programs.redlock, "run", "--trust-durable", "--node-timeout", "10s", "--node", cluster.urls[0]]
+            [Programs.redlock, "run", "--trust-durable", "--node", cluster.urls[0]]
                 + ["--node", cluster.urls[1], "--node", "redis://127.1:\(port)", "r", "--", "cat"])
         let line = await program.readLine()
         #expect(line?.contains(":\(port): it is the same server as 127.") == true, "\(line ?? "nothing")")

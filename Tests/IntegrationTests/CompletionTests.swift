@@ -99,7 +99,9 @@ struct CompletionTests {
         #expect(try await fish("redlock help ru") == ["run"])
         #expect(try await fish("redlock help --js") == [])
         // fish has its own quoting.
-        #expect(try await fish("redlock doctor --node-").contains("--node-timeout\tthat of the lock's clients (100ms)"))
+        #expect(
+            try await fish("redlock doctor --node-").contains(
+                "--node-timeout\tnode timeout of the lock's clients (100ms)"))
         let profiles = try await fish("redlock-sim run --profile to")
         #expect(profiles.count == 1 && profiles[0].hasPrefix("tolerated"))
         #expect(try await fish("redlock-sim run --profile=to").first?.hasPrefix("--profile=tolerated") == true)

@@ -112,6 +112,7 @@ struct DoctorTests {
         #expect(voting.codes == ["noLog", "noLog", "noLog"])
     }
 
+    /// Takes the timeout of 10 s.
     @Test("A node that is down and two that hang lose their votes; the check takes one timeout, not two")
     func faults() async throws {
         let cluster = try await startCluster(nodes: 5)

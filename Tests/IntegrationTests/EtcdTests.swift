@@ -209,12 +209,7 @@ struct EtcdTests {
         let lease = try await redlock.acquire("resource", ttl: .seconds(60))
         for member in members.dropFirst() {
             // One of the three may be gone. If it led the others, they choose another leader.
-            try await onOwnThread {
-                Result {
-                    member.kill()
-                    _ = try members[0].ask("/v3/kv/txn", .record([:]))
-                }
-            }.get()
+            await onOwnThread { member.kill() }
             try await eventually("it is extended") { (try? await lease.extend()) != nil }
             try await onOwnThread { Result { try member.launch() } }.get()
         }

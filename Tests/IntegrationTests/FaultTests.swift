@@ -75,6 +75,7 @@ struct FaultTests {
         return (servers.map(\.url) + cluster.urls(by: wire)[count...], servers)
     }
 
+    /// Slow: five servers start for each fault and wire.
     @Test(
         "With a faulty minority the three healthy nodes grant, without a wait for the others",
         arguments: Fault.allCases, Wire.tested)
@@ -124,6 +125,7 @@ struct FaultTests {
         #expect(events.events.count { $0.kind == .acquired } == 3)
     }
 
+    /// Slow: five servers start for each fault and wire.
     @Test(
         "With a faulty majority, acquire fails within the node timeout and leaves no key", arguments: Fault.allCases,
         Wire.tested)
@@ -158,7 +160,7 @@ struct FaultTests {
         }
         #expect(error?.code == .unavailable)
         for node in nodes { node.resume() }
-        try await eventually("no key is left") { !nodes.hasKey("resource") }
+        try await nodes.waitUntilNoneHas("resource")
         await redlock.shutdown()
     }
 
@@ -189,7 +191,7 @@ struct FaultTests {
         // The third node has the SET, unread. The release follows it on the same connection.
         await lease.release()
         nodes[2].resume()
-        try await eventually("no key is left") { !nodes.hasKey("resource") }
+        try await nodes.waitUntilNoneHas("resource")
         await redlock.shutdown()
     }
 

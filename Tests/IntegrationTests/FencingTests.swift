@@ -99,9 +99,13 @@ struct FencingTests {
         #expect(!cluster.hasKey("r"))
     }
 
+    /// Every store must return a large number unchanged. The client decides which numbers are bad.
+    private static let badNumbers: [(Int64, Store)] =
+        Store.links.map { ((1 << 53) - 2, $0) } + Store.all.flatMap { [(Limit.highest - 1, $0), ((1 << 52) + 1, $0)] }
+
     @Test(
         "One bad number on five nodes blocks no client, gives no bad token, and is named in the node's vote",
-        arguments: [(1 << 53) - 2, Limit.highest - 1, (1 << 52) + 1] as [Int64], Store.links)
+        arguments: badNumbers)
     func oneBadNumber(value: Int64, on store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
         nodes[0].setFencingNumber(of: "r", to: value)

@@ -99,7 +99,7 @@ struct HealthyTests {
         let (redlock, events) = try nodes.observed()
         let value = try await redlock.withLock("job", ttl: .seconds(6)) { lease in
             let first = lease.validUntil
-            await nodes.whileTimePasses { await events.wait(for: .extended) }
+            await nodes.passTime(until: events) { $0.kind == .extended }
             try await eventually("the end has moved") { lease.validUntil > first }
             return 42
         }
@@ -149,7 +149,7 @@ struct HealthyTests {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.patient()
         _ = try await redlock.acquire("report", ttl: .seconds(60), extendingItself: true)
-        try await eventually("released") { !nodes.hasKey("report") }
+        try await nodes.waitUntilNoneHas("report")
         await redlock.shutdown()
     }
 
@@ -169,7 +169,7 @@ struct HealthyTests {
         }
     }
 
-    @Test("Shutdown refuses waiters, reports the loss to holders, and waits for their releases", arguments: Store.all)
+    @Test("Shutdown refuses waiters, reports the loss to holders, and waits for their releases", arguments: Store.links)
     func shutdown(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()

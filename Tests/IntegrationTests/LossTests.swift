@@ -12,7 +12,7 @@ struct LossTests {
         let nodes = try await startNodes(on: store, hasOwnTime: true)
         let redlock = try nodes.patient()
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("resource", ttl: .seconds(2), waitingUpTo: .seconds(60)) { lease in
+            try await redlock.withLock("resource", ttl: .seconds(4), waitingUpTo: .seconds(60)) { lease in
                 for node in nodes[..<3] { node.kill() }
                 let end = lease.validUntil
                 do {
@@ -37,7 +37,8 @@ struct LossTests {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let (redlock, events) = try nodes.observed { $0.lossMargin = .seconds(4) }
         let lease = try await redlock.acquire("resource", ttl: .seconds(8))
-        let loss = await nodes.whileTimePasses { await lease.waitForLoss() }
+        await nodes.passTime(until: events) { $0.kind == .lost }
+        let loss = await lease.waitForLoss()
         #expect(loss?.code == .lost)
         let told = events.events.first { $0.kind == .lost }
         #expect(told?.remaining ?? .zero > .zero)
@@ -50,13 +51,16 @@ struct LossTests {
 
     @Test(
         "If a quorum has lost the key, the next extension reports the loss, long before the end",
-        arguments: Store.linksButEtcd)
+        arguments: Store.links)
     func taken(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let redlock = try nodes.patient()
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("resource", ttl: .seconds(9)) { lease in
+            try await redlock.withLock("resource", ttl: .seconds(60)) { lease in
+                try await nodes.waitUntilAllHave("resource")
                 for node in nodes { node.deleteAll() }
+                // On real servers, the lease would extend itself only after 20 s.
+                if store != .memory { _ = try? await lease.extend() }
                 try await nodes.whileTimePasses { try await Task.sleep(for: .seconds(600)) }
             }
         }
@@ -71,7 +75,7 @@ struct LossTests {
         let redlock = try nodes.patient()
         let lease = try await redlock.acquire("resource", ttl: .seconds(60))
         let end = lease.validUntil
-        try await eventually("all keys") { !nodes.values(of: "resource").contains(nil) }
+        try await nodes.waitUntilAllHave("resource")
         for node in nodes[..<2] { node.kill() }
         let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect(error?.code == .notExtended)

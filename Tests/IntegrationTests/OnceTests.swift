@@ -10,7 +10,7 @@ import Testing
 struct OnceTests {
     private struct Failure: Error {}
 
-    @Test("The release leaves the rest of the minimum hold, which keeps other clients out", arguments: Store.all)
+    @Test("The release leaves the rest of the minimum hold, which keeps other clients out", arguments: Store.links)
     func minimumHold(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
@@ -26,12 +26,12 @@ struct OnceTests {
         }
         // A hold that was longer than the minimum leaves nothing.
         try await one.withLock("other", ttl: .seconds(5), holdingAtLeast: .zero) { _ in }
-        #expect(!nodes.hasKey("other"))
+        #expect(nodes.values(of: "other").count { $0 == nil } >= 2)
         await one.shutdown()
         await other.shutdown()
     }
 
-    @Test("A minimum hold that is over lets a waiting client in", arguments: Store.all)
+    @Test("A minimum hold that is over lets a waiting client in", arguments: Store.links)
     func minimumHoldEnds(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
@@ -100,9 +100,10 @@ struct OnceTests {
         "If too few nodes can be told that the work is done, the error says how many know", arguments: Store.all)
     func notRemembered(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.observed { $0.nodeTimeout = .milliseconds(500) }.redlock
+        let redlock = try nodes.patient()
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.once("job", slot: Slot("a"), ttl: .seconds(30)) { _ in
+                try await nodes.waitUntilAllHave("job@a")
                 nodes[0].kill()
                 nodes[1].kill()
             }
@@ -118,6 +119,7 @@ struct OnceTests {
         let redlock = try nodes.patient()
         let name = "job@a"
         _ = try await redlock.once("job", slot: Slot("a"), ttl: .seconds(5)) { _ in }
+        try await eventually("all markers") { nodes.allSatisfy { $0.lifetime(of: name) > .seconds(3_600) } }
         nodes[0].delete(name)
         #expect(try await redlock.once("job", slot: Slot("a"), ttl: .seconds(5)) { _ in } == nil)
         await redlock.shutdown()

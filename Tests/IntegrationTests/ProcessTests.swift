@@ -58,7 +58,7 @@ struct ProcessTests {
     func bodyLapses() async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.joined(separator: ",")
-        let worker = try Conversation([Programs.worker, "body", nodes, "resource", "1000"])
+        let worker = try Conversation([Programs.worker, "body", nodes, "resource", "3000"])
         await worker.expect("held")
         worker.process.signal(SIGSTOP)
         try await eventually("the keys are gone") { !cluster.hasKey("resource") }

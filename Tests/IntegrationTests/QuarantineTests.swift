@@ -136,7 +136,7 @@ struct QuarantineTests {
             await Self.quarantined(events)
             await events.wait(for: .nodeQuarantineEnded)
         }
-        let lease = try await redlock.acquire("resource", ttl: .seconds(1))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(1), waitingUpTo: .seconds(60))
         await lease.release()
         await redlock.shutdown()
     }
@@ -170,6 +170,7 @@ struct QuarantineTests {
         await redlock.shutdown()
     }
 
+    /// Slow: a real server must be up for longer than the longest ttl, and it counts whole seconds.
     @Test("A node votes as soon as it is back, if this client saw it keep every write for the longest ttl")
     func evidence() async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -186,6 +187,7 @@ struct QuarantineTests {
         await redlock.shutdown()
     }
 
+    /// Slow: a real server must be up for longer than the longest ttl, and it counts whole seconds.
     @Test("A restart that enables the log does not let in a second holder")
     func rollOut() async throws {
         let cluster = try await startCluster(nodes: 3, persistence: .none)
@@ -205,6 +207,7 @@ struct QuarantineTests {
         await newcomer.shutdown()
     }
 
+    /// Slow: a real server must be up for longer than the longest ttl, and it counts whole seconds.
     @Test("A log that was off for a while is noticed, even if it is on after the restart")
     func switchedOff() async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -264,6 +267,7 @@ struct QuarantineTests {
         await redlock.shutdown()
     }
 
+    /// Slow: a real server must be up for longer than the longest ttl, and it counts whole seconds.
     @Test("A new client does not trust the uptime of a node that was ever promoted")
     func promotedBefore() async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -72,6 +72,7 @@ struct RecipeTests {
         }
     }
 
+    /// Slow on real servers: the recipe notices the loss with its next extension.
     @Test(
         "Only one leads at a time, another takes over, and a leader that lost the lock stands again",
         arguments: Store.all)
@@ -125,10 +126,12 @@ struct RecipeTests {
         }
         // If the machines split the votes, none of them ran the job. One starts again, as the late one does.
         #expect(outcomes.count { $0 } <= 1)
+        try await nodes.waitUntilNoneHas("cron/report")
         let wasRun = try await start(redlocks[0], "monday")
         #expect(outcomes.contains(true) != wasRun)
         #expect(try await start(redlocks[1], "monday") == false)
         #expect(room.visits.count == 1 && !room.wasCrowded)
+        try await nodes.waitUntilNoneHas("cron/report")
         #expect(try await start(redlocks[2], "tuesday"))
         await shutDown(redlocks)
     }
@@ -182,6 +185,7 @@ struct RecipeTests {
         func drain(within limit: Duration) async { state.withLock { $0.limit = limit } }
     }
 
+    /// Slow on real servers: the recipe notices the loss with its next extension.
     @Test("A server that loses its shard drains while the lease is still valid, then ends", arguments: Store.all)
     func draining(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
@@ -213,7 +217,7 @@ struct RecipeTests {
         await #expect(throws: CancellationError.self) { try await serving.value }
         #expect(server.drained == nil)
         // A quorum confirmed the release; the other nodes follow.
-        try await eventually("the shard is free") { !nodes.hasKey("shard") }
+        try await nodes.waitUntilNoneHas("shard")
         await redlock.shutdown()
     }
 }

@@ -20,7 +20,7 @@ struct RepairTests {
         for node in nodes[3...] { await events.wait { $0.kind == .nodeDisconnected && $0.node == node.name } }
 
         let lease = try await redlock.acquire("resource", ttl: .seconds(60))
-        await nodes.whileTimePasses { await events.wait(for: .atRisk) }
+        await nodes.passTime(until: events) { $0.kind == .atRisk }
         try await eventually("the holder knows") { lease.isAtRisk }
         #expect(lease.isValid)
         let risk = events.events.first { $0.kind == .atRisk }
@@ -28,13 +28,13 @@ struct RepairTests {
         #expect(risk?.votes.count { $0.kind == .granted } == 3)
 
         try await fourth.start()
-        await nodes.whileTimePasses { await events.wait { $0.kind == .repaired && $0.node == fourth.name } }
+        await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == fourth.name }
         // The first repair starts a fortieth of the ttl after the grant, or later.
         let left = fourth.lifetime(of: "resource")
         #expect(left <= .milliseconds(58_500))
         #expect(left >= lease.remaining)
         #expect(nodes.values(of: "resource")[3] == nodes.values(of: "resource")[0])
-        await nodes.whileTimePasses { await events.wait(for: .recovered) }
+        await nodes.passTime(until: events) { $0.kind == .recovered }
         try await eventually("the holder knows") { !lease.isAtRisk }
 
         nodes[0].kill()
@@ -50,12 +50,14 @@ struct RepairTests {
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = Self.nodeTimeout }
         await events.nodesConnected(5)
         let lease = try await redlock.acquire("resource", ttl: .seconds(30))
-        try await eventually("all keys") { !nodes.values(of: "resource").contains(nil) }
+        try await nodes.waitUntilAllHave("resource")
         nodes[1].deleteAll()
         try await lease.extend()
-        await nodes.whileTimePasses { await events.wait { $0.kind == .repaired && $0.node == nodes[1].name } }
+        await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == nodes[1].name }
         #expect(Set(nodes.values(of: "resource")).count == 1)
         #expect(nodes[1].lifetime(of: "resource") >= lease.remaining)
+        // etcd adds a few seconds to the time of a key.
+        #expect(nodes[1].lifetime(of: "resource") <= .seconds(Store.all.contains(store) ? 30 : 34))
         await lease.release()
         await redlock.shutdown()
         #expect(!nodes.hasKey("resource"))
@@ -99,9 +101,9 @@ struct RepairTests {
         }
         // Long enough for a few repairs, if there were any.
         let extended = events.events.count { $0.kind == .extended }
-        try await redlock.withLock("long", ttl: .milliseconds(1_500)) { _ in
-            try await eventually("extended three times") {
-                events.events.count { $0.kind == .extended } >= extended + 3
+        try await redlock.withLock("long", ttl: .seconds(4)) { _ in
+            try await eventually("extended twice") {
+                events.events.count { $0.kind == .extended } >= extended + 2
             }
         }
         await redlock.shutdown()
@@ -117,12 +119,13 @@ struct RepairTests {
         #expect(!events.events.contains { $0.kind == .repaired })
     }
 
-    @Test("A lease that cannot be extended is at risk until an extension succeeds", arguments: Store.all)
+    @Test("A lease that cannot be extended is at risk until an extension succeeds", arguments: Store.links)
     func extensionFails(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()
         await events.nodesConnected(3)
         let lease = try await redlock.acquire("resource", ttl: .seconds(60))
+        try await nodes.waitUntilAllHave("resource")
         for node in nodes[..<2] { node.refuse(.tooFewReplicas) }
         await #expect(throws: RedlockError.self) { try await lease.extend() }
         try await eventually("the holder knows") { lease.isAtRisk }

@@ -55,13 +55,13 @@ struct SeveralTests {
                 #expect(refusals >= 2, "\(name)")
             }
         }
-        for node in cluster.nodes { node.command("SET", "b", "other", "NX", "PX", "600000") }
+        for node in cluster.nodes { node.command("SET", "b", "other", "PX", "600000") }
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire(["a", "b"], ttl: .seconds(10))
         }
         #expect(error?.code == .heldByAnother)
-        #expect(!cluster.hasKey("a"))
         await redlock.shutdown()
+        #expect(!cluster.hasKey("a"))
     }
 
     @Test("Readers of one name keep a writer of several out, and it keeps out new readers of that name")

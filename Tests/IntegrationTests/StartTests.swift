@@ -34,7 +34,7 @@ struct StartTests {
     func body() async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.joined(separator: ",")
-        let worker = try Conversation([Programs.worker, "stop", nodes, "resource", "1000", "60000"])
+        let worker = try Conversation([Programs.worker, "stop", nodes, "resource", "3000", "60000"])
         try await awaitLapse(worker.process, cluster)
         let redlock = try Redlock.patient(cluster.urls)
         let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
@@ -53,7 +53,7 @@ struct StartTests {
     func noTimeLeft() async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.joined(separator: ",")
-        let worker = try Conversation([Programs.worker, "stop", nodes, "resource", "1000", "0"])
+        let worker = try Conversation([Programs.worker, "stop", nodes, "resource", "3000", "0"])
         try await awaitLapse(worker.process, cluster)
         worker.process.signal(SIGCONT)
         let end = try #require(await worker.readLine())
@@ -68,13 +68,16 @@ struct StartTests {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.flatMap { ["--node", $0] }
         // A separate thread writes the line. If the command was faster, that is another case, so try again.
-        for _ in 1...20 {
+        for _ in 1...100 {
             let program = try Conversation(
                 ["env", "LD_PRELOAD=\(Self.shim)", "REDLOCK_STOP_BEFORE=\"acquired\"", Programs.redlock, "run"]
-                    + ["--json", "--ttl", "1s", "--wait", "60s"] + nodes + ["resource", "--", "echo", "body"])
+                    + ["--json", "--ttl", "2s", "--wait", "60s"] + nodes + [
+                        "resource", "--", "sh", "-c", "echo body; exec cat",
+                    ])
             try await eventually("it stands still") { state(of: program.process) == "T" }
             let id = program.process.id
-            guard Folder.text(of: "/proc/\(id)/task/\(id)/children")?.isEmpty == true else {
+            func hasCommand() -> Bool { Folder.text(of: "/proc/\(id)/task/\(id)/children")?.isEmpty == false }
+            if hasCommand() {
                 program.process.signal(SIGCONT)
                 _ = await program.finish()
                 continue
@@ -83,15 +86,19 @@ struct StartTests {
             let redlock = try Redlock.patient(cluster.urls)
             let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
             program.process.signal(SIGCONT)
-            try await awaitWait(cluster)
+            try await eventually("it waits, or was stopped between its check and the start") {
+                hasCommand() || RedisNode(server: cluster.nodes[0]).subscribers(to: "resource") == 1
+            }
+            let wasPastItsCheck = hasCommand()
             await lease.release()
+            await redlock.shutdown()
             let outcome = await program.finish()
+            if wasPastItsCheck { continue }
             #expect(outcome.status == .exited(0))
             #expect(outcome.lines.count { $0 == "body" } == 1, "\(outcome.lines)")
             #expect(outcome.lines.count { $0.contains("\"event\":\"acquired\"") } == 2, "\(outcome.lines)")
-            await redlock.shutdown()
             return
         }
-        Issue.record("the command was always faster than the line about the grant")
+        Issue.record("the command started in every try, before the pause or after it")
     }
 }

@@ -18,7 +18,7 @@ struct StatusTests {
         await connections.nodesConnected(5)
         let (waiter, events) = try nodes.observed { $0.fallbackDelay = .seconds(3_600) }
         let lease = try await holder.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(10))
-        try await eventually("a key on every node") { !nodes.values(of: "r").contains(nil) }
+        try await nodes.waitUntilAllHave("r")
         let waiting = Task { try await waiter.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(600)) }
         await events.wait(for: .retry)
         try await eventually("the waiter is subscribed") { nodes.allSatisfy { $0.subscribers(to: "r") != 0 } }
@@ -38,7 +38,7 @@ struct StatusTests {
 
         await lease.release()
         await (try await waiting.value).release()
-        try await eventually("the keys are gone") { !nodes.hasKey("r") }
+        try await nodes.waitUntilNoneHas("r")
         #expect(try await waiter.status(of: "r").state == .free)
         await holder.shutdown()
         await waiter.shutdown()
@@ -98,10 +98,10 @@ struct StatusTests {
         await redlock.shutdown()
     }
 
-    @Test("nodes that do not answer are named, and too few answers are no verdict", arguments: Store.all)
+    @Test("nodes that do not answer are named, and too few answers are no verdict", arguments: Store.links)
     func silence(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
-        let (redlock, events) = try nodes.observed { $0.nodeTimeout = .milliseconds(200) }
+        let (redlock, events) = try nodes.observed { $0.nodeTimeout = .seconds(2) }
         await events.nodesConnected(3)
         nodes[0].kill()
         await events.wait(for: .nodeDisconnected)

@@ -124,6 +124,7 @@ struct SQLCommandTests {
 
 @Suite("redlock forget-numbers on other stores", .timeLimit(.minutes(2)))
 struct StoreNumberTests {
+    /// Slow: servers of each store start.
     @Test("deletes old numbers with the prefix, and the next token is above the floor", arguments: OtherStore.all)
     func forget(on store: OtherStore) async throws {
         let server = try await store.start()

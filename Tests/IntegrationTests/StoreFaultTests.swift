@@ -18,6 +18,7 @@ struct StoreFaultTests {
         var overlaps = 0
     }
 
+    /// Slow: each killed server recovers from its log.
     @Test(
         "While servers are killed and hang, no two clients hold the lock, and no increment is lost",
         arguments: OtherStore.all)
@@ -75,6 +76,7 @@ struct StoreFaultTests {
 struct SQLFaultTests {
     private static let ttl = Duration.seconds(10)
 
+    /// Slow: each standby starts from a copy of its primary.
     @Test("A standby gives no locks, and is barred from voting after its promotion", arguments: SQLStore.allCases)
     func failover(on store: SQLStore) async throws {
         let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))

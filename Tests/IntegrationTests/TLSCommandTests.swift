@@ -83,7 +83,8 @@ struct TLSCommandTests {
         let accepted = try await report("rediss://127.0.0.1:\(port)?accept-any-certificate=unsafe")
         #expect(accepted.codes == ["tlsExpired", "noSpare"])
         #expect(try await report("redis://127.0.0.1:\(port)").codes == ["tlsNeeded", "noQuorum"])
-        let plain = try await report("rediss://127.0.0.1:\(scene.cluster.nodes[0].port)")
+        let plain = try await DoctorTests().report(
+            ["rediss://127.0.0.1:\(scene.cluster.nodes[0].port)"], options + ["--timeout", "3s"])
         #expect(plain.codes == ["tlsPlain", "noQuorum"])
         let stranger = try await DoctorTests().report(
             [scene.cluster.secureURLs[0]], ["--tls-name", "redis.example.com"])

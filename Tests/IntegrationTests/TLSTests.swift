@@ -13,9 +13,12 @@ import Testing
 struct TLSTests {
     /// The reason with which the first connection ends.
     private static func outage(
-        _ url: String, _ tls: Redlock.Configuration.TLS
+        _ url: String, _ tls: Redlock.Configuration.TLS, connectTimeout: Duration = .seconds(10)
     ) async throws -> String {
-        let (redlock, events) = try Redlock.observed([url]) { $0.tls = tls }
+        let (redlock, events) = try Redlock.observed([url]) {
+            $0.tls = tls
+            $0.connectTimeout = connectTimeout
+        }
         await events.wait(for: .nodeDisconnected)
         await redlock.shutdown()
         return events.events.first { $0.kind == .nodeDisconnected }?.reason ?? ""
@@ -129,7 +132,8 @@ struct TLSTests {
         try proxy.start()
         defer { proxy.stop() }
         proxy.change(0) { $0.blocksToClient = 1 }
-        let reason = try await Self.outage("rediss://127.0.0.1:\(proxy.ports[0])", scene.tls)
+        let reason = try await Self.outage(
+            "rediss://127.0.0.1:\(proxy.ports[0])", scene.tls, connectTimeout: .milliseconds(200))
         #expect(reason == "not connected within the connect timeout")
         // What was held back comes, and the next connection is made.
         let (redlock, events) = try Redlock.observed(["rediss://127.0.0.1:\(proxy.ports[0])"]) { $0.tls = scene.tls }

@@ -102,6 +102,7 @@ struct TLSWireTests {
         #expect(try await reason(.tls) == plain)
     }
 
+    /// Slow: each connection has a handshake.
     @Test("a coordinator that reconnects 200 times leaks no descriptor and no memory", .timeLimit(.minutes(5)))
     func reconnects() async throws {
         // Pauses between connections grow to a second, so 15 names of one server reconnect at the same time.

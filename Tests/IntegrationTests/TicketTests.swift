@@ -14,6 +14,7 @@ struct TicketTests {
         let first = try nodes.observed { $0.fencing = true }.redlock
         let second = try nodes.patient()
         let lease = try await first.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(10))
+        try await nodes.waitUntilAllHave("r")
         let ticket = try await lease.detach()
         #expect(!lease.isValid)
         await lease.release()
@@ -27,7 +28,7 @@ struct TicketTests {
         #expect(adopted.fencingToken == lease.fencingToken && lease.fencingToken != nil)
         try await adopted.extend()
         await adopted.release()
-        try await eventually("the keys are gone") { !nodes.hasKey("r") }
+        try await nodes.waitUntilNoneHas("r")
 
         let error = await #expect(throws: RedlockError.self) { try await second.adopt(ticket) }
         #expect(error?.code == .lost)
@@ -62,22 +63,20 @@ struct TicketTests {
         #expect(status == .exited(0), "\(lines)")
         try #require(lines.count == 1)
         let ticket = lines[0]
-        #expect(cluster.values(of: "r").allSatisfy { $0?.hasSuffix(" deploy 7") == true })
+        // Each step ends when a quorum has answered.
+        #expect(cluster.values(of: "r").count { $0?.hasSuffix(" deploy 7") == true } >= 2)
         let other = try await run(cluster, ["acquire", "--nonblock", "-E", "9", "r"])
         #expect(other.status == .exited(9))
 
         for node in cluster.nodes { node.command("PEXPIRE", "r", "50000") }
         #expect(try await run(cluster, ["extend", ticket]).status == .exited(0))
-        for node in cluster.nodes {
-            guard case .integer(let left) = node.command("PTTL", "r") else { continue }
-            #expect(left > 50_000)
-        }
+        #expect(TestNodes(cluster).count { $0.lifetime(of: "r") > .seconds(50) } >= 2)
         let release = try Conversation(
             [Programs.redlock, "release", "--trust-durable", "--node-timeout", "30s"]
                 + cluster.urls.flatMap { ["--node", $0] } + ["-"])
         release.write(ticket)
         #expect(await release.finish().status == .exited(0))
-        #expect(!cluster.hasKey("r"))
+        #expect(cluster.values(of: "r").count { $0 == nil } >= 2)
 
         for step in ["extend", "release"] {
             let late = try await run(cluster, [step, ticket])

@@ -12,8 +12,10 @@ struct TurnedAwayTests {
         """
 
     /// The vote of a node, and the reason of its disconnection.
-    private static func told(_ url: String, _ node: Int = 0) async throws -> (vote: NodeVote, reason: String) {
-        let (redlock, events) = try Redlock.observed([url])
+    private static func told(_ url: String, connectTimeout: Duration = .seconds(10)) async throws -> (
+        vote: NodeVote, reason: String
+    ) {
+        let (redlock, events) = try Redlock.observed([url]) { $0.connectTimeout = connectTimeout }
         await events.wait { $0.kind == .nodeDisconnected }
         let error = await #expect(throws: RedlockError.self) {
             _ = try await redlock.acquire("resource", ttl: .seconds(60))
@@ -44,7 +46,7 @@ struct TurnedAwayTests {
     @Test("an error without a further reply is reported with the timeout", arguments: Wire.tested)
     func errorAndSilence(_ wire: Wire) async throws {
         let server = try await HostileServer.start(.complains("-ERR no room\r\n"), by: wire)
-        let told = try await Self.told(server.url)
+        let told = try await Self.told(server.url, connectTimeout: .seconds(2))
         #expect(told.vote.detail == "PING: ERR no room; not connected within the connect timeout")
         #expect(told.reason == "PING: ERR no room; not connected within the connect timeout")
     }

@@ -27,19 +27,23 @@ struct WaitingTests {
         await events.wait { $0.kind == .retry && $0.attempt >= 2 }
     }
 
-    @Test("A release wakes a waiter of another instance", arguments: [1, 2, 3, 5], Store.links)
+    @Test(
+        "A release wakes a waiter of another instance, also after a short hold",
+        arguments: [1, 2, 3, 5].flatMap { count in (count == 3 ? Store.links : Store.all).map { (count, $0) } })
     func release(count: Int, on store: Store) async throws {
         let nodes = try await startNodes(count, on: store)
-        let holder = try nodes.patient()
+        let (holder, _) = try nodes.observed()
         let (redlock, events) = try waiter(nodes)
-        for _ in 1...3 {
-            let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
-            let task = Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
-            try await subscribed(nodes, events)
+        for round in 1...10 {
+            // So long that its expiry cannot wake the waiter.
+            let held = try await holder.acquire("resource", ttl: Self.wait, waitingUpTo: .seconds(60))
+            let refusals = events.events.count { $0.kind == .retry }
+            async let next = redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait)
+            if round == 1 { try await subscribed(nodes, events) }
+            try await eventually("it is refused") { events.events.count { $0.kind == .retry } > refusals }
             await held.release()
-            let lease = try await task.value
-            #expect(lease.isValid)
-            await lease.release()
+            try await eventually("it is woken") { events.events.count { $0.kind == .acquired } == round }
+            try await next.release()
         }
         await holder.shutdown()
         await redlock.shutdown()
@@ -169,7 +173,8 @@ struct WaitingTests {
         try await eventually("every node has the commands") {
             zip(cluster.nodes, before).allSatisfy { calls("set", $0) >= $1 + 200 }
         }
-        #expect(cluster.nodes.map { calls("set", $0) } == before.map { $0 + 200 })
+        // Each of the two later confirmations of the subscription may still have caused an attempt.
+        #expect(zip(cluster.nodes, before).allSatisfy { calls("set", $0) <= $1 + 202 })
         for task in tasks { task.cancel() }
         await held.release()
         await holder.shutdown()
@@ -185,17 +190,18 @@ struct WaitingTests {
         let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
         let before = cluster.nodes.map { calls("set", $0) }
         let tasks = (0..<10_000).map { _ in
-            Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
+            Task.immediate { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
         }
         try await subscribed(TestNodes(cluster), events)
-        for task in tasks { task.cancel() }
+        // From the back, because each waiter that comes to the front makes an attempt.
+        for task in tasks.reversed() { task.cancel() }
         var codes = Set<RedlockError.Code>()
         for task in tasks {
             if case .failure(let error as RedlockError) = await task.result { codes.insert(error.code) }
         }
         #expect(codes == [.cancelled])
         for (node, before) in zip(cluster.nodes, before) {
-            // Attempts: at once, after the subscriptions, and again for each new first waiter during the cancellations.
+            // Attempts: at once, and after the subscriptions.
             #expect(calls("set", node) - before < 100)
         }
         await held.release()

@@ -105,9 +105,10 @@ struct LiveCommandTests {
         for pair in pairs where pair["counts"] == true { #expect(pair["simulated"] == pair["live"], "\(pair.text)") }
     }
 
+    /// Slow in a debug build: a world for each seed and profile.
     @Test("every schedule for both worlds can run on real servers", arguments: Profile.allCases)
     func schedulesForBothWorlds(profile: Profile) throws {
-        for seed in 0..<2 as Range<UInt64> {
+        for seed in seeds(0..<30, quick: 1) {
             let schedule = Schedule(forBothWorlds: seed, profile)
             #expect(schedule.obstacle == nil, "seed \(seed)")
             var world = World(schedule)

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Live runs on real servers of other stores, which are killed and paused. On a machine that is too busy, a run is inconclusive.
-@Suite("redlock-sim live --store")
+@Suite("redlock-sim live --store", .slow("faults in real time, and the time until all leases are over"))
 struct StoreLiveTests {
     @Test("keeps its promises on a quorum of different stores")
     func mixed() async throws {

@@ -6,7 +6,7 @@ import Testing
 @Suite("redlock-sim live --tls", .enabled(if: Workplace.canPreload))
 struct TLSLiveTests {
     #if TLS
-    @Test("live scenarios end by TLS as they do without")
+    @Test("live scenarios end by TLS as they do without", .slow("three scenarios in real time"))
     func scenarios() async throws {
         let status = try await onOwnThread {
             let words = ["scenario", "run", "happy-path", "majority-partition", "crash-amnesia", "--live", "--tls"]

@@ -32,6 +32,11 @@ struct LockWorker {
         var configuration = Redlock.Configuration()
         // The servers of tests have just started.
         configuration.trustsDurableNodes = true
+        // These meet no node that hangs, or wait longer than this for one. A busy machine must not look like a fault.
+        if ["count", "hold", "body", "stop", "watch"].contains(arguments[0]) {
+            configuration.nodeTimeout = .seconds(2)
+            configuration.connectTimeout = .seconds(10)
+        }
         if arguments[0] == "once" {
             configuration.nodeTimeout = .milliseconds(Int(arguments[3])!)
             configuration.observe { if $0.kind == .attempt, $0.resource != "first" { answer("asked") } }

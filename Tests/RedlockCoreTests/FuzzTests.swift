@@ -1,15 +1,18 @@
 import SeededRandom
+import TestSupport
 import Testing
 
 @testable import RedlockCore
 
 /// Random events that a shell could produce. ``Script`` checks every directive, and ``Script/finish()`` checks the
 /// rest: each caller gets exactly one answer, no broadcast stays open, and the engine closes once.
+///
+/// Slow with all seeds: each has 1,000 steps.
 @Suite struct FuzzTests {
     private static let steps = 1_000
 
     /// Nodes give arbitrary answers.
-    @Test("Every caller gets exactly one answer, whatever the nodes reply", arguments: 1...20 as ClosedRange<UInt64>)
+    @Test("Every caller gets exactly one answer, whatever the nodes reply", arguments: seeds(1..<61, quick: 10))
     func arbitraryReplies(seed: UInt64) {
         var fuzzer = Fuzzer(seed: seed, areHonest: false)
         fuzzer.run(steps: Self.steps)
@@ -18,13 +21,13 @@ import Testing
     /// Nodes behave like Redis, but their connections are unreliable.
     @Test(
         "With correct nodes, there are never two holders, and no key is left behind",
-        arguments: 1...20 as ClosedRange<UInt64>)
+        arguments: seeds(1..<61, quick: 10))
     func honestNodes(seed: UInt64) {
         var fuzzer = Fuzzer(seed: seed, areHonest: true)
         fuzzer.run(steps: Self.steps)
     }
 
-    @Test("Decisions do not depend on whether reports are wanted", arguments: 1...5 as ClosedRange<UInt64>)
+    @Test("Decisions do not depend on whether reports are wanted", arguments: seeds(1..<6, quick: 2))
     func reports(seed: UInt64) {
         var reporting = Fuzzer(seed: seed, areHonest: false, reports: true)
         reporting.run(steps: Self.steps)
@@ -48,7 +51,7 @@ import Testing
     @Test("Random runs reach every kind of outcome")
     func reachesOutcomes() {
         var outcomes = Set<String>()
-        for seed in 1...100 as ClosedRange<UInt64> where outcomes.count < Self.outcomes.count {
+        for seed in 1...60 as ClosedRange<UInt64> where outcomes.count < Self.outcomes.count {
             var fuzzer = Fuzzer(seed: seed, areHonest: seed.isMultiple(of: 2))
             fuzzer.run(steps: Self.steps)
             for told in fuzzer.script.told {

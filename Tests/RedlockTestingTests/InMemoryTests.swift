@@ -105,9 +105,9 @@ struct InMemoryTests {
         }
         let lease = try await task.value
         #expect(lease.remaining <= .milliseconds(9_898 - 30))
-        async let end: Void = lease.release()
+        let end = Task.immediate { await lease.release() }
         while nodes.hasKey("a") { await clock.advance(by: .milliseconds(10)) }
-        await end
+        await end.value
         await redlock.shutdown()
     }
 

@@ -90,13 +90,13 @@ struct ObserverTests {
             guard event.kind == .extended, !hasBlocked.withLock({ blocked in (blocked, blocked = true).0 }) else {
                 return
             }
-            usleep(1_000_000)
+            usleep(3_000_000)
         }
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
-        let lease = try await redlock.acquire("r", ttl: .milliseconds(500), extendingItself: true)
+        let lease = try await redlock.acquire("r", ttl: .seconds(2), extendingItself: true)
         let loss = await lease.waitForLoss()
         #expect(loss?.message.contains("did not run for at least") == true, "\(loss?.message ?? "")")
-        #expect(journal.events(.lost).first?.pause ?? .zero >= .milliseconds(500))
+        #expect(journal.events(.lost).first?.pause ?? .zero >= .seconds(2))
         await lease.release()
         await redlock.shutdown()
     }

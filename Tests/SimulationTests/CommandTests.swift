@@ -12,6 +12,7 @@ struct CommandTests {
         try ChildProcess([program] + words).wait()
     }
 
+    /// Slow in a debug build: its commands run and shrink whole worlds.
     @Test(
         "returns the outcome as its exit code",
         arguments: [
@@ -42,7 +43,9 @@ struct CommandTests {
     private func check(_ line: String, _ expected: Int32) throws {
         let folder = try TemporaryFolder()
         let scenario = folder.path + "/scenario.json"
-        #expect(try Self.run(["scenario", "run", "quarantine-off", "--save", scenario]) == .exited(0))
+        if line.contains("SCENARIO") {
+            #expect(try Self.run(["scenario", "run", "quarantine-off", "--save", scenario]) == .exited(0))
+        }
         let words = line.split(separator: " ").map { $0 == "SCENARIO" ? scenario : String($0) }
         #expect(try Self.run(words) == .exited(expected), "redlock-sim \(line)")
     }

@@ -43,9 +43,9 @@ struct ExperimentTests {
         arguments: ["persistence", "outage"])
     func deterministic(name: String) throws {
         let experiment = try #require(Experiment.named(name))
-        var whole = ExperimentResult(experiment, seeds: 1, first: 5)
+        var whole = ExperimentResult(experiment, seeds: 2, first: 5)
         for number in 0..<whole.runs { whole.run(number) }
-        var one = ExperimentResult(experiment, seeds: 1, first: 5)
+        var one = ExperimentResult(experiment, seeds: 2, first: 5)
         var other = one
         for number in (0..<whole.runs).reversed() {
             if number % 3 == 0 { one.run(number) } else { other.run(number) }
@@ -56,7 +56,7 @@ struct ExperimentTests {
         #expect(one.json == whole.json)
     }
 
-    @Test("show overlap and damage, and that the countermeasures prevent them")
+    @Test("show overlap and damage, and that the countermeasures prevent them", .slow("it runs 90 worlds"))
     func plausible() throws {
         func cell(_ name: String, _ point: String, _ series: String) throws -> ExperimentCell {
             let experiment = try #require(Experiment.named(name))

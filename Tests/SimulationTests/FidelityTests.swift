@@ -64,18 +64,14 @@ struct FidelityTests {
 
     @Test("maximum holds, maximum attempts, other extensions and bodies are drawn, and take effect")
     func limits() {
-        var marks = Marks()
-        var extensions = 0
-        for seed in 0..<100 as Range<UInt64> {
-            if marks.contains(.lossByMaximumHold), marks.contains(.attemptsSpent), extensions > 10 { break }
-            let schedule = Schedule(random: seed, .tolerated)
-            if schedule.options.otherExtensions > 0 { extensions += 1 }
+        let schedules = (0..<60).map { Schedule(random: $0, .tolerated) }
+        func marks(_ schedule: Schedule) -> Marks {
             var world = World(schedule)
-            marks.formUnion(world.run().marks)
+            return world.run().marks
         }
-        #expect(marks.contains(.lossByMaximumHold))
-        #expect(marks.contains(.attemptsSpent))
-        #expect(extensions > 10)
+        #expect(schedules.contains { $0.options.maximumHolds > 0 && marks($0).contains(.lossByMaximumHold) })
+        #expect(schedules.contains { $0.options.maximumAttempts > 0 && marks($0).contains(.attemptsSpent) })
+        #expect(schedules.count { $0.options.otherExtensions > 0 } > 10)
     }
 
     @Test("an explanation names the settings of a client and the limits of requests")

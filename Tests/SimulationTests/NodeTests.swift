@@ -3,6 +3,7 @@ import LocalCluster
 import NodeModel
 import RedlockCore
 import RedlockRedis
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
@@ -85,9 +86,9 @@ struct NodeTests {
 
     @Test(
         "gives the same answers and expiries for thousands of random commands, with and without free memory",
-        arguments: [1, 2, 3] as [UInt64])
+        arguments: seeds(1..<4, quick: 1))
     func sameAnswers(seed: UInt64) throws {
-        let cluster = try LocalCluster(nodes: 1)
+        let cluster = try LocalCluster(nodes: 1, persistence: .none)
         let server = try BlockingClient(port: cluster.nodes[0].port)
         var random = Randomness(seed: seed, .test)
         var generator: any RandomNumberGenerator = Randomness(seed: seed, .engine)
@@ -99,7 +100,7 @@ struct NodeTests {
         func elapsed() -> Int64 { Self.wallClock() - start }
 
         var compared = 0
-        for _ in 0..<1_500 {
+        for _ in 0..<30_000 where compared < 1_500 {
             let resource = Int(random.below(3))
             let key = SimulatedNode.key(of: resource)
             let operation = Self.operation(&random)
@@ -168,7 +169,7 @@ struct NodeTests {
             }
             #expect(abs(left - realLeft) <= 10, "\(operation): \(left) ms simulated, \(realLeft) ms real")
         }
-        #expect(compared > 500, "the machine was too busy to compare anything")
+        #expect(compared == 1_500, "the machine was too busy to compare anything")
     }
 
     @Test(

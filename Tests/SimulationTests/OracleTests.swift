@@ -12,6 +12,7 @@ struct OracleTests {
         "maximum-hold-ignored", "fencing-from-clock",
     ]
 
+    /// Slow in a debug build: up to 20 worlds for each mutant.
     @Test("each mutant is killed by one of its expected oracles", arguments: quick)
     func mutant(name: String) throws {
         let mutant = try #require(Mutant.named(name))

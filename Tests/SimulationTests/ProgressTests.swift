@@ -1,4 +1,5 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
@@ -46,9 +47,10 @@ struct ProgressTests {
         #expect(try #require(outcome.worst?.message).hasPrefix("seed 3: the world used "))
     }
 
+    /// Slow in a debug build: a world for each seed and profile.
     @Test("ordinary runs use less than a tenth of the limit", arguments: Profile.allCases)
     func ordinaryWorlds(profile: Profile) {
-        for seed in 500..<501 as Range<UInt64> {
+        for seed in seeds(500..<510, quick: 1) {
             let schedule = Schedule(random: seed, profile)
             var world = World(schedule)
             let outcome = world.run()

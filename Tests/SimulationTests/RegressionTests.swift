@@ -17,6 +17,7 @@ struct RegressionTests {
         (Folder.names(in: folder) ?? []).filter { $0.hasSuffix(".json") }
     }
 
+    /// Slow in a debug build: a world for each file.
     @Test("stay fixed, and those of mutants are still noticed")
     func replay() throws {
         let files = Self.files()

@@ -1,4 +1,5 @@
 import JSONText
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
@@ -7,13 +8,17 @@ import Testing
 struct ScheduleTests {
     @Test("are unchanged by a round trip through JSON, and run the same", arguments: Profile.allCases)
     func roundTrip(profile: Profile) throws {
-        for seed in 0..<25 as Range<UInt64> {
+        for seed in seeds(0..<25, quick: 5) {
             let schedule = Schedule(random: seed, profile)
             let text = schedule.json.pretty
             let back = try Schedule(json: JSON(parsing: text))
             #expect(back == schedule, "seed \(seed)")
             #expect(back.json.pretty == text)
         }
+    }
+
+    @Test("of scenarios are unchanged by a round trip through JSON")
+    func scenariosRoundTrip() throws {
         for scenario in Scenario.all {
             #expect(try Schedule(json: JSON(parsing: scenario.schedule.json.text)) == scenario.schedule)
         }

@@ -1,4 +1,5 @@
 import JSONText
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
@@ -10,10 +11,11 @@ struct SearchTests {
         return Distance(world.run()).map { Search.Kept(schedule, $0) }
     }
 
+    /// Slow in a debug build: a world for each seed and profile.
     @Test("variants can be written as JSON and stay within their profile", arguments: Profile.allCases)
     func variants(profile: Profile) throws {
         var random = Randomness(seed: 1, .test)
-        for seed in 0..<2 as Range<UInt64> {
+        for seed in seeds(0..<20, quick: 1) {
             var schedule = Schedule(random: seed, profile)
             for _ in 0..<50 { schedule = schedule.varied(profile, &random) }
             #expect(try Schedule(json: JSON(parsing: schedule.json.text)) == schedule, "seed \(seed)")
@@ -27,7 +29,7 @@ struct SearchTests {
         }
     }
 
-    @Test("the search gets closer to a violation, and is deterministic")
+    @Test("the search gets closer to a violation, and is deterministic", .slow("it runs 24 worlds"))
     func descent() throws {
         func search() -> (Search, before: Distance?) {
             var search = Search(seed: 5, .tolerated)
@@ -46,9 +48,10 @@ struct SearchTests {
         #expect(try #require(one.nearest) <= #require(before))
     }
 
+    /// Slow in a debug build: two worlds for each seed.
     @Test("measuring the slack does not change the run")
     func slackIsSilent() {
-        for seed in 0..<3 as Range<UInt64> {
+        for seed in seeds(0..<8, quick: 2) {
             var plain = World(Schedule(random: seed, .tolerated))
             var measuring = World(Schedule(random: seed, .tolerated), measuringSlack: true)
             #expect(plain.run().hash == measuring.run().hash)

@@ -1,12 +1,14 @@
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
 
+/// Slow in a debug build: each seed is a whole world.
 @Suite("The world")
 struct WorldTests {
     @Test("repeats every draw and every event for the same schedule", arguments: Profile.allCases)
     func isDeterministic(profile: Profile) {
-        for seed in 0..<1 as Range<UInt64> {
+        for seed in seeds(0..<6, quick: 1) {
             var one = World(Schedule(random: seed, profile))
             var other = World(Schedule(random: seed, profile))
             #expect(one.run().hash == other.run().hash, "seed \(seed)")
@@ -15,7 +17,7 @@ struct WorldTests {
 
     @Test("behaves the same with and without tracing")
     func tracingChangesNothing() {
-        for seed in 0..<2 as Range<UInt64> {
+        for seed in seeds(0..<6, quick: 1) {
             var quiet = World(Schedule(random: seed, .chaos))
             var traced = World(Schedule(random: seed, .chaos), tracing: true)
             #expect(quiet.run().hash == traced.run().hash, "seed \(seed)")
@@ -26,7 +28,7 @@ struct WorldTests {
     @Test("holds with tolerated seeds, and grants locks in them")
     func smallSweep() {
         var tally = Tally()
-        for seed in 0..<10 as Range<UInt64> { Sweep.run(Schedule(random: seed, .tolerated), into: &tally) }
+        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, .tolerated), into: &tally) }
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
         // If a node forgets its numbers after its locks have expired, no lock is at fault.
@@ -37,7 +39,7 @@ struct WorldTests {
     @Test("has no violation without a broken assumption", arguments: Profile.allCases)
     func everyProfile(profile: Profile) {
         var tally = Tally()
-        for seed in 1_000..<1_002 as Range<UInt64> { Sweep.run(Schedule(random: seed, profile), into: &tally) }
+        for seed in seeds(1_000..<1_010, quick: 1) { Sweep.run(Schedule(random: seed, profile), into: &tally) }
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
     }
@@ -45,7 +47,7 @@ struct WorldTests {
     @Test("shows overlaps if assumptions are broken, and names the assumption")
     func chaosBreaks() {
         var tally = Tally()
-        for seed in 0..<10 as Range<UInt64> { Sweep.run(Schedule(random: seed, .chaos), into: &tally) }
+        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, .chaos), into: &tally) }
         #expect(!tally.inconclusive.isEmpty)
         #expect(tally.inconclusive.allSatisfy { $0.violation.excuse != nil })
     }

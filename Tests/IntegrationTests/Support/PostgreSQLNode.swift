@@ -60,15 +60,23 @@ extension PostgreSQLServer: SQLTestServer {
         switch refusal {
         case .readOnly:
             _ = try? administrate("ALTER SYSTEM SET default_transaction_read_only = on")
-            _ = try? administrate("SELECT pg_reload_conf()")
+            reloadSettings()
         case .outOfMemory, .tooFewReplicas:
             _ = try? administrate("REVOKE INSERT, UPDATE ON redlock FROM client")
         }
     }
 
+    /// `pg_reload_conf` only sends a signal. A new connection shows that the server has passed it on.
+    private func reloadSettings() {
+        func loadTime() -> String? { try? administrate("SELECT pg_conf_load_time()") }
+        guard let before = loadTime() else { return }
+        _ = try? administrate("SELECT pg_reload_conf()")
+        _ = (1...1_000).contains { _ in loadTime() != before }
+    }
+
     func accept() {
         _ = try? administrate("ALTER SYSTEM RESET ALL")
-        _ = try? administrate("SELECT pg_reload_conf()")
+        reloadSettings()
         _ = try? administrate("GRANT INSERT, UPDATE ON redlock TO client")
     }
 }

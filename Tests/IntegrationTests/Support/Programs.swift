@@ -1,4 +1,5 @@
 import ChildProcesses
+import Folders
 import Glibc
 import PosixLock
 import TestSupport
@@ -12,17 +13,16 @@ enum Programs {
     static let demo = "\(buildFolder)/redlock-demo"
     static let worker = "\(buildFolder)/LockWorker"
 
-    /// Adds --trust-durable, so that the servers of a test vote at once: each test has its own servers, just started.
+    /// Adds the options that the servers of a test need: they have just started, and a busy machine may delay them. A
+    /// test's own `--node-timeout` comes later, and wins.
     static func trustingServers(_ words: [String]) -> [String] {
-        guard !words.contains("--trust-durable") else { return words }
-        var result: [String] = []
-        for (index, word) in words.enumerated() {
-            result.append(word)
-            if index > 0, words[index - 1] == redlock, word == "run" || word == "doctor" {
-                result.append("--trust-durable")
+        zip([""] + words, words).flatMap { previous, word in
+            switch (previous, word) {
+            case (redlock, "run"): [word, "--trust-durable", "--node-timeout", "10s"]
+            case (redlock, "doctor"): [word, "--trust-durable"]
+            default: [word]
             }
         }
-        return result
     }
 
     /// The output of a program, and how it ended.
@@ -117,4 +117,9 @@ final class Conversation: Sendable {
             unread.withLock { $0 += chunk.prefix(count) }
         }
     }
+}
+
+/// Whether a process has ended. It may still wait for its parent to collect its status: some processes 1 never do that.
+func hasEnded(_ process: pid_t) -> Bool {
+    Folder.text(of: "/proc/\(process)/stat")?.contains(") Z ") ?? true
 }

@@ -29,7 +29,8 @@ enum Store: CaseIterable, Sendable, CustomTestStringConvertible {
     /// For tests of decisions, which do not depend on the store.
     static let all: [Store] = [.redis, .memory]
 
-    /// For tests of what the connections to a store do: every store of this build.
+    /// For tests of what the connections to a store do: every store of this build. With all traits such a test
+    /// takes more than 5 s, because servers of each store start for it.
     static let links = allCases
 
     #if Etcd
@@ -159,6 +160,16 @@ struct TestNodes: Sendable, RandomAccessCollection {
 
     func hasKey(_ key: String) -> Bool { values(of: key).contains { $0 != nil } }
 
+    /// Waits for the slowest node: an acquire returns when a quorum has the key.
+    func waitUntilAllHave(_ key: String) async throws {
+        try await eventually("every node has '\(key)'") { !values(of: key).contains(nil) }
+    }
+
+    /// Waits for the slowest node: a release returns when a quorum has deleted the key.
+    func waitUntilNoneHas(_ key: String) async throws {
+        try await eventually("no node has '\(key)'") { !hasKey(key) }
+    }
+
     /// Sets a key on all nodes as another client would. Returns its value.
     @discardableResult
     func occupy(_ key: String, for time: Duration) -> String {
@@ -175,11 +186,17 @@ struct TestNodes: Sendable, RandomAccessCollection {
     /// Deletes the key of a lock that a client just got, once every node has it. A slow node may set it after a quorum
     /// did. If it did so after the deletion, it would show that the other nodes lost the key.
     func takeAway(_ key: String) async throws {
-        try await eventually("every node has the key") { !values(of: key).contains(nil) }
+        try await waitUntilAllHave(key)
         delete(key)
     }
 
     // MARK: Time
+
+    /// Lets time pass until such an event has happened. A clock of the nodes stops then, however late the caller runs.
+    func passTime(until events: EventRecorder, has condition: @escaping @Sendable (Redlock.Event) -> Bool) async {
+        guard case .memory(_, let clock?) = kind else { return await events.wait(for: condition) }
+        while !events.events.contains(where: condition) { await clock.advance(by: .milliseconds(20)) }
+    }
 
     /// Runs the body while time passes. On nodes with a clock of their own, it passes as fast as this machine can let it:
     /// what takes a minute on real servers takes a moment.

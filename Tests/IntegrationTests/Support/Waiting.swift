@@ -70,11 +70,12 @@ final class EventRecorder: Sendable {
 }
 
 extension Redlock.Configuration {
-    /// Settings for servers that just started, with a node timeout so long that a busy machine does not make a healthy
+    /// Settings for servers that just started, with timeouts so long that a busy machine does not make a healthy
     /// node look faulty.
     static var patient: Self {
         var configuration = Self()
         configuration.nodeTimeout = .seconds(10)
+        configuration.connectTimeout = .seconds(10)
         configuration.trustsDurableNodes = true
         return configuration
     }
@@ -118,6 +119,16 @@ extension LocalCluster {
         nodes.map { node in
             guard case .string(let value) = node.command("GET", key) else { return nil }
             return value
+        }
+    }
+
+    /// Waits until the remaining time of a key rises on the first node.
+    func waitForExtension(of key: String) async throws {
+        var last = Duration.zero
+        try await eventually("the lock is extended") {
+            let left = RedisNode(server: nodes[0]).lifetime(of: key)
+            defer { last = left }
+            return last > .zero && left > last
         }
     }
 
