@@ -10,10 +10,10 @@ space := $(empty) $(empty)
 traits = $(subst $(space),$(comma),$(strip $(TRAITS)))
 trait_flags = $(if $(traits),--traits $(traits) --scratch-path .build-traits)
 
-# The build that is tested has every package trait, in a folder of its own: a build with other traits compiles everything
-# anew.
+# `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
+# compiles everything anew.
 every_trait = --traits TLS,PostgreSQL,MySQL,Etcd
-TESTED = $(every_trait) --scratch-path .build-traits
+TESTED = $(every_trait) --scratch-path .build-tested
 
 # The command as `make redlock` builds it.
 built = $(if $(traits),.build-traits,.build)/release/redlock
@@ -23,8 +23,11 @@ DESTDIR ?=
 export PREFIX DESTDIR
 # Without it, SwiftPM writes the package traits into each command in random order, and compiles everything anew.
 export SWIFT_DETERMINISTIC_HASHING = 1
+# The targets choose their tests. Settings of .ci/test that were left in the environment must not.
+unexport TESTS ONLY SLOW AGAIN
+MAKEFLAGS += --no-print-directory
 
-.PHONY: help agree bench check deb demo docs install test test-all test-compose test-debian13 redlock sanitize sim lint uninstall
+.PHONY: help agree bench check deb demo docs install test test-all test-rest test-compose test-debian13 redlock sanitize sim lint uninstall
 help:
 	@echo "make redlock   build the command, with the package traits whose libraries are installed"
 	@echo "make install   install the command, with manual pages and completions, below PREFIX (/usr/local)"
@@ -33,7 +36,7 @@ help:
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
 	@echo "make test      test the lock, the command and the simulator, on real servers (installs what is missing)"
-	@echo "make test-all  run all tests: also other stores, TLS, live faults, and Debian 13 if a chroot can be made"
+	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 if a chroot can be made"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside the bare wire, in one run"
@@ -60,11 +63,16 @@ test:
 	@.ci/test $(SWIFT_FLAGS)
 
 test-all:
-	@.ci/step test $(MAKE) --no-print-directory test
+	@.ci/step test $(MAKE) test
+	@$(MAKE) test-rest
+
+# What `make test-all` adds to `make test`.
+test-rest:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
-	@NEEDS=traits .ci/step packages .ci/needs
-	@TESTS=stores AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
-	@TESTS=wire SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
+	@NEEDS=traits .ci/needs
+	@TESTS=wire SLOW=yes AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
+	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
+	@ONLY='^(Integration|Redlock)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
 
 redlock:
 	@.ci/needs
@@ -73,7 +81,7 @@ redlock:
 
 # `sudo make install` often has no Swift. It installs what `make redlock` built.
 install:
-	@if command -v swift >/dev/null; then $(MAKE) --no-print-directory redlock; fi
+	@if command -v swift >/dev/null; then $(MAKE) redlock; fi
 	@.ci/packaging/install $(built)
 
 uninstall:
@@ -88,15 +96,15 @@ test-compose:
 
 # If no chroot can be made, prints one line and fails with 75. A chroot needs root, debootstrap and a source of packages.
 test-debian13:
-	@SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/debian13 redis valkey
+	@SLOW=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/debian13 redis valkey
 
 sanitize:
 	@NEEDS=traits .ci/needs
-	@.ci/test $(every_trait) --sanitize=thread --scratch-path .build/thread
-	@ASAN_OPTIONS=detect_leaks=0 .ci/test $(every_trait) --sanitize=address --scratch-path .build/address
+	@SLOW=yes .ci/test $(every_trait) --sanitize=thread --scratch-path .build/thread
+	@SLOW=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(every_trait) --sanitize=address --scratch-path .build/address
 
 lint:
-	swift format lint --strict --recursive Package.swift Sources Simulation Tests \
+	swift format lint --strict --parallel --recursive Package.swift Sources Simulation Tests \
 		$(addprefix docs/examples/service/,Package.swift Sources Tests)
 
 sim:

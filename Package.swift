@@ -248,3 +248,13 @@ let package = Package(
             swiftSettings: strict),
     ]
 )
+
+// SwiftPM builds all tests or none. These take a third of a build, and the code that they test does not depend on traits
+// or system libraries. So .ci/test leaves them out of the builds that differ only in those.
+if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {
+    let portable = [
+        "CommandSupportTests", "PrintableTextTests", "RedlockCoreTests", "RedlockDoctorTests", "RedlockTestingTests",
+        "SimulationTests",
+    ]
+    package.targets.removeAll { portable.contains($0.name) }
+}
