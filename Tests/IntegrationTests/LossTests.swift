@@ -3,7 +3,7 @@ import Redlock
 import TestSupport
 import Testing
 
-@Suite("Loss")
+@Suite("Loss", .timeLimit(.minutes(1)))
 struct LossTests {
     @Test(
         "If a majority dies, the body is cancelled before the validity ends, and the error has the votes",
@@ -41,7 +41,7 @@ struct LossTests {
         let loss = await lease.waitForLoss()
         #expect(loss?.code == .lost)
         let told = events.events.first { $0.kind == .lost }
-        #expect(told?.remaining ?? .zero > .zero)
+        #expect(told?.remaining ?? .zero > .milliseconds(3_900))
         #expect(told?.remaining ?? .zero <= .seconds(4))
         let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect([.lost, .expired].contains(error?.code))

@@ -18,6 +18,7 @@ struct OnceTests {
         }
         // The release is over when a quorum has confirmed it.
         #expect(nodes.count { $0.lifetime(of: "job") > .seconds(300) } >= 2)
+        #expect(nodes.allSatisfy { $0.lifetime(of: "job") < .seconds(620) })
         for redlock in [one, other] {
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("job", ttl: .seconds(5)) { _ in }

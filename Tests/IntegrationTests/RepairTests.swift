@@ -56,8 +56,7 @@ struct RepairTests {
         await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == nodes[1].name }
         #expect(Set(nodes.values(of: "resource")).count == 1)
         #expect(nodes[1].lifetime(of: "resource") >= lease.remaining)
-        // etcd adds a few seconds to the time of a key.
-        #expect(nodes[1].lifetime(of: "resource") <= .seconds(Store.all.contains(store) ? 30 : 34))
+        #expect(nodes[1].lifetime(of: "resource") <= .seconds(30) + store.overtime)
         await lease.release()
         await redlock.shutdown()
         #expect(!nodes.hasKey("resource"))

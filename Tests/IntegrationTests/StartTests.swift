@@ -87,9 +87,9 @@ struct StartTests {
             let lease = try await redlock.acquire("resource", ttl: .seconds(60), waitingUpTo: .seconds(60))
             program.process.signal(SIGCONT)
             try await eventually("it waits, or was stopped between its check and the start") {
-                hasCommand() || RedisNode(server: cluster.nodes[0]).subscribers(to: "resource") == 1
+                hasCommand() || hasEnded(id) || RedisNode(server: cluster.nodes[0]).subscribers(to: "resource") == 1
             }
-            let wasPastItsCheck = hasCommand()
+            let wasPastItsCheck = hasCommand() || hasEnded(id)
             await lease.release()
             await redlock.shutdown()
             let outcome = await program.finish()

@@ -44,7 +44,8 @@ struct CommandTests {
         let folder = try TemporaryFolder()
         let scenario = folder.path + "/scenario.json"
         if line.contains("SCENARIO") {
-            #expect(try Self.run(["scenario", "run", "quarantine-off", "--save", scenario]) == .exited(0))
+            #expect(
+                try Self.run(["scenario", "run", "clock-jump-forward-three-of-five", "--save", scenario]) == .exited(0))
         }
         let words = line.split(separator: " ").map { $0 == "SCENARIO" ? scenario : String($0) }
         #expect(try Self.run(words) == .exited(expected), "redlock-sim \(line)")

@@ -3,12 +3,12 @@ import Testing
 
 @testable import RedlockSimulation
 
-/// Slow in a debug build: each seed is a whole world.
+/// Slow in a debug build: each seed is a whole world. `make sim` runs many more seeds, in an optimised build.
 @Suite("The world")
 struct WorldTests {
     @Test("repeats every draw and every event for the same schedule", arguments: Profile.allCases)
     func isDeterministic(profile: Profile) {
-        for seed in seeds(0..<6, quick: 1) {
+        for seed in seeds(0..<2, quick: 1) {
             var one = World(Schedule(random: seed, profile))
             var other = World(Schedule(random: seed, profile))
             #expect(one.run().hash == other.run().hash, "seed \(seed)")
@@ -39,7 +39,7 @@ struct WorldTests {
     @Test("has no violation without a broken assumption", arguments: Profile.allCases)
     func everyProfile(profile: Profile) {
         var tally = Tally()
-        for seed in seeds(1_000..<1_010, quick: 1) { Sweep.run(Schedule(random: seed, profile), into: &tally) }
+        for seed in seeds(1_000..<1_002, quick: 1) { Sweep.run(Schedule(random: seed, profile), into: &tally) }
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
     }

@@ -40,6 +40,9 @@ enum Store: CaseIterable, Sendable, CustomTestStringConvertible {
     static let linksButEtcd = links
     #endif
 
+    /// How much longer than asked a node keeps a key.
+    var overtime: Duration { Self.linksButEtcd.contains(self) ? .zero : .seconds(4) }
+
     var testDescription: String { "on \(self)" }
 }
 
