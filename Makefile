@@ -36,7 +36,7 @@ help:
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
 	@echo "make test      test the lock, the command and the simulator, on real servers (installs what is missing)"
-	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 if a chroot can be made"
+	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside the bare wire, in one run"
@@ -112,7 +112,10 @@ sim:
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	@sim=$(dir $(built))redlock-sim; set -e; \
 	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds 10000; \
-	"$$sim" sweep --profile fencing --first 72000000 --seeds 10000
+	"$$sim" sweep --profile fencing --first 72000000 --seeds 10000; \
+	for profile in clock amnesia chaos fencing operators rollout modes stores; do \
+		"$$sim" determinism --profile $$profile --seeds 20; \
+		"$$sim" sweep --profile $$profile --first 1000 --seeds 100 --regressions none; done
 
 agree:
 	@NEEDS=traits .ci/needs
