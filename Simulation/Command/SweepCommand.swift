@@ -92,7 +92,8 @@ enum SweepCommand {
             },
             add: { $0.add($1) })
         for seed in tally.nondeterministic.sorted().prefix(10) {
-            Console.say("seed \(seed) did not do the same twice: redlock-sim run --seed \(seed)")
+            Console.say(
+                "seed \(seed) did not do the same twice: redlock-sim run --seed \(seed) --profile \(profile.rawValue)")
         }
         Console.say(
             "\(Format.grouped(seeds)) seeds twice, \(tally.nondeterministic.count) of them not the same; "
