@@ -40,7 +40,7 @@ enum Store: CaseIterable, Sendable, CustomTestStringConvertible {
     static let linksButEtcd = links
     #endif
 
-    /// How much longer than asked a node keeps a key.
+    /// How much longer than asked a node keeps a key. Of mixed nodes, the fourth is an etcd and differs.
     var overtime: Duration { Self.linksButEtcd.contains(self) ? .zero : .seconds(4) }
 
     var testDescription: String { "on \(self)" }
@@ -198,7 +198,9 @@ struct TestNodes: Sendable, RandomAccessCollection {
     /// Lets time pass until such an event has happened. A clock of the nodes stops then, however late the caller runs.
     func passTime(until events: EventRecorder, has condition: @escaping @Sendable (Redlock.Event) -> Bool) async {
         guard case .memory(_, let clock?) = kind else { return await events.wait(for: condition) }
-        while !events.events.contains(where: condition) { await clock.advance(by: .milliseconds(20)) }
+        while !Task.isCancelled, !events.events.contains(where: condition) {
+            await clock.advance(by: .milliseconds(20))
+        }
     }
 
     /// Runs the body while time passes. On nodes with a clock of their own, it passes as fast as this machine can let it:
