@@ -81,7 +81,7 @@ let package = Package(
         .target(
             name: "Redlock",
             dependencies: [
-                "RedlockCore", "RedlockRedis", "PosixLock",
+                "RedlockCore", "RedlockRedis", "PosixLock", "PrintableText",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
                 .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
             ],
@@ -109,7 +109,7 @@ let package = Package(
         // What happens between fork and exec, and the words of the command line.
         .target(name: "CProcess"),
         // Programs started and waited for by process id.
-        .target(name: "ChildProcesses", dependencies: ["CProcess", "PrintableText"], swiftSettings: strict),
+        .target(name: "ChildProcesses", dependencies: ["CProcess", "Folders", "PrintableText"], swiftSettings: strict),
         // What both commands share: arguments, help, completion, the console.
         .target(
             name: "CommandSupport", dependencies: ["CProcess", "JSONText", "PosixLock", "PrintableText"],
@@ -257,4 +257,12 @@ if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {
         "SimulationTests",
     ]
     package.targets.removeAll { portable.contains($0.name) }
+}
+
+// For .ci/fuzz. libFuzzer has the `main`, so this target links only with it.
+if Context.environment["REDLOCK_FUZZER"] != nil {
+    package.targets.append(
+        .executableTarget(
+            name: "Fuzzer", dependencies: ["CommandSupport", "Redlock", "RedlockDoctor"], path: "Tests/Fuzzer",
+            swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
 }

@@ -27,7 +27,7 @@ package final class BlockingClient {
         do {
             let address = try NodeAddress("redis://127.0.0.1:\(port)")
             connection = try BlockingConnection(
-                to: address, until: BootClock.nanoseconds + Self.patience, boundsReplies: false)
+                to: address, until: BootClock.nanoseconds + Self.patience, expecting: .anything)
         } catch {
             throw ConnectError()
         }

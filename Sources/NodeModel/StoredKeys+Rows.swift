@@ -35,6 +35,9 @@ extension StoredKeys {
             if case .permit(let slot, let count) = command.mode { (.permits(count), .permit(slot)) } else {
                 (.readers, .reader)
             }
+        if case .permit(let slot, let count) = command.mode, slot >= count {
+            return (.error("ERR no such permit"), .nothing)
+        }
         if let current, current.form != .rows(heading), !(defects.readersIgnoreWriters && current.form == .lock) {
             return (refusal(of: command, current, role, wall), .nothing)
         }

@@ -330,6 +330,10 @@ extension StoredKeys {
         case .announce: return (.integer(Int64(subscribers)), .nothing)
         case .release: return release(command, resource, current, subscribers: subscribers)
         case .read(let facet): return (read(facet, command.key, resource, current, wall, subscribers), .nothing)
+        case .leave(.marker, 0):
+            guard current?.form == .marker, current?.token == command.token else { return (.integer(0), .nothing) }
+            forget(resource)
+            return (.integer(1), .left)
         case .leave(let remains, let milliseconds): return leave(remains, entry(milliseconds), resource, current)
         case .readClock, .look: preconditionFailure("answered elsewhere: it has no key")
         }

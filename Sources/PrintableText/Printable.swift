@@ -22,6 +22,12 @@ extension StringProtocol {
         }
         return text
     }
+
+    /// The ``printable`` text, cut after this many scalars. A count of characters would be no limit: each can have any length.
+    package func excerpt(_ limit: Int = 300) -> String {
+        let head = String(String.UnicodeScalarView(unicodeScalars.prefix(limit)))
+        return head.printable + (head.utf8.count < utf8.count ? "…" : "")
+    }
 }
 
 extension Unicode.Scalar {

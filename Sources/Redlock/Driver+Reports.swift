@@ -59,6 +59,7 @@ extension Driver {
             event?.remaining = retryAt.map(until)
             event?.waited = Duration(waited)
             event?.reason = refusal.message
+            event?.code = refusal.reason.code
         case .granted(let lock, let grant, let token, let waited):
             event = about(.acquired, lock, grant.tally.votes)
             event?.lease = Lease.id(of: token)

@@ -20,8 +20,9 @@ final class Driver: @unchecked Sendable {
         case health(Answering<Health>)
         /// The first observer was added, or the last one removed.
         case observersChanged
-        /// Releases, and has the nodes remember for this time that the work is done.
-        case finish(LockID, Nanoseconds)
+        case beginWork(LockID)
+        /// Releases. If the work is done, the nodes remember that for this time.
+        case finish(LockID, WorkEnd, Nanoseconds)
         /// Resumes the caller after all earlier messages are handled.
         case afterEarlier(Suspension)
         case shutdown(Suspension?)
@@ -82,13 +83,13 @@ final class Driver: @unchecked Sendable {
     /// - Parameter nodes: The nodes' names in messages, in the order of the links.
     init(
         _ links: any NodeLinks, nodes: [String], loop: EventLoop, _ parameters: Parameters, defect: Defect?,
-        observers: [@Sendable (Redlock.Event) -> Void]
+        observers: Observers
     ) {
         self.links = links
         self.nodes = nodes
         self.loop = loop
         clock = MonotonicClock(loop.time)
-        self.observers = Observers(observers)
+        self.observers = observers
         core = DriverCore(parameters, defect: defect, time: loop.time)
     }
 
@@ -97,7 +98,11 @@ final class Driver: @unchecked Sendable {
         try loop.start(
             onTimer: { self.timerFired() },
             onTurn: { self.takeTurn() })
-        loop.perform { self.handle(.start) }
+        observers.attach(self)
+        loop.perform {
+            self.core.engine.reports = !self.observers.isEmpty
+            self.handle(.start)
+        }
     }
 
     /// Posts a message, from any thread. Messages that gather while another thread works are handled in one turn,
@@ -173,8 +178,10 @@ extension Driver {
         case .observersChanged:
             core.engine.reports = !observers.isEmpty
             return nil
-        case .finish(let lock, let memory):
-            return .finish(lock, remembered: memory)
+        case .beginWork(let lock):
+            return .beginWork(lock)
+        case .finish(let lock, let end, let memory):
+            return .finish(lock, end, remembered: memory)
         case .afterEarlier(let caller):
             caller.resume()
             return nil
@@ -338,7 +345,7 @@ extension Driver {
                 RedlockError(
                     .lost, loss.message, resource: client.resource, votes: votes(loss.votes, after: loss.pause)))
         case .remembered(let lock, let nodes, let isQuorum):
-            clients[lock]?.lease?.remembered(by: nodes.count, isQuorum: isQuorum)
+            clients[lock]?.lease?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
         case .released(let lock):
             clients.remove(lock)?.lease?.released()
         case .detached(let lock, let isForgotten):

@@ -117,6 +117,8 @@ extension Redlock {
         public var pause: Duration?
         /// The reason in words; empty if there is nothing to say.
         public var reason = ""
+        /// Why the attempt failed, in ``Kind/retry`` and ``Kind/refused``.
+        package var code: RedlockError.Code?
 
         /// Creates an event with only a kind, for tests of observers. Set the other properties as the kind has them.
         public init(kind: Kind) {

@@ -179,10 +179,15 @@ extension Lease {
 
     /// Releases the lock on all nodes. Returns when a quorum confirmed the release, or when the node timeout has
     /// passed. It never fails, even if the lease is over or was released before. Cancellation does not stop it.
-    public func release() async {
+    ///
+    /// If the release has to leave the rest of a minimum hold, it is repeated until a quorum has that, for one ttl at most.
+    public func release() async { await release(by: .release(lock)) }
+
+    @inline(__always)
+    func release(by message: Driver.Message) async {
         await Suspension.wait { caller in
             switch state.beginRelease(of: caller) {
-            case .begun: redlock.driver.post(.release(lock))
+            case .begun: redlock.driver.post(message)
             case .underWay: break
             case .over: caller.resume()
             }

@@ -12,9 +12,8 @@ struct LeaseState: Sendable {
         var isDoubted = false
         var isReleased = false
         var releaseBegun = false
-        /// How many nodes are known to remember that the work is done.
-        var rememberers = 0
-        var isRememberedByQuorum = false
+        /// How many nodes are known to keep what the release left; nil if it was to leave nothing.
+        var remembered: (count: UInt8, isQuorum: Bool)?
         /// The first caller that waits for the end of the release. Usually it is the only one, and then the array
         /// below allocates no memory.
         var releasing: Suspension?
@@ -140,13 +139,6 @@ extension LeaseState {
         }
         for caller in callers { caller.resume() }
         for handler in handlers { handler.tell(loss) }
-    }
-
-    func remembered(by count: Int, isQuorum: Bool) {
-        withLock { state in
-            state.rememberers = count
-            state.isRememberedByQuorum = isQuorum
-        }
     }
 
     func released() {

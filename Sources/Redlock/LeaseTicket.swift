@@ -1,8 +1,11 @@
+internal import PrintableText
 internal import RedlockCore
 
 /// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:extendingItself:)``.
 ///
-/// It is one word of text: `redlock1.TOKEN.TTL.FENCING.RESOURCE`, the ttl in milliseconds and the resource in hexadecimal digits.
+/// It is one word of text: `redlock1.TOKEN.TTL.FENCING.RESOURCE.PREFIX.NODES`. The ttl is in milliseconds; the resource, the key
+/// prefix and a digest of each node's address are in hexadecimal digits.
+///
 /// **Whoever has it, and may write to the nodes, can end the lease.** Give it to one process only: two that adopt it both hold the
 /// lock.
 public struct LeaseTicket: Hashable, Sendable {
@@ -13,12 +16,18 @@ public struct LeaseTicket: Hashable, Sendable {
     /// The fencing token of the lease; nil for none.
     public let fencingToken: Int64?
     let token: Token
+    /// Nil in a ticket that ends after the resource.
+    let origin: TicketOrigin?
 
-    init(_ lease: Lease) {
+    /// The key prefix of the client that made the ticket; nil if it is not known.
+    package var keyPrefix: [UInt8]? { origin?.keyPrefix }
+
+    package init(_ lease: Lease) {
         resource = lease.resource
         ttl = Duration(lease.ttl)
         fencingToken = lease.fencingToken
         token = lease.token
+        origin = TicketOrigin(lease.redlock)
     }
 }
 
@@ -27,16 +36,18 @@ extension LeaseTicket: LosslessStringConvertible {
 
     /// The ticket as one word.
     public var description: String {
-        let name = resource.bytes.map { ($0 < 0x10 ? "0" : "") + String($0, radix: 16) }.joined()
         let milliseconds = Int64(ttl / .milliseconds(1))
-        return [Self.mark, token.description, String(milliseconds), fencingToken.map(String.init) ?? "-", name]
-            .joined(separator: ".")
+        let lease = [
+            token.description, String(milliseconds), fencingToken.map(String.init) ?? "-", Self.digits(resource.bytes),
+        ]
+        let place = origin.map { [Self.digits($0.keyPrefix), $0.nodesText] } ?? []
+        return ([Self.mark] + lease + place).joined(separator: ".")
     }
 
     /// Reads a ticket; nil if the text is none.
     public init?(_ description: String) {
         let parts = description.split(separator: ".", omittingEmptySubsequences: false)
-        guard parts.count == 5, parts[0] == Self.mark, let token = Token([UInt8](parts[1].utf8)),
+        guard [5, 7].contains(parts.count), parts[0] == Self.mark, let token = Token([UInt8](parts[1].utf8)),
             let milliseconds = Int64(parts[2]), milliseconds > 0,
             .milliseconds(milliseconds) <= Redlock.Configuration.longestTTL,
             let name = Self.bytes(parts[4]), !name.isEmpty
@@ -47,9 +58,17 @@ extension LeaseTicket: LosslessStringConvertible {
             guard let number = Int64(parts[3]), number > 0 else { return nil }
             fencingToken = number
         }
+        origin =
+            parts.count == 5 ? nil : Self.bytes(parts[5]).flatMap { TicketOrigin(keyPrefix: $0, nodesText: parts[6]) }
+        guard parts.count == 5 || origin != nil else { return nil }
+        guard name.count + (origin?.keyPrefix.count ?? 0) <= Limits.resourceBytes else { return nil }
         self.token = token
         ttl = .milliseconds(milliseconds)
         resource = Resource(bytes: name)
+    }
+
+    private static func digits(_ bytes: [UInt8]) -> String {
+        bytes.map { ($0 < 0x10 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
     private static func bytes(_ digits: Substring) -> [UInt8]? {
@@ -99,6 +118,11 @@ extension Lease {
                 .invalidArgument, "only an exclusive lock of one resource can be handed on", resource: resource)
         }
         try await extend()
+        return try await detachWithoutExtension()
+    }
+
+    /// Ends a lease here that was granted just now, and leaves the lock held.
+    package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
         let answering = Answering<Bool>()
         guard await answering.wait({ redlock.driver.post(.detach(lock, answering)) }) else {
             throw loss ?? RedlockError(.released, "the lease was released", resource: resource)
@@ -118,9 +142,10 @@ extension Redlock {
     ///   - ticket: What ``Lease/detach()`` returned.
     ///   - extendingItself: Whether the lease is extended by itself until it is released.
     /// - Throws: ``RedlockError`` with the code `lost` if the lease is over, with `unavailable` if too few nodes answered, or with
-    ///   `expired`, `shutDown` or `invalidArgument`.
+    ///   `expired` or `shutDown`; with `invalidArgument` if the ticket has another key prefix, or needs a larger quorum.
     public func adopt(_ ticket: LeaseTicket, extendingItself: Bool = false) async throws(RedlockError) -> Lease {
         let key = try configuration.key(of: ticket.resource)
+        try checkOrigin(of: ticket)
         try configuration.checkTTL(ticket.ttl, ticket.resource)
         let request = LockRequest(of: ticket.resource, ttl: Nanoseconds(ticket.ttl), for: self)
         let details = AcquireRequest(
@@ -137,6 +162,56 @@ extension Redlock {
             throw RedlockError(
                 .lost, "the lease of this ticket is over: it has expired, or was released", resource: ticket.resource,
                 votes: error.votes)
+        }
+    }
+
+    /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's token.
+    ///
+    /// It never extends the lock, and nodes in quarantine count. It uses the ticket's key prefix. It takes two node timeouts
+    /// at most, and can be repeated.
+    ///
+    /// - Returns: How many nodes deleted the key; 0 if the lock was released before, or has expired.
+    /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key is gone.
+    @discardableResult
+    public func release(_ ticket: LeaseTicket) async throws(RedlockError) -> Int {
+        let origin = ticket.origin ?? TicketOrigin(self)
+        let key = origin.keyPrefix + ticket.resource.bytes
+        let looks = await look(at: [key])[0]
+        let votes = zip(await survey(.release(key: key, ticket.token)), looks).map { answers, look -> Vote in
+            if let reply = answers.replies.first { return reply.vote(on: .release) }
+            // The look knows why there is no connection.
+            if case .failure(let failure) = look { return .failed(failure.vote) }
+            return .failed(answers.failure ?? .timedOut)
+        }
+        let deleted = votes.count { $0 == .granted }
+        let confirming = zip(databases, votes).filter { $1 == .granted || $1 == .missing }.map(\.0)
+        guard origin.isFreed(by: confirming, deleted: deleted) else {
+            throw RedlockError(
+                .unavailable,
+                "too few of the ticket's nodes confirmed the release; the lock may last for the rest of its ttl",
+                resource: ticket.resource, votes: driver.votes(votes))
+        }
+        return deleted
+    }
+
+    /// Whether the ticket was made with another list of nodes, or with other names for them.
+    package func hasOtherNodes(than ticket: LeaseTicket) -> Bool {
+        ticket.origin.map { $0.lists != TicketOrigin(self).lists } ?? false
+    }
+
+    private func checkOrigin(of ticket: LeaseTicket) throws(RedlockError) {
+        guard let origin = ticket.origin else { return }
+        guard origin.keyPrefix == configuration.keyPrefixBytes else {
+            throw RedlockError(
+                .invalidArgument,
+                "the ticket was made with the key prefix '\(origin.keyPrefix.printable)'; use the same",
+                resource: ticket.resource)
+        }
+        guard quorum >= origin.leastQuorum else {
+            throw RedlockError(
+                .invalidArgument,
+                "the ticket needs a quorum of \(origin.leastQuorum) nodes, and these have one of \(quorum); use the same nodes",
+                resource: ticket.resource)
         }
     }
 }

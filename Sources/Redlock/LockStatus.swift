@@ -1,3 +1,4 @@
+internal import PrintableText
 internal import RedlockCore
 
 /// Who holds a lock, since when and for how long, as its nodes say it; see ``Redlock/status(of:)-(Resource)``.
@@ -25,6 +26,8 @@ public struct LockStatus: Hashable, Sendable {
         public static let leftover = State(rawValue: "leftover")
         /// Nobody holds the lock, and nobody can acquire it until keys expire: several attempts share the nodes.
         public static let split = State(rawValue: "split")
+        /// Nobody holds the lock. A writer can acquire it, but readers are refused, because a writer waits or did so a moment ago.
+        public static let reserved = State(rawValue: "reserved")
         /// Too few nodes answered.
         public static let unclear = State(rawValue: "unclear")
     }
@@ -53,9 +56,12 @@ public struct LockStatus: Hashable, Sendable {
 
     /// A client that has keys.
     public struct Owner: Hashable, Sendable {
-        /// The token of the lease: 40 hexadecimal digits. For a client of another library, all that it stores.
+        /// The token of the lease: 40 hexadecimal digits. For a client of another library, the first 128 bytes that it stores.
         public let token: String
-        /// How the client names itself (``Redlock/Configuration/holder``); empty if it does not.
+        /// How the client names itself (``Redlock/Configuration/holder``); empty if it does not. It is cut after 128 bytes.
+        ///
+        /// Anybody who may write to the nodes can put any characters here, and into a foreign ``token``. ``description`` escapes
+        /// them.
         public let name: String
         /// Whether the value is none of this library's.
         public let isForeign: Bool
@@ -65,7 +71,7 @@ public struct LockStatus: Hashable, Sendable {
     public struct Node: Hashable, Sendable {
         /// The endpoint, without user and password.
         public let node: String
-        /// Whose key the node has: several for readers and permits; empty for no key.
+        /// Whose key the node has: several for readers and permits, or the writers that wait if no reader is left; empty for no key.
         public let owners: [Owner]
         /// The first of them; nil for no key.
         public var owner: Owner? { owners.first }
@@ -85,7 +91,7 @@ public struct LockStatus: Hashable, Sendable {
     public let resource: Resource
     /// What the nodes say together.
     public let state: State
-    /// The holder; in the states `leftover`, `split` and `unclear`, the client with keys on most nodes.
+    /// The holder; in the states `leftover`, `split` and `unclear`, the client with keys on most nodes; in `reserved`, a writer.
     public let owner: Owner?
     /// Everybody who holds the lock, beside each other if it is for readers or has permits. Empty if nobody does.
     public let holders: [Owner]
@@ -100,8 +106,11 @@ public struct LockStatus: Hashable, Sendable {
     ///
     /// - `held`: until a quorum of keys is gone. The holder's own validity ends a little earlier.
     /// - `split`: until somebody can acquire the lock.
-    /// - `leftover`: until the last key is gone.
+    /// - `reserved`: until a reader can.
+    /// - `leftover`: until the last key of ``owner`` is gone.
     public let remaining: Duration?
+    /// Whether new readers are refused because a writer waits, or did so within the last 3 s.
+    public let hasWaitingWriter: Bool
     /// Each node, in the order of the list.
     public let nodes: [Node]
 
@@ -132,6 +141,7 @@ extension LockStatus {
             case .free: .free
             case .leftover: .leftover
             case .split: .split
+            case .reserved: .reserved
             case .unclear: .unclear
             }
         owner = report.value.map { Owner($0) }
@@ -143,13 +153,15 @@ extension LockStatus {
             case .done: (.done, nil)
             case .lock, .other, nil: (.exclusive, nil)
             }
+        hasWaitingWriter = report.hasWaitingWriter
         self.keys = report.nodes.count
         remaining = report.state == .free || report.state == .unclear ? nil : Self.duration(report.remaining)
         nodes = zip(keys, names.indices).map { key, index in
             switch key {
             case .success(let key):
                 Node(
-                    node: names[index], owners: (key.value?.holders ?? []).map { Owner($0) },
+                    node: names[index],
+                    owners: (key.value.map { $0.holders.isEmpty ? $0.writers : $0.holders } ?? []).map { Owner($0) },
                     remaining: key.value == nil ? nil : Self.duration(key.remaining), fencingToken: key.fencingNumber,
                     waiting: key.subscribers, revision: key.revision, failure: nil)
             case .failure(let error):
@@ -157,15 +169,6 @@ extension LockStatus {
                     node: names[index], owners: [], remaining: nil, fencingToken: nil, waiting: nil, revision: nil,
                     failure: vote(error.vote, index))
             }
-        }
-    }
-
-    /// The mode of a release of this kind of lock.
-    var mode: Mode {
-        switch kind {
-        case .shared: .shared
-        case .permits: .permit(slot: 0, of: UInt16(clamping: permits ?? 0))
-        default: .exclusive
         }
     }
 
@@ -177,7 +180,7 @@ extension LockStatus.Owner {
         switch value {
         case .lock(let token, let label), .done(let token, let label):
             self.init(token: token.description, name: label, isForeign: false)
-        case .other(let bytes): self.init(token: Resource(bytes: bytes).description, name: "", isForeign: true)
+        case .other(let bytes): self.init(token: StoredValue.cut(bytes), name: "", isForeign: true)
         case .rows: preconditionFailure("it has several owners")
         }
     }
@@ -188,8 +191,9 @@ extension LockStatus.Owner {
 extension LockStatus.Owner: CustomStringConvertible {
     /// The name, and the first digits of the token.
     public var description: String {
-        if isForeign { return "another client (\(token))" }
-        return (name.isEmpty ? "a client without a name" : name) + " (token \(token.prefix(Self.shownDigits)))"
+        if isForeign { return "another client (\(token.printable))" }
+        return (name.isEmpty ? "a client without a name" : name.printable)
+            + " (token \(token.prefix(Self.shownDigits)))"
     }
 
     /// Digits of a token that ``Redlock/breakLock(_:token:ifHolder:)`` accepts in its place.
@@ -206,7 +210,11 @@ extension LockStatus: CustomStringConvertible {
         case .held where kind == .done:
             "the work of '\(resource)' is done, by \(who); \(of) remember it "
                 + (time ?? "for ever: the keys have no expiry")
-        case .held: "'\(resource)' is held by \(who) \(time ?? "for ever: its keys have no expiry"), on \(of)"
+        case .held:
+            "'\(resource)' is held by \(who) \(time ?? "for ever: its keys have no expiry"), on \(of)"
+                + (hasWaitingWriter ? "; a writer waits, so new readers are refused" : "")
+        case .reserved:
+            "nobody holds '\(resource)', but readers are refused \(time ?? "for ever"): a writer waits, or has just given up: \(who)"
         case .free: "'\(resource)' is free"
         case .leftover:
             "'\(resource)' is free; \(of) have a key of \(who), whose attempt is under way or has died; "

@@ -1,4 +1,4 @@
-internal import RedlockCore
+package import RedlockCore
 
 extension Redlock {
     /// Creates the instance that follows this one when the list of nodes changes, for a service that goes on without a
@@ -17,7 +17,7 @@ extension Redlock {
     /// to it any more, neither the service nor a lease.
     ///
     /// - Parameter nodes: The next list, or both lists, as in ``init(nodes:configuration:)``.
-    /// - Returns: An instance with the same configuration.
+    /// - Returns: An instance with the same configuration and the same observers.
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if a lock on the present list and one on the next need
     ///   not share a node; with `alreadyHeld` if locks are still held or waited for on the list before the present one; or
     ///   what ``init(nodes:configuration:)`` throws.
@@ -43,8 +43,26 @@ extension Redlock {
         return next
     }
 
+    /// Copies the markers and minimum holds of resources to the nodes that lack them.
+    ///
+    /// - Parameter resources: At most ``resourcesPerStatus``.
+    /// - Returns: The state of each resource afterwards.
+    package func carryOver(_ resources: [Resource], longestTTL: Duration) async throws(RedlockError) -> [CarryOver] {
+        let keys = try resources.map(configuration.key)
+        func states() async -> [CarryOver] {
+            zip(keys, await look(at: keys)).map { key, reports in
+                CarryOver(key, reports.map { try? $0.get() }, lists: lists, longestTTL: Nanoseconds(longestTTL))
+            }
+        }
+        let before = await states()
+        let commands = before.compactMap(\.command)
+        guard !commands.isEmpty else { return before }
+        _ = await survey(.send(commands))
+        return await states()
+    }
+
     /// The databases of each list.
-    private var listsOfDatabases: [Set<String>] {
+    var listsOfDatabases: [Set<String>] {
         lists.isEmpty ? [Set(databases)] : lists.map { list in Set(list.map { databases[$0] }) }
     }
 

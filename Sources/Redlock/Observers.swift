@@ -1,12 +1,18 @@
 internal import PosixLock
 
-/// The observers of one ``Redlock``. Any thread adds and removes them; events are delivered in turns of the loop.
+/// The observers of one ``Redlock``, and of those that follow it when the list of nodes changes. Any thread adds and removes
+/// them; events are delivered in turns of a loop.
 final class Observers: Sendable {
     typealias Observer = @Sendable (Redlock.Event) -> Void
 
     private struct State {
         var observers: [(id: UInt64, observer: Observer)]
         var count: UInt64
+        var sources: [Source] = []
+    }
+
+    private struct Source {
+        weak var driver: Driver?
     }
 
     private let state: Locked<State>
@@ -18,15 +24,26 @@ final class Observers: Sendable {
 
     var isEmpty: Bool { state.withLock { $0.observers.isEmpty } }
 
+    func attach(_ driver: Driver) { state.withLock { $0.sources.append(Source(driver: driver)) } }
+
     func add(_ observer: @escaping Observer) -> UInt64 {
-        state.withLock { state in
+        defer { announceChange() }
+        return state.withLock { state in
             state.count += 1
             state.observers.append((state.count, observer))
             return state.count
         }
     }
 
-    func remove(_ id: UInt64) { state.withLock { $0.observers.removeAll { $0.id == id } } }
+    func remove(_ id: UInt64) {
+        state.withLock { $0.observers.removeAll { $0.id == id } }
+        announceChange()
+    }
+
+    /// An engine makes reports only while there is an observer.
+    private func announceChange() {
+        for source in state.withLock({ $0.sources }) { source.driver?.post(.observersChanged, here: false) }
+    }
 
     /// Not under the mutex, because an observer may add or remove observers.
     func tell(_ event: Redlock.Event) {
@@ -38,22 +55,18 @@ extension Redlock {
     /// An observer that was added to a running ``Redlock``; see ``Redlock/observe(_:)``.
     public struct Observation: Sendable {
         fileprivate let id: UInt64
-        fileprivate let driver: Driver
+        fileprivate let observers: Observers
 
         /// Removes the observer. An event that is being delivered on another thread may still reach it.
-        public func cancel() {
-            driver.observers.remove(id)
-            driver.post(.observersChanged, here: false)
-        }
+        public func cancel() { observers.remove(id) }
     }
 
     /// Adds an observer of events from now on. Observers of the ``Configuration`` come first, and get all events from the start.
     ///
-    /// The rules of ``Configuration/observe(_:)`` apply. The observer stays if the returned value is dropped.
+    /// The rules of ``Configuration/observe(_:)`` apply. The observer stays if the returned value is dropped. Instances that
+    /// ``replacingNodes(with:)`` connects share their observers, and two of them may call one at the same time.
     @discardableResult
     public func observe(_ observer: @escaping @Sendable (Event) -> Void) -> Observation {
-        let id = driver.observers.add(observer)
-        driver.post(.observersChanged, here: false)
-        return Observation(id: id, driver: driver)
+        Observation(id: driver.observers.add(observer), observers: driver.observers)
     }
 }

@@ -1,15 +1,17 @@
-internal import RedlockCore
+package import RedlockCore
 
 extension Redlock {
     /// Runs `body` once for a slot, in one of the processes that call this.
     ///
     /// When `body` has returned, the nodes remember for a time that the slot is done, and every other call for the slot
-    /// returns nil. If `body` throws, or its process dies, the next process that asks runs it; one that waits does so within
-    /// the ttl.
+    /// returns nil. If too few nodes answer at that moment, the function keeps trying for one ttl, even if it is cancelled.
+    ///
+    /// The slot is not done if `body` throws, if its process dies, or if `body` returns after it was cancelled: by a loss, a
+    /// shutdown or the caller. Then the next process that asks runs it; one that waits does so within the ttl.
     ///
     /// ```swift
     /// // Twenty machines start this at three o'clock.
-    /// let slot = try Slot.nearest(every: .seconds(86_400), offset: .seconds(3 * 3_600))
+    /// let slot = try Slot.due(every: .seconds(86_400), offset: .seconds(3 * 3_600))
     /// try await redlock.once("nightly", slot: slot, ttl: .seconds(30), waitingUpTo: .seconds(3_600)) { lease in
     ///     try await report()
     /// }
@@ -27,11 +29,13 @@ extension Redlock {
     ///   - ttl: How long the lock outlives a process that dies: within ``Configuration/ttlLimits``.
     ///   - wait: How long to wait while another process runs the slot, to take over if it fails; zero or more. Default zero.
     ///   - memory: For how long the nodes remember that the slot is done: 1 s to 366 days. Default: one day. It must be
-    ///     longer than the time between the first and the last process that ask for the slot.
+    ///     longer than the time between the first and the last process that ask for the slot. The slot of a schedule is
+    ///     remembered at least until the next one is due.
     ///   - body: The work. It must heed cancellation, as in ``withLock(_:ttl:waitingUpTo:reentrant:_:)``.
     /// - Returns: The value that `body` returned; nil if the slot was done already.
     /// - Throws: The same as ``withLock(_:ttl:waitingUpTo:reentrant:_:)``, and ``RedlockError`` with the code `notRemembered`
-    ///   if `body` returned but too few nodes could be told.
+    ///   if `body` returned but no quorum took the marker. `CancellationError` if `body` returned after the caller was
+    ///   cancelled.
     @discardableResult
     public func once<Value: Sendable>(
         _ resource: Resource, slot: Slot, ttl: Duration, waitingUpTo wait: Duration = .zero,
@@ -48,7 +52,7 @@ extension Redlock {
         let name = slot.lock(of: resource)
         do {
             return try await withLock(
-                name, ttl: ttl, waitingUpTo: wait, .once, remembered: memory, body)
+                name, ttl: ttl, waitingUpTo: wait, .once, remembered: slot.memory(atLeast: memory), body)
         } catch let error as RedlockError where error.code == .alreadyDone && error.resource == name {
             return nil
         }
@@ -65,24 +69,30 @@ extension Slot {
 }
 
 extension Lease {
-    /// Releases the lock, and has the nodes remember that the work is done.
+    /// Notes that the work begins, so that a minimum hold applies.
+    package func beginWork(_ terms: Terms) {
+        if terms.minimumHold != nil { redlock.driver.post(.beginWork(lock)) }
+    }
+
+    /// Releases the lock after its work.
     ///
-    /// - Throws: ``RedlockError`` with the code `notRemembered` if no quorum of nodes is known to remember it.
-    package func finish(rememberedFor memory: Duration) async throws(RedlockError) {
-        await Suspension.wait { caller in
-            switch state.beginRelease(of: caller) {
-            case .begun: redlock.driver.post(.finish(lock, Nanoseconds(memory)))
-            case .underWay: break
-            case .over: caller.resume()
-            }
-        }
-        // Nobody remembers it if the lease was released before the work was done, for example by a shutdown.
-        let (count, isQuorum) = state.withLock { ($0.rememberers, $0.isRememberedByQuorum) }
-        guard !isQuorum else { return }
+    /// - Parameter memory: For how long the nodes remember work that is done; nil if it is not to be done once.
+    /// - Throws: Unless a quorum took the marker: the loss of the lease, or else `notRemembered` if the work is done.
+    package func finish(_ end: WorkEnd, rememberedFor memory: Duration?) async throws(RedlockError) {
+        let loss = await lossOrLapse()
+        await release(by: memory.map { .finish(lock, end, Nanoseconds($0)) } ?? .release(lock))
+        if memory != nil, state.withLock({ $0.remembered?.isQuorum }) == true { return }
+        if let loss { throw loss }
+        guard memory != nil, end == .succeeded else { return }
         throw RedlockError(
             .notRemembered,
-            "the work is done, but only \(count) of \(redlock.nodes.count) nodes are known to remember it: another process "
-                + "may do it again",
+            "the work is done, but only \(tooFewRemembering ?? 0) of \(redlock.nodes.count) nodes are known to remember it: "
+                + "another process may do it again",
             resource: resource)
+    }
+
+    /// How many nodes keep what the release left, if they are no quorum; otherwise nil.
+    package var tooFewRemembering: Int? {
+        state.withLock { $0.remembered }.flatMap { $0.isQuorum ? nil : Int($0.count) }
     }
 }

@@ -1,3 +1,4 @@
+internal import PrintableText
 internal import RedlockCore
 
 extension Redlock {
@@ -29,17 +30,19 @@ extension Redlock {
                 .invalidArgument,
                 "\(resources.count) resources are too many; ask for at most \(Self.resourcesPerStatus)")
         }
-        var keys: [[UInt8]] = []
-        for resource in resources { keys.append(try configuration.key(of: resource)) }
-        guard !keys.isEmpty else { return [] }
-        let answers = await survey(.look(keys))
-        let now = driver.clock.now()
-        return resources.indices.map { index in
-            let reports = answers.map { $0.report(onKey: index, at: now) }
-            return LockStatus(of: resources[index], reports, nodes: nodes, lists: lists) { [driver] failure, node in
+        return zip(resources, await look(at: try resources.map(configuration.key))).map { resource, reports in
+            LockStatus(of: resource, reports, nodes: nodes, lists: lists) { [driver] failure, node in
                 driver.nodeVote(.failed(failure), of: node)
             }
         }
+    }
+
+    /// What each node says about each key, or why it says nothing. It also waits for connections that are being made.
+    func look(at keys: [[UInt8]]) async -> [[Result<KeyReport, KeyReport.Failure>]] {
+        guard !keys.isEmpty else { return [] }
+        let answers = await survey(.look(keys))
+        let now = driver.clock.now()
+        return keys.indices.map { index in answers.map { $0.report(onKey: index, at: now) } }
     }
 
     func survey(_ survey: Survey) async -> [Survey.Answers] {
@@ -76,14 +79,16 @@ extension Redlock {
     /// later, and may work until then beside the next holder. A holder that had to wait for the lock learns of it at
     /// once.
     ///
+    /// It also removes one reader or one holder of a permit, ends a minimum hold, and lets a slot that is done run again.
+    ///
     /// - Parameters:
-    ///   - resource: The name of the lock.
+    ///   - resource: The name of the lock, or several that are locked together.
     ///   - digits: The token of the lease, as ``status(of:)-(Resource)`` has it, or at least its first 8 digits.
-    ///   - holder: If it is given, the lock is only taken away if the holder's name contains this text.
+    ///   - holder: If it is given, the lock is only taken away if the holder's name contains this text. Not empty.
     /// - Returns: How many nodes deleted the key; 0 if no node that answered has a key with this token. Nodes that cannot be reached
     ///   now delete it when this instance next connects to them.
     /// - Throws: ``RedlockError`` with the code `heldByAnother` if the holder has another name, or with `invalidArgument` if the
-    ///   resource or the token is no valid one, or if several tokens on the nodes begin with these digits.
+    ///   resource, the token or the holder is invalid, or if several tokens on the nodes begin with these digits.
     public func breakLock(
         _ resource: Resource, token digits: String, ifHolder holder: String? = nil
     ) async throws(RedlockError) -> Int {
@@ -95,22 +100,27 @@ extension Redlock {
                 "the token has \(Self.tokenDigits.lowerBound) to \(Self.tokenDigits.upperBound) digits, 0 to 9 and a to f",
                 resource: resource)
         }
-        let status = try await status(of: resource)
-        let owners = Set(status.nodes.flatMap(\.owners).filter { !$0.isForeign && $0.token.hasPrefix(digits) })
-        guard Set(owners.map(\.token)).count <= 1 else {
-            throw RedlockError(
-                .invalidArgument, "several tokens begin with \(digits): give all \(Self.tokenDigits.upperBound) digits",
-                resource: resource)
+        guard holder?.isEmpty != true else {
+            throw RedlockError(.invalidArgument, "the holder's name is empty; give a part of it", resource: resource)
         }
-        guard let owner = owners.first, let token = Token([UInt8](owner.token.utf8)) else { return 0 }
-        if let holder, !owner.name.contains(holder) {
-            throw RedlockError(
-                .heldByAnother, "the holder is '\(owner.name)', not '\(holder)'", resource: resource)
+        let keys = try resource.all.map(configuration.key)
+        var commands: [Command] = []
+        for (key, reports) in zip(keys, await look(at: keys)) {
+            let found: Break?
+            do {
+                found = try Break(key, reports.map { try? $0.get() }, lists: lists, digits: digits)
+            } catch {
+                throw RedlockError(
+                    .invalidArgument, "several tokens begin with \(digits): give all \(Token.digits) digits",
+                    resource: resource)
+            }
+            if let holder, let name = found?.label, !name.contains(holder) {
+                throw RedlockError(
+                    .heldByAnother, "the holder is '\(name.printable)', not '\(holder.excerpt())'", resource: resource)
+            }
+            commands += found?.commands ?? []
         }
-        let answers = await survey(.release(key: try configuration.key(of: resource), token, status.mode))
-        // The script answers 0 if the key does not hold the token.
-        return answers.count { answer in
-            if case .integer(let reply)? = answer.replies.first { reply != 0 } else { false }
-        }
+        guard !commands.isEmpty else { return 0 }
+        return await survey(.send(commands)).count { $0.replies.contains { $0.vote(on: .release) == .granted } }
     }
 }

@@ -105,7 +105,8 @@ public final class Redlock: Sendable {
             let links = links(loop)
             parameters.looks = nodes.indices.map(links.looks(at:))
             driver = Driver(
-                links, nodes: nodes, loop: loop, parameters, defect: defect, observers: configuration.observers)
+                links, nodes: nodes, loop: loop, parameters, defect: defect,
+                observers: previous?.driver.observers ?? Observers(configuration.observers))
             try driver.start()
         } catch {
             throw RedlockError(.system, error.description)
@@ -199,17 +200,22 @@ extension Redlock {
     /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled, and releases the
     /// lease.
     ///
-    /// - Parameter remembered: For how long the nodes remember that `body` has returned; nil for not at all. If they do, a
+    /// - Parameter remembered: For how long the nodes remember that `body` has succeeded; nil for not at all. If they do, a
     ///   loss of the lease does not matter any more.
     /// - Returns: Nil if the lease was over before `body` began: it did not run, and the lease is not released.
     func run<Value: Sendable>(
-        _ body: @escaping @Sendable (Lease) async throws -> Value, under lease: Lease, remembered: Duration? = nil
+        _ body: @escaping @Sendable (Lease) async throws -> Value, under lease: Lease, _ terms: Terms = Terms(),
+        remembered: Duration? = nil
     ) async throws -> Value? {
-        let work = Task { () async throws -> Value? in
+        let work = Task { () async throws -> (value: Value, end: WorkEnd)? in
             guard await lease.isValidAfterCheck() else { return nil }
-            return try await HeldLeases.$ofThisTask.withValue(HeldLeases.ofThisTask + [lease]) {
+            if terms.minimumHold != nil { try Task.checkCancellation() }
+            lease.beginWork(terms)
+            let value = try await HeldLeases.$ofThisTask.withValue(HeldLeases.ofThisTask + [lease]) {
                 try await body(lease)
             }
+            // A body that checks its lease may stop before the loss has cancelled it.
+            return (value, Task.isCancelled || remembered != nil && !lease.isValid ? .interrupted : .succeeded)
         }
         lease.state.onLoss { loss in if loss != nil { work.cancel() } }
         let outcome = await withTaskCancellationHandler {
@@ -217,17 +223,16 @@ extension Redlock {
         } onCancel: {
             work.cancel()
         }
-        if case .success(let value) = outcome {
-            guard value != nil else { return nil }
-            if let remembered {
-                try await lease.finish(rememberedFor: remembered)
-                return value
-            }
+        if case .success(nil) = outcome { return nil }
+        let end = (try? outcome.get())?.end ?? .failed
+        try await lease.finish(end, rememberedFor: remembered)
+        if remembered != nil, end == .interrupted {
+            try Task.checkCancellation()
+            throw RedlockError(
+                .notRemembered, "the lease was not valid when the work ended, so the work does not count as done",
+                resource: lease.resource)
         }
-        let loss = await lease.lossOrLapse()
-        await lease.release()
-        if let loss { throw loss }
-        return try outcome.get()
+        return try outcome.get()?.value
     }
 
     /// Acquires the lock, for callers that cannot put their work into a closure. The caller releases the lease.

@@ -1,3 +1,4 @@
+internal import PrintableText
 internal import RedlockCore
 
 /// The name of a locked resource: 1 to 1,024 bytes including the prefix. All byte values are allowed. Or 2 to 32 resources that are
@@ -89,22 +90,7 @@ extension Resource: ExpressibleByArrayLiteral {
 extension Resource: CustomStringConvertible {
     /// The name for display: bytes that are not printable ASCII or UTF-8 are shown as `\xNN`. Several names have commas between
     /// them.
-    public var description: String { names.map(Self.text).joined(separator: ", ") }
-
-    private static func text(_ bytes: [UInt8]) -> String {
-        if let text = String(validating: bytes, as: UTF8.self),
-            text.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .control })
-        {
-            return text
-        }
-        return bytes.reduce(into: "") { text, byte in
-            if (0x20..<0x7f).contains(byte) {
-                text.unicodeScalars.append(UnicodeScalar(byte))
-            } else {
-                text += "\\x" + (byte < 0x10 ? "0" : "") + String(byte, radix: 16)
-            }
-        }
-    }
+    public var description: String { names.map(\.printable).joined(separator: ", ") }
 }
 
 extension Redlock.Configuration {

@@ -1,37 +1,75 @@
+internal import RedlockCore
 internal import RedlockRedis
 
 /// The name of one run of a job that must run once, such as `2026-12-01T03:00Z`.
 ///
-/// All processes must give one run the same name. ``nearest(every:offset:)`` derives it from a schedule and the clock.
-public struct Slot: Hashable, Sendable {
+/// All processes must give one run the same name. ``due(every:offset:clockSkew:)`` and ``due(schedule:clockSkew:)`` derive it
+/// from a schedule and the clock.
+public struct Slot: Sendable {
     /// The name: part of the lock's key, after the resource and an `@`.
     public let name: String
+    /// For how long a process that starts later may still ask for this slot; zero without a schedule.
+    private(set) var lifetime = Duration.zero
 
     /// Creates a slot from its name, which must not be empty.
     public init(_ name: String) {
         self.name = name
     }
 
-    /// The lengths that a period may have: 1 s to 366 days.
-    package static let periods = Duration.seconds(1) ... .seconds(366 * 86_400)
+    /// For how long the nodes remember that the slot is done, if the caller asks for this time.
+    package func memory(atLeast time: Duration) -> Duration { max(time, lifetime) }
+}
 
-    /// The slot of a schedule whose time is nearest to this machine's wall clock.
-    ///
-    /// The times are the multiples of the period since 1970 (UTC), plus the offset. So clocks of machines that start the
-    /// job at such a time may differ by almost half a period, and the slot is still the same.
+extension Slot: Hashable, CustomStringConvertible {
+    /// Whether the names are the same.
+    public static func == (one: Slot, other: Slot) -> Bool { one.name == other.name }
+    /// Hashes the name.
+    public func hash(into hasher: inout Hasher) { hasher.combine(name) }
+    /// The name.
+    public var description: String { name }
+}
+
+// MARK: - Schedules
+
+extension Slot {
+    private static let periods = Duration.seconds(1) ... .seconds(366 * 86_400)
+    package static let clockSkews = Duration.zero ... .seconds(3_600)
+
+    /// The slot that is due now by this machine's wall clock: the last multiple of the period since 1970 (UTC), plus the
+    /// offset. A process that starts late gets the slot that it missed.
     ///
     /// - Parameters:
     ///   - period: The time from one run to the next: 1 s to 366 days.
-    ///   - offset: When the job starts within a period: from zero to less than the period. Default zero.
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if an argument is out of its range, or if it is now
-    ///   half-way between two slots, so that the next machine may find the other one.
-    public static func nearest(every period: Duration, offset: Duration = .zero) throws(RedlockError) -> Slot {
-        try nearest(every: period, offset: offset, to: .microseconds(WallClock.microseconds))
+    ///   - offset: When the job is due within a period: from zero to less than the period. Default zero.
+    ///   - clockSkew: How long before its time a slot counts as due, because this clock may be behind the one that starts the
+    ///     job: zero to 1 hour. At most half of the period counts. Default nil: 10 s, and at most a tenth of the period.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` if an argument is out of its range.
+    public static func due(
+        every period: Duration, offset: Duration = .zero, clockSkew: Duration? = nil
+    ) throws(RedlockError) -> Slot {
+        try due(every: period, offset: offset, clockSkew: clockSkew, at: WallClock.microseconds / 1_000)
     }
 
-    /// - Parameter time: The time since 1970, UTC.
-    package static func nearest(
-        every period: Duration, offset: Duration, to time: Duration
+    /// The slot that is due now by the five fields of a crontab line, such as `0 3 * * *`. Its name is the due time in UTC.
+    ///
+    /// The fields are in the time zone of this process: that of the variable `TZ`, or else the machine's. All processes must
+    /// have the same. If a change of the clock skips a fixed time of day, that time is due right after the change. If a change
+    /// repeats it, it is due the first time. A schedule whose minute or hour begins with `*` follows the clock.
+    ///
+    /// - Parameters:
+    ///   - schedule: Minute, hour, day, month and weekday as in crontab(5), or a word such as `@daily`.
+    ///   - clockSkew: As for ``due(every:offset:clockSkew:)``.
+    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the schedule is invalid or never due, if `TZ` names no
+    ///   time zone, or if the skew is out of its range.
+    public static func due(schedule: String, clockSkew: Duration? = nil) throws(RedlockError) -> Slot {
+        if let problem = LocalZone.load() { throw RedlockError(.invalidArgument, problem) }
+        return try due(
+            schedule: schedule, clockSkew: clockSkew, at: WallClock.microseconds / 1_000, in: LocalZone.offset)
+    }
+
+    /// - Parameter now: Milliseconds since 1970, here and below.
+    static func due(
+        every period: Duration, offset: Duration, clockSkew: Duration?, at now: Int64
     ) throws(RedlockError) -> Slot {
         guard periods.contains(period) else {
             throw RedlockError(.invalidArgument, "the period is \(period); it must be from 1 second to 366 days")
@@ -40,59 +78,43 @@ public struct Slot: Hashable, Sendable {
             throw RedlockError(
                 .invalidArgument, "the offset is \(offset); it must be from zero to less than the period, \(period)")
         }
-        let periods = (time - offset) / period
-        let nearest = periods.rounded()
-        guard abs(periods - nearest) <= nearestShare else {
-            let before = UTCTime(seconds: seconds(periods.rounded(.down), of: period, offset))
-            let after = UTCTime(seconds: seconds(periods.rounded(.up), of: period, offset))
-            throw RedlockError(
-                .invalidArgument,
-                "it is half-way between the slots \(before) and \(after), so another machine may take the other one; "
-                    + "add an offset to the period: the time in it at which the job starts")
+        return try due(at: now, clockSkew) {
+            DueTimes(every: milliseconds(period), offset: milliseconds(offset), at: $0)
         }
-        return Slot(UTCTime(seconds: seconds(nearest, of: period, offset)).description)
     }
 
-    /// The largest distance from a slot's time, as a share of the period.
-    private static let nearestShare = 0.45
-
-    private static func seconds(_ count: Double, of period: Duration, _ offset: Duration) -> Int64 {
-        (period * Int64(count) + offset).components.seconds
-    }
-}
-
-extension Slot: CustomStringConvertible {
-    /// The name.
-    public var description: String { name }
-}
-
-/// A time as text, like `2026-12-01T03:00Z`; with seconds if they are not zero.
-struct UTCTime: CustomStringConvertible {
-    /// Since 1970; not before.
-    let seconds: Int64
-
-    var description: String {
-        let (year, month, day) = date
-        let second = seconds - days * 86_400
-        let clock = [second / 3_600, second / 60 % 60] + (second % 60 == 0 ? [] : [second % 60])
-        let time = clock.map(Self.twoDigits).joined(separator: ":")
-        return "\(year)-\(Self.twoDigits(month))-\(Self.twoDigits(day))T\(time)Z"
+    static func due(
+        schedule text: String, clockSkew: Duration?, at now: Int64, in zone: CronSchedule.Zone
+    ) throws(RedlockError) -> Slot {
+        let schedule: CronSchedule
+        do { schedule = try CronSchedule(text) } catch { throw RedlockError(.invalidArgument, error.message) }
+        return try due(at: now, clockSkew) { schedule.times(at: $0, in: zone) }
     }
 
-    private var days: Int64 { seconds / 86_400 }
-
-    /// The date in the Gregorian calendar. Years begin in March here, so that the leap day is their last day.
-    private var date: (year: Int64, month: Int64, day: Int64) {
-        // Days since 1 March of the year 0.
-        let days = days + 719_468
-        let era = days / 146_097
-        let dayOfEra = days % 146_097
-        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let march = (5 * dayOfYear + 2) / 153
-        let month = march < 10 ? march + 3 : march - 9
-        return (era * 400 + yearOfEra + (month <= 2 ? 1 : 0), month, dayOfYear - (153 * march + 2) / 5 + 1)
+    private static func due(
+        at now: Int64, _ skew: Duration?, _ schedule: (Int64) -> DueTimes?
+    ) throws(RedlockError) -> Slot {
+        if let skew, !clockSkews.contains(skew) {
+            throw RedlockError(.invalidArgument, "the clock skew is \(skew); it must be from zero to 1 hour")
+        }
+        guard let around = schedule(now),
+            let times = around.startsEarly(at: now, skew: skew.map(milliseconds)) ? schedule(around.next) : around
+        else { throw RedlockError(.invalidArgument, "the schedule is never due: its months have no such day") }
+        var slot = Slot(name(of: times.last / 1_000))
+        // Until the next slot is due on a clock that is behind as far as may be.
+        slot.lifetime =
+            .milliseconds(times.next - now) + min(.milliseconds(times.next - times.last), clockSkews.upperBound)
+        return slot
     }
 
-    private static func twoDigits(_ number: Int64) -> String { (number < 10 ? "0" : "") + String(number) }
+    private static func milliseconds(_ time: Duration) -> Int64 { Nanoseconds(time).millisecondsRoundedUp }
+
+    /// A time since 1970 as `2026-12-01T03:00Z`; with seconds if they are not zero.
+    private static func name(of seconds: Int64) -> String {
+        func twoDigits(_ number: Int64) -> String { (number < 10 ? "0" : "") + String(number) }
+        let date = CivilDate(days: seconds / 86_400)
+        let clock = [seconds / 3_600 % 24, seconds / 60 % 60] + (seconds % 60 == 0 ? [] : [seconds % 60])
+        return
+            "\(date.year)-\(twoDigits(date.month))-\(twoDigits(date.day))T\(clock.map(twoDigits).joined(separator: ":"))Z"
+    }
 }

@@ -46,7 +46,7 @@ package struct Terms: Sendable {
 extension Redlock {
     /// Acquires the lock by the terms and runs `body`, as ``withLock(_:ttl:waitingUpTo:reentrant:_:)`` does.
     ///
-    /// - Parameter remembered: See ``run(_:under:remembered:)``.
+    /// - Parameter remembered: See ``run(_:under:_:remembered:)``.
     func withLock<Value: Sendable>(
         _ resource: Resource, ttl: Duration, waitingUpTo wait: Duration, _ terms: Terms, remembered: Duration? = nil,
         _ body: @escaping @Sendable (Lease) async throws -> Value
@@ -59,7 +59,7 @@ extension Redlock {
             } catch {
                 throw error.code == .cancelled ? CancellationError() : error as any Error
             }
-            if let value = try await run(body, under: lease, remembered: remembered) { return value }
+            if let value = try await run(body, under: lease, terms, remembered: remembered) { return value }
             try await giveUp(lease, &wait)
         }
     }
@@ -79,6 +79,9 @@ extension Redlock {
     ///     try await report()
     /// }
     /// ```
+    ///
+    /// The minimum applies once `body` has begun, even if it throws. Choose it shorter than the job's period: with the same
+    /// length, the next run finds the lock still held.
     ///
     /// If this process dies, the lock expires with its ttl. Nodes that are restarted without their data forget the rest of
     /// the time: see "Work that is done once" in docs/algorithm.md.

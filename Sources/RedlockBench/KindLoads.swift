@@ -1,5 +1,6 @@
 import PosixLock
 import Redlock
+internal import RedlockCore
 
 /// The kinds of locks that the bench compares.
 package enum LockKind: String, CaseIterable, Sendable {
@@ -83,9 +84,10 @@ private struct KindLocks: Locking {
     }
 
     func release(_ lease: Lease) async {
+        lease.beginWork(terms)
         guard kind == .once else { return await lease.release() }
         // If the nodes cannot be told, the next cycle works all the same.
-        try? await lease.finish(rememberedFor: .seconds(1))
+        try? await lease.finish(.succeeded, rememberedFor: .seconds(1))
     }
 
     private func resource(of caller: Int) -> Resource {

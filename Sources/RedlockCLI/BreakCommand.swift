@@ -5,7 +5,7 @@ import Redlock
 /// `redlock break`: takes a lock away from a holder that does not release it.
 enum BreakCommand {
     static let subcommand = Subcommand(
-        "break", operands: "RESOURCE", summary: "takes a lock away from its holder, who may still work",
+        "break", operands: "RESOURCE...", summary: "takes a lock away from its holder, who may still work",
         options: Onlooker.options + [
             .init("token", .text("TOKEN"), "the token that `redlock status` prints; required"),
             .init("if-holder", .text("TEXT"), "only if the name of the holder contains TEXT"),
@@ -14,7 +14,8 @@ enum BreakCommand {
         notes: """
             Stop the holder instead if you can: it learns of this only with its next
             extension, and works until then beside the next holder. Only the lease with
-            this token ends, never that of a successor.
+            this token ends, never that of a successor. It also removes a reader or a
+            permit, ends a minimum hold, and lets a slot that is done run again.
             When it is right: docs/holders.md, Taking a lock away.
             exit: 0 done, 1 no key has this token, 64 wrong arguments, 69 not enough
               nodes answer, 75 the holder has another name
@@ -23,19 +24,28 @@ enum BreakCommand {
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
-        guard let name = arguments.operands.first, arguments.operands.count == 1 else {
-            throw UsageError("name one resource: redlock break RESOURCE --token TOKEN")
+        guard !arguments.operands.isEmpty else {
+            throw UsageError("name a resource: redlock break RESOURCE --token TOKEN")
         }
         guard let token = arguments.value("token") else {
             throw UsageError("--token is required; `redlock status` prints it")
         }
-        let resource = Resource(bytes: name)
-        return try await Onlooker.using(arguments) { redlock in
-            let before = try await redlock.status(of: resource)
+        guard arguments.value("if-holder")?.isEmpty != true else {
+            throw UsageError("--if-holder is empty; give a part of the holder's name")
+        }
+        let resource = Resource(all: arguments.operands.map { Resource(bytes: $0) })
+        return try await Onlooker.using(arguments) { onlooker in
+            let redlock = onlooker.redlock
+            let before = try await redlock.status(of: resource.all).filter {
+                $0.nodes.contains { $0.owners.has(token) }
+            }
             let isAsked = !arguments.has("yes") && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
-            if isAsked, before.nodes.contains(where: { $0.owners.contains { $0.token.hasPrefix(token) } }) {
-                Console.complain(
-                    "\(before).\nIts holder may work on for up to a third of its ttl. Take the lock away? [y/N]")
+            if isAsked, !before.isEmpty {
+                let question =
+                    before[0].kind == .done
+                    ? "Let the work be done again?"
+                    : "Its holder may work on for up to a third of its ttl. Take the lock away?"
+                Console.complain("\(before.lines)\n\(question) [y/N]")
                 guard await isConfirmed() else {
                     Console.complain("nothing was changed")
                     return ExitCode.free
@@ -49,13 +59,16 @@ enum BreakCommand {
                 Console.complain("redlock break: \(error.message); nothing was changed")
                 return ExitCode.heldByAnother
             }
-            let after = try await redlock.status(of: resource)
-            if deleted > 0 {
-                Console.say("deleted on \(deleted) of \(after.nodes.count) nodes. Now \(after).")
+            let after = try await redlock.status(of: resource.all)
+            // Nodes may answer, and refuse the deletion.
+            let isKept = after.contains { $0.holders.has(token) }
+            if deleted > 0 || isKept {
+                Console.say("deleted on \(deleted) of \(redlock.nodes.count) nodes. Now \(after.lines)")
             } else {
-                Console.say("no node that answers has a key with this token; \(after).")
+                Console.say("no node that answers has a key with this token; \(after.lines)")
             }
-            return after.state == .unclear ? ExitCode.unavailable : deleted > 0 ? 0 : ExitCode.free
+            return isKept || after.contains { $0.state == .unclear }
+                ? ExitCode.unavailable : deleted > 0 ? 0 : ExitCode.free
         }
     }
 
@@ -64,4 +77,12 @@ enum BreakCommand {
         let answer = await Task.detached { StandardLine.read() }.value
         return ["y", "yes"].contains(answer.lowercased())
     }
+}
+
+extension [LockStatus] {
+    fileprivate var lines: String { map { "\($0)." }.joined(separator: "\n") }
+}
+
+extension [LockStatus.Owner] {
+    fileprivate func has(_ token: String) -> Bool { contains { !$0.isForeign && $0.token.hasPrefix(token) } }
 }

@@ -7,10 +7,7 @@ enum ClientOptions {
 
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
         var configuration = Redlock.Configuration()
-        let shortest = configuration.ttlLimits.lowerBound
-        if let longest = try arguments.time("max-ttl", shortest...Redlock.Configuration.longestTTL) {
-            configuration.ttlLimits = shortest...longest
-        }
+        configuration.ttlLimits = try ttlLimits(arguments)
         if let time = try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) {
             configuration.nodeTimeout = time
         }
@@ -19,6 +16,12 @@ enum ClientOptions {
         configuration.trustsDurableNodes = arguments.has("trust-durable")
         configuration.holder = try holder(arguments)
         return configuration
+    }
+
+    static func ttlLimits(_ arguments: Arguments) throws(UsageError) -> ClosedRange<Duration> {
+        let usual = Redlock.Configuration().ttlLimits
+        let longest = try arguments.time("max-ttl", usual.lowerBound...Redlock.Configuration.longestTTL)
+        return usual.lowerBound...(longest ?? usual.upperBound)
     }
 
     private static func holder(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.Holder {
@@ -49,5 +52,15 @@ enum ClientOptions {
             throw UsageError("give either --nonblock or --wait: --nonblock is the same as --wait 0s")
         }
         return arguments.has("nonblock") ? .zero : try arguments.time("wait", withoutUnit: .seconds) ?? .seconds(30)
+    }
+}
+
+extension Redlock {
+    /// Runs the body, and shuts down after it, so that releases reach the nodes before the program ends.
+    func shuttingDown(after body: () async throws -> Int32) async throws -> Int32 {
+        let outcome: Result<Int32, any Error>
+        do { outcome = .success(try await body()) } catch { outcome = .failure(error) }
+        await shutdown()
+        return try outcome.get()
     }
 }

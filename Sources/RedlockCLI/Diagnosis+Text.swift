@@ -155,7 +155,10 @@ extension Diagnosis {
 
     private static func indented(_ text: String, _ first: String) -> String {
         let margin = String(repeating: " ", count: first.count)
-        return first + Page.wrapped(text, columns - first.count).joined(separator: "\n\(margin)")
+        // Lines after the first are commands to copy, and must stay as they are.
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+        return first
+            + (Page.wrapped(lines[0], columns - first.count) + lines.dropFirst()).joined(separator: "\n\(margin)")
     }
 }
 

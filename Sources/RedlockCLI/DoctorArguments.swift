@@ -48,7 +48,7 @@ struct DoctorArguments: Sendable {
         if let bad = resources.first(where: { !(1...Limits.resourceBytes).contains($0.bytes.count) }) {
             throw UsageError("--resource has \(bad.bytes.count) bytes; it must have 1 to \(Limits.resourceBytes)")
         }
-        expected.resources = resources.map(\.description)
+        expected.resources = resources.map(\.bytes)
         expected.wallClock = WallClock.microseconds
         let interval = try arguments.time("interval", Self.intervalLimits)
         guard arguments.has("watch") || interval == nil else {

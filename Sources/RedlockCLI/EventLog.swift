@@ -1,5 +1,7 @@
+import ChildProcesses
 import CommandSupport
 import PosixLock
+import PrintableText
 import Redlock
 
 /// Events as lines on standard error, as text or as JSON.
@@ -11,27 +13,42 @@ struct EventLog: Sendable {
         case json
     }
 
-    /// How long a wait lasts before a line on a terminal says, once, what the program waits for.
+    /// How long a wait lasts before a line says, once, what the program waits for.
     private static let patience = Duration.seconds(3)
 
     private struct Wait {
-        var isOver = false
+        /// Counts the waits that have ended.
+        var number = 0
         /// The outer `redlock run` that holds the lock; nil after it was printed.
         var parent: HeldLocks.Holder?
-        /// The last failed attempt.
-        var lastRetry: Redlock.Event?
+        var notice: WaitNotice
     }
 
     let format: Format
-    private let wait = Locked(Wait())
+    private let wait: Locked<Wait>
 
-    init(format: Format) {
+    /// - Parameter isEndless: Whether the program waits for the lock without a limit.
+    init(format: Format, _ configuration: Redlock.Configuration, isEndless: Bool = false) {
         self.format = format
+        wait = Locked(
+            Wait(notice: WaitNotice(trustsDurableNodes: configuration.trustsDurableNodes, isEndless: isEndless)))
+    }
+
+    /// Creates the client whose events this prints.
+    func client(of nodes: [String], _ configuration: Redlock.Configuration) throws -> Redlock {
+        // A thread that serves a lock must not wait for the reader of standard error.
+        try Console.queue(.errors, droppedLine: { droppedLine($0) })
+        var configuration = configuration
+        configuration.observe { log($0) }
+        return try Redlock(nodes: nodes, configuration: configuration)
     }
 
     /// Prints an event. The calling thread serves the lock, so the function must not block.
     func log(_ event: Redlock.Event) {
         if event.kind == .retry { noteRetry(event) }
+        if let text = wait.withLock({ $0.notice.note(event, at: .now) }), let resource = event.resource {
+            waiting(for: resource, text)
+        }
         switch format {
         case .quiet:
             logWarning(event)
@@ -41,7 +58,7 @@ struct EventLog: Sendable {
             if event.kind != .vote, !isRepetition { Console.complain("redlock: \(Self.words("\(event)"))") }
         case .json:
             var object = JSONObject(event: event.kind.rawValue)
-            if let resource = event.resource { object.add("resource", resource.description) }
+            if let resource = event.resource { object.add("resource", resource.jsonText) }
             if let node = event.node { object.add("node", node) }
             if let lease = event.lease { object.add("lease", lease) }
             if event.attempt > 0 { object.add("attempt", event.attempt) }
@@ -60,7 +77,7 @@ struct EventLog: Sendable {
     private func logWarning(_ event: Redlock.Event) {
         switch event.kind {
         case .atRisk:
-            Console.complain("redlock: the lock is at risk: \(event.reason)\(Self.failures(event))")
+            Console.complain("redlock: the lock is at risk: \(event.reason)\(event.failures)")
         case .recovered: Console.complain("redlock: the lock is at risk no longer")
         case .sameServer:
             // The list of nodes has a mistake: the set tolerates fewer failures than it seems to.
@@ -80,12 +97,6 @@ struct EventLog: Sendable {
             guard let range = text.firstRange(of: setting.key) else { return text }
             return text[..<range.lowerBound] + setting.value + text[range.upperBound...]
         }
-    }
-
-    /// The votes other than grants, in brackets; empty if there are none.
-    private static func failures(_ event: Redlock.Event) -> String {
-        let failures = event.votes.filter { $0.kind != .granted }.map(\.description).joined(separator: "; ")
-        return failures.isEmpty ? "" : " [\(failures)]"
     }
 
     private func log(_ event: String, _ members: (inout JSONObject) -> Void) {
@@ -119,19 +130,60 @@ extension EventLog {
     @MainThread
     func beginWait(for resource: Resource, heldByParent parent: HeldLocks.Holder?) {
         wait.withLock { $0.parent = parent }
-        guard format != .json, parent == nil, Console.errorsAreWatched else { return }
+        guard parent == nil else { return }
+        ifWaitLasts {
+            let text = wait.withLock { $0.notice.reminder(isWatched: Console.errorsAreWatched, at: .now) }
+            if let text { waiting(for: resource, text) }
+        }
+    }
+
+    /// Prints a line if the nodes take long to confirm the end of the work.
+    @MainThread
+    func beginWaitForRelease(upTo limit: Duration) {
+        ifWaitLasts {
+            warning(
+                "the command has ended; waiting up to \(limit.argument) for a quorum of nodes to note that", "waiting")
+        }
+    }
+
+    @MainThread
+    private func ifWaitLasts(_ body: @escaping @Sendable () -> Void) {
+        let number = wait.withLock { $0.number }
         MainThread.start {
-            await MainThread.sleep(until: ContinuousClock.now + Self.patience)
-            let wait = self.wait.withLock { $0 }
-            guard !wait.isOver else { return }
-            let reason = wait.lastRetry.map { "\($0.reason)\(Self.failures($0))" } ?? "no quorum of nodes has answered"
-            Console.complain("redlock: waiting for '\(resource)': \(reason)")
+            await MainThread.sleep(until: .now + Self.patience)
+            if wait.withLock({ $0.number }) == number { body() }
+        }
+    }
+
+    private func waiting(for resource: Resource, _ text: String) {
+        warning("waiting for '\(resource)': \(text)", "waiting")
+    }
+
+    /// - Parameter mayLeave: Whether to name the option with which the program would not wait.
+    func waitingForGroup(_ group: Int32, _ members: [ChildProcess.Member], mayLeave: Bool) {
+        let names = members.filter { !$0.hasEnded }.map(\.description).joined(separator: ", ").excerpt(120)
+        warning(
+            "the command has ended; waiting for the rest of its process group \(group)"
+                + (names.isEmpty ? "" : ": \(names)")
+                + (mayLeave ? ". The lock is held until then, unless you use --release-at-exit" : ""),
+            "waitingForGroup")
+    }
+
+    /// What to do about an error.
+    func hint(for code: RedlockError.Code) -> String {
+        switch code {
+        case .heldByAnother: "`--wait TIME` waits longer; `-v` shows each attempt"
+        case .unavailable:
+            wait.withLock { $0.notice.advice(at: .now) }
+                ?? "`redlock doctor` reports problems of the nodes, and what to change"
+        case .expired: "the nodes answer too slowly for this lock: use a longer --ttl or closer nodes"
+        case .invalidArgument: "`redlock help run` has the details"
+        default: ""
         }
     }
 
     private func noteRetry(_ event: Redlock.Event) {
         let parent = wait.withLock { wait in
-            wait.lastRetry = event
             let isHeld = event.votes.contains { $0.kind == .heldByAnother }
             return isHeld ? wait.parent.take() : nil
         }
@@ -141,7 +193,7 @@ extension EventLog {
     }
 
     func endWait() {
-        wait.withLock { $0.isOver = true }
+        wait.withLock { $0.number += 1 }
     }
 
     func commandStarted(_ process: Int32) {
@@ -165,7 +217,7 @@ extension EventLog {
         switch format {
         case .quiet: break
         case .text: Console.complain("redlock: '\(lock)' is done already", isLast: true)
-        case .json: log("alreadyDone") { $0.add("resource", lock.description) }
+        case .json: log("alreadyDone") { $0.add("resource", lock.jsonText) }
         }
     }
 
@@ -198,6 +250,21 @@ extension EventLog {
         var object = JSONObject(event: "linesDropped")
         object.add("count", count)
         return object.text
+    }
+}
+
+extension Redlock.Event {
+    /// The votes other than grants, in brackets; empty if there are none.
+    var failures: String {
+        let failures = votes.filter { $0.kind != .granted }.map(\.description).joined(separator: "; ")
+        return failures.isEmpty ? "" : " [\(failures)]"
+    }
+}
+
+extension Resource {
+    /// The name as it is, because JSON has escapes of its own. It has none for bytes that are not UTF-8.
+    var jsonText: String {
+        all.map { String(validating: $0.bytes, as: UTF8.self) ?? $0.description }.joined(separator: ", ")
     }
 }
 

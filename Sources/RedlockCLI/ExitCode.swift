@@ -5,6 +5,7 @@ enum ExitCode {
     static let warnings: Int32 = 1
     /// Nobody holds the lock.
     static let free: Int32 = 1
+    /// Nobody holds the lock, and some clients are refused all the same.
     static let split: Int32 = 2
     static let usage = Program.usageCode
     static let unavailable: Int32 = 69
@@ -12,7 +13,7 @@ enum ExitCode {
     static let outputFailed: Int32 = 74
     static let heldByAnother: Int32 = 75
     static let lost: Int32 = 76
-    /// The slot of `--once` or `--every` is done. Test suites know this code as "skipped".
+    /// The slot of `--once`, `--every` or `--schedule` is done. Test suites know this code as "skipped".
     static let alreadyDone: Int32 = 77
     static let cannotExecute: Int32 = 126
     static let notFound: Int32 = 127

@@ -1,10 +1,11 @@
+import CProcess
 import ChildProcesses
 import Glibc
 
 /// The command and its process group. It is started once, gets signals, and is waited for.
 @MainThread
 final class Job {
-    struct StartError: Error {
+    struct StartError: Error, CustomStringConvertible {
         let cause: ChildProcess.SpawnError
 
         var description: String { cause.description }
@@ -22,8 +23,21 @@ final class Job {
         let command: [[UInt8]]
         /// The time from SIGTERM to SIGKILL, if the lock is lost.
         let grace: Duration
-        /// Whether the kernel kills the command when this program is killed.
+        /// Whether the kernel kills the command's group when this program is killed.
         let diesWithParent: Bool
+        let rest: Rest
+        /// Whether the command must not learn the nodes and their passwords.
+        let hidesNodes: Bool
+    }
+
+    /// What becomes of the other processes of the group when the command has ended.
+    enum Rest: Sendable {
+        /// They work on, under the lock.
+        case awaited
+        /// They get SIGTERM, and SIGKILL after the grace period.
+        case ended
+        /// They work on, without the lock.
+        case left
     }
 
     /// How the command ended.
@@ -34,6 +48,14 @@ final class Job {
         let terminalSignal: TerminalSignal?
         /// How the command was ended because the lock was lost; nil if it ran to its end.
         let ending: Ending?
+        /// The signals that asked the command to end: HUP, INT, QUIT and TERM.
+        let requests: Set<Int32>
+        /// Those of them that it heeded: it died of the signal, or ended right after it.
+        let heeded: Set<Int32>
+
+        /// The signal because of which the work may be incomplete. Many programs only print their threads on QUIT.
+        var interruption: Int32? { requests.subtracting([SIGQUIT]).union(heeded).max() }
+        var wasEndedByUser: Bool { terminalSignal != nil || !heeded.isDisjoint(with: [SIGINT, SIGQUIT]) }
     }
 
     struct TerminalSignal: Sendable {
@@ -46,8 +68,6 @@ final class Job {
     /// The attempt to end the command because the lock is lost.
     struct Ending: Sendable {
         let start: ContinuousClock.Instant
-        /// The end of the grace period.
-        let deadline: ContinuousClock.Instant
         /// The processes that could not be ended, because this user may not signal them.
         var notPermitted = Spared.nobody
     }
@@ -66,20 +86,31 @@ final class Job {
         case waiting
         /// Next state: `ended`.
         case running(ChildProcess)
+        /// The rest of the group may run on. Next state: `over`.
         case ended(ChildProcess, ChildProcess.Status)
+        case over
     }
 
     /// The environment variable with the command's fencing token.
     static let fencingVariable = "REDLOCK_FENCING_TOKEN"
     /// The interval at which the command's group is checked after the command itself has ended. Nothing reports the
     /// end of the group's other members.
-    private static let groupInterval = Duration.milliseconds(10)
+    private static let groupInterval = Duration.milliseconds(20)
+    /// How long the rest of the group may run before a line says so. Then its members are read at this interval.
+    private static let groupPatience = Duration.seconds(3)
+    /// If the command ends within this time after a signal, it counts as ended by the signal.
+    private static let reactionTime = Duration.seconds(1)
+    private static let requestsToEnd = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
 
     private let settings: Settings
     private let log: EventLog
     private let terminal = ControllingTerminal()
     private var state = State.waiting
     private var ending: Ending?
+    /// When the rest of the group gets SIGKILL; nil if it may run on.
+    private var killTime: ContinuousClock.Instant?
+    /// When each of ``requestsToEnd`` was last passed on.
+    private var requests: [Int32: ContinuousClock.Instant] = [:]
     /// The caller that is resumed when the command has ended.
     private var waiting: CheckedContinuation<Void, Never>?
     /// This program was asked to stop, and waits for the command to stop.
@@ -98,23 +129,36 @@ final class Job {
         guard case .running(let child) = state else { return nil }
         return child
     }
+
+    /// The command, while processes of its group may run.
+    private var leader: ChildProcess? {
+        switch state {
+        case .running(let child), .ended(let child, _): child
+        case .waiting, .over: nil
+        }
+    }
+
+    var hasStarted: Bool { if case .waiting = state { false } else { true } }
+    var isOver: Bool { if case .over = state { true } else { false } }
 }
 
 // MARK: - Running
 
 extension Job {
-    /// Starts the command and waits until it has ended. If the lock is lost meanwhile, it waits until the whole group
-    /// has ended or the grace period is over.
+    /// Starts the command and waits until it has ended, and then for the rest of its group.
     ///
     /// - Parameters:
     ///   - environment: Variables for the command, in addition to this program's own.
     ///   - isHeld: Whether the lock is held. It is called right before the start.
     /// - Throws: ``StartError``; ``LockIsOver``; `CancellationError` if a signal came before the start.
     func run(environment: [[UInt8]], ifHeld isHeld: () -> Bool) async throws -> Outcome {
-        // The signal came while the lock was granted, so it was meant for this program.
+        // A signal that came with the grant was meant for this program.
+        MainLoop.shared.takePendingSignals()
         if signalBeforeStart != nil { throw CancellationError() }
         guard isHeld() else { throw LockIsOver() }
         let child = try start(environment)
+        let tether = settings.diesWithParent ? cprocess_tether(child.id) : nil
+        defer { if let tether { cprocess_untether(tether) } }
         log.commandStarted(child.id)
         await withCheckedContinuation { continuation in
             waiting = continuation
@@ -131,9 +175,12 @@ extension Job {
         conditions.family = .ownGroup
         conditions.environment = environment
         // An inherited fencing token belongs to another lock.
-        conditions.withoutVariables = [Self.fencingVariable]
+        conditions.withoutVariables = [Self.fencingVariable] + (settings.hidesNodes ? [Nodes.variable] : [])
         conditions.signals = RedlockCommand.start.inherited
         conditions.deathSignal = settings.diesWithParent ? SIGKILL : nil
+        if settings.hidesNodes { cprocess_hide_memory() }
+        // Process 1 of a container may never collect the status of an orphan, which then stays in the group.
+        cprocess_adopt_orphans()
         do throws(ChildProcess.SpawnError) {
             let child = try ChildProcess(settings.command, conditions)
             state = .running(child)
@@ -144,6 +191,8 @@ extension Job {
     }
 
     private func finish(_ child: ChildProcess, _ status: ChildProcess.Status) async -> Outcome {
+        // A service manager signals all processes at once, and the command may be quicker than this program.
+        MainLoop.shared.takePendingSignals()
         let terminalSignal = terminalSignal(that: status, child)
         terminal.takeBack(from: child.id)
         let code =
@@ -157,8 +206,24 @@ extension Job {
             log.warning("the command has ended, and its exit code is not known", "exitCodeUnknown")
         }
         log.commandEnded(exitCode: code)
-        if let ending { await endGroup(of: child, until: ending.deadline) }
-        return Outcome(exitCode: code, terminalSignal: terminalSignal, ending: ending)
+        let end = ContinuousClock.now
+        var heeded: Set<Int32> {
+            Set(requests.filter { code == ExitCode.signal($0.key) || end - $0.value < Self.reactionTime }.keys)
+        }
+        if settings.rest == .ended, ending == nil { killTime = end + settings.grace }
+        // A shell starts its background processes with INT and QUIT ignored.
+        let isInterrupted = terminalSignal != nil || !heeded.isDisjoint(with: [SIGINT, SIGQUIT])
+        if ending == nil, settings.rest == .ended || settings.rest == .awaited && isInterrupted,
+            !heeded.contains(SIGTERM)
+        {
+            terminateRest(of: child)
+        }
+        if settings.rest != .left || ending != nil { await waitForRest(of: child) }
+        MainLoop.shared.takePendingSignals()
+        state = .over
+        return Outcome(
+            exitCode: code, terminalSignal: terminalSignal, ending: ending, requests: Set(requests.keys), heeded: heeded
+        )
     }
 
     private func terminalSignal(that ended: ChildProcess.Status, _ child: ChildProcess) -> TerminalSignal? {
@@ -176,9 +241,15 @@ extension Job {
     ///
     /// - Parameter loss: The reason for the loss. It is printed at once if the command cannot be ended.
     func endBecauseLost(_ loss: String) {
-        guard let child = runningChild, ending == nil else { return }
+        // If this program was paused, the work may have ended by itself meanwhile.
+        childChanged()
+        guard let child = leader, ending == nil, runningChild != nil || settings.rest != .left && child.hasGroup else {
+            return
+        }
         let now = ContinuousClock.now
-        ending = Ending(start: now, deadline: now + settings.grace)
+        ending = Ending(start: now)
+        killTime = killTime ?? now + settings.grace
+        guard runningChild != nil else { return terminateRest(of: child) }
         signalForEnding(SIGTERM, child, loss)
         // A stopped process does not handle SIGTERM before it continues.
         signalForEnding(SIGCONT, child, loss)
@@ -200,17 +271,40 @@ extension Job {
                 "commandCannotBeEnded")
         } catch {}
     }
+}
 
-    /// Waits for the rest of the group, and kills it when the grace period is over.
-    private func endGroup(of child: ChildProcess, until deadline: ContinuousClock.Instant) async {
-        do throws(ChildProcess.SignalFailure) {
-            while ContinuousClock.now < deadline {
-                // `hasGroup` is also true if this user may signal none of the processes.
-                if !child.hasGroup { return }
-                await MainThread.sleep(until: ContinuousClock.now + Self.groupInterval)
+// MARK: - The rest of the group
+
+extension Job {
+    private func terminateRest(of child: ChildProcess) {
+        for number in [SIGTERM, SIGCONT] { try? child.signalGroup(number) }
+    }
+
+    /// Waits until the group is empty, or until it has been killed after the loss of the lock. With `--forever` it always
+    /// waits, because the next run must not start beside it.
+    private func waitForRest(of child: ChildProcess) async {
+        var nextLook = ContinuousClock.now + Self.groupPatience
+        var isReported = false
+        while child.hasGroup {
+            if let killTime, killTime <= .now {
+                killRest(of: child)
+                if settings.rest != .ended { return }
             }
+            if nextLook <= .now {
+                let members = child.members
+                // Their parent has left the group, and does not collect their status.
+                if !members.isEmpty, members.allSatisfy(\.hasEnded) { return }
+                if !isReported { log.waitingForGroup(child.id, members, mayLeave: killTime == nil) }
+                (nextLook, isReported) = (.now + Self.groupPatience, true)
+            }
+            await MainThread.sleep(until: .now + Self.groupInterval)
+        }
+    }
+
+    private func killRest(of child: ChildProcess) {
+        do throws(ChildProcess.SignalFailure) {
             try child.signalGroup(SIGKILL)
-        } catch .notPermitted {
+        } catch .notPermitted where ending != nil && ending?.notPermitted != .restOfGroup {
             ending?.notPermitted = .restOfGroup
             log.warning(
                 "processes of the command's group \(child.id) run on WITHOUT the lock: they run as another user, and this one "
@@ -241,16 +335,16 @@ extension Job {
             guard signal.number != SIGWINCH else { return true }
             signalBeforeStart = signal
             return false
-        case .ended(let child, _):
-            // The rest of the group has the rest of the grace period.
-            if ending != nil { try? child.signalGroup(signal.number) }
+        case .over:
             return true
-        case .running(let child):
+        case .running(let child), .ended(let child, _):
+            if Self.requestsToEnd.contains(signal.number) { requests[signal.number] = .now }
+            if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateRest(of: child) }
             if signal.isFromTerminal, signal.number != SIGWINCH { terminalSignal = signal.number }
             do throws(ChildProcess.SignalFailure) {
                 try child.signalGroup(signal.number)
                 // A stopped command handles the signal only after it continues.
-                if [SIGHUP, SIGINT, SIGQUIT, SIGTERM].contains(signal.number) { try child.signalGroup(SIGCONT) }
+                if Self.requestsToEnd.contains(signal.number) { try child.signalGroup(SIGCONT) }
             } catch .notPermitted where signal.number != SIGWINCH {
                 log.warning(
                     "signal \(signal.number) was not passed on: the command (process \(child.id)) runs as another user, and "
@@ -271,6 +365,8 @@ extension Job {
         guard waiting != nil, let status = child.poll() else { return }
         if case .stopped(let signal) = status { return commandStopped(child, by: signal) }
         state = .ended(child, status)
+        // Children behind the command were left for this call.
+        ChildProcess.reapOthers(than: nil)
         waiting.take()?.resume()
     }
 
@@ -304,7 +400,10 @@ extension Job {
     /// stops too.
     private func takeStop() {
         guard let child = runningChild else {
+            // No process may continue its work while the lock is not extended.
+            try? leader?.signalGroup(SIGSTOP)
             _ = ProcessStart.stop(withGroup: false)
+            try? leader?.signalGroup(SIGCONT)
             return
         }
         isStopWanted = true

@@ -7,8 +7,10 @@ final class Jobs {
     private let settings: Job.Settings
     private let log: EventLog
     private(set) var current: Job
-    /// Whether a signal asked the command to end. It is not started again then.
+    /// Whether a signal asked this program to end. The command is not started again then.
     private(set) var isToEnd = false
+    /// How long the nodes still get to confirm the end of the work after such a signal.
+    private static let lastChance = Duration.seconds(3)
 
     init(_ settings: Job.Settings, log: EventLog) {
         self.settings = settings
@@ -23,8 +25,35 @@ final class Jobs {
     ///
     /// - Returns: False if the signal ends the wait for the lock.
     func take(_ signal: ReceivedSignal) -> Bool {
-        if [SIGINT, SIGQUIT, SIGTERM].contains(signal.number) { isToEnd = true }
+        let endsProgram = endsProgram(signal)
+        isToEnd = isToEnd || endsProgram
+        if endsProgram, current.isOver { endSoon(by: signal) }
+        // A service that stands by is asked to reload, or to reopen its log.
+        let isForCommand = [SIGHUP, SIGUSR1, SIGUSR2, SIGALRM].contains(signal.number) && !endsProgram
+        if settings.rest == .ended, isForCommand, !current.hasStarted { return true }
         return current.take(signal)
+    }
+
+    /// While the command runs, it decides what INT and QUIT mean, unless a user pressed Ctrl-C.
+    private func endsProgram(_ signal: ReceivedSignal) -> Bool {
+        let isIdle = !current.hasStarted || current.isOver
+        return switch signal.number {
+        case SIGTERM: true
+        case SIGINT: isIdle || signal.isFromTerminal
+        case SIGQUIT: isIdle
+        case SIGHUP: signal.isFromTerminal
+        default: false
+        }
+    }
+
+    private func endSoon(by signal: ReceivedSignal) {
+        MainThread.start {
+            await MainThread.sleep(until: .now + Self.lastChance)
+            self.log.failure(
+                "the command has ended, but no quorum of nodes has confirmed that: another process may run it again",
+                code: RedlockError.Code.notRemembered.rawValue)
+            Ending.end(by: signal)
+        }
     }
 }
 
@@ -35,15 +64,20 @@ extension RunCommand {
     /// How often the pause looks for a signal.
     private static let look = Duration.milliseconds(50)
 
-    /// Runs the command under the lock, again and again, until a signal ends it.
+    /// Runs the command under the lock, again and again, until a signal ends it. Until it has run once, a command that cannot
+    /// be started ends this program too, because that is usually a mistake in the arguments.
     @MainThread
     static func runForever(_ jobs: Jobs, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog) async -> Outcome {
+        var hasRun = false
         while true {
             let outcome = await run(jobs.current, options, redlock, log)
+            hasRun = hasRun || jobs.current.hasStarted
             switch outcome {
             case _ where jobs.isToEnd || Task.isCancelled: return outcome
-            case .notStarted(let error as RedlockError) where error.code == .expired: break
-            case .notStarted: return outcome
+            case .done(let end) where end.wasEndedByUser, .lost(_, let end) where end.wasEndedByUser: return outcome
+            case .notStarted(let error):
+                guard hasRun else { return outcome }
+                log.warning("\(error); it is tried again", "startsAgain")
             case .done(let end):
                 log.warning(
                     "the command has ended with exit code \(end.exitCode); it starts again under the lock",

@@ -1,4 +1,5 @@
 import CommandSupport
+import PrintableText
 import Redlock
 
 // The status of locks as text and as JSON.
@@ -10,7 +11,9 @@ extension [LockStatus] {
         let header = ["resource", "state", "left", "keys", "fencing", "waiting", "token", "holder"]
         let rows = map { status in
             [
-                status.resource.description, status.state.rawValue, status.remaining.map(LockStatus.seconds) ?? "-",
+                status.resource.description,
+                status.state == .held && status.kind == .done ? "done" : status.state.rawValue,
+                status.remaining.map(LockStatus.seconds) ?? "-",
                 "\(status.keys)/\(status.nodes.count)", status.fencingToken.map(String.init) ?? "-",
                 String(status.waiting),
             ] + (status.holders.isEmpty ? status.owner.map { [$0] } ?? [] : status.holders).cells
@@ -51,7 +54,7 @@ extension LockStatus {
         object.add("schema", "redlock-status")
         object.add("version", 1)
         object.add("time", Timestamp.now)
-        object.add("resource", resource.description)
+        object.add("resource", resource.jsonText)
         object.add("state", state.rawValue)
         object.add("exit_code", Int(exitCode))
         owner?.add(to: &object)
@@ -61,6 +64,7 @@ extension LockStatus {
         if let remaining { object.add("remaining_us", remaining.microseconds) }
         if let fencingToken { object.add("fencing_token", Int(fencingToken)) }
         object.add("waiting", waiting)
+        if hasWaitingWriter { object.add("writer_waits", true) }
         object.add("keys", keys)
         object.add("answers", answers)
         object.add(
@@ -87,10 +91,10 @@ extension [LockStatus.Owner] {
     /// The first digits of the tokens, and the names.
     fileprivate var cells: [String] {
         guard let first else { return ["-", "-"] }
-        guard !first.isForeign else { return ["-", "another client: \(first.token)"] }
+        guard !first.isForeign else { return ["-", "another client: \(first.token.printable)"] }
         return [
             listed { String($0.token.prefix(LockStatus.Owner.shownDigits)) },
-            listed { $0.name.isEmpty ? "-" : $0.name },
+            listed { $0.name.isEmpty ? "-" : $0.name.printable },
         ]
     }
 }

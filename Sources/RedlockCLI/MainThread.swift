@@ -51,6 +51,8 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         var jobs: [UnownedJob] = []
         var sleepers: [(time: ContinuousClock.Instant, continuation: CheckedContinuation<Void, Never>)] = []
         var handler: SignalHandler?
+        /// The signal that was taken and not handled yet.
+        var signal: ReceivedSignal?
     }
 
     /// The longest wait while a task sleeps. The kernel measures a wait by a clock that stops while the machine is
@@ -80,6 +82,14 @@ final class MainLoop: SerialExecutor, TaskExecutor {
     /// other.
     func handleSignals(_ handler: @escaping SignalHandler) {
         state.withLock { $0.handler = handler }
+    }
+
+    /// Handles the signals that have come and wait. Call it before a decision that depends on whether there was one.
+    @MainThread
+    func takePendingSignals() {
+        guard let handler = state.withLock({ $0.handler }) else { return }
+        deliver(to: handler)
+        while let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { handler(signal) }
     }
 
     /// Serves the loop for the life of the process. Call it on the main thread.
@@ -142,9 +152,15 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         return unsafe ReceivedSignal(number: number, isFromTerminal: cprocess_is_from_kernel(&info) != 0)
     }
 
+    @MainThread
+    private func deliver(to handler: SignalHandler) {
+        if let signal = state.withLock({ $0.signal.take() }) { handler(signal) }
+    }
+
     private func take(_ signal: ReceivedSignal) {
         if let handler = state.withLock({ $0.handler }) {
-            MainThread.start { handler(signal) }
+            state.withLock { $0.signal = signal }
+            MainThread.start { self.deliver(to: handler) }
         } else if signal.number == SIGTSTP {
             _ = ProcessStart.stop(withGroup: false)
         } else if signal.number != SIGCHLD, signal.number != SIGWINCH {

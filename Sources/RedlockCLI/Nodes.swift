@@ -4,15 +4,18 @@ import Redlock
 
 /// The nodes of a subcommand, from options or from the environment.
 enum Nodes {
+    static let variable = "REDLOCK_NODES"
+
     static let options = [
         Option("node", .text("URL"), "a node's URL; repeat for each node (REDLOCK_NODES)"),
+        Option("nodes-file", .input("FILE"), "a file with a node's URL on each line"),
         Option("tls-ca", .input("FILE"), "CA certificates for rediss:// nodes (the system's)"),
         Option("tls-cert", .input("FILE"), "client certificate for rediss:// nodes"),
         Option("tls-key", .input("FILE"), "the key of --tls-cert, without a passphrase"),
         Option("tls-name", .text("HOST"), "name in the nodes' certificates (the URL's host)"),
     ]
 
-    /// The same for a help text that has no room to list the options for TLS.
+    /// The same for a help text that has no room to list them all.
     static let shortOptions = options.map { $0.name == "node" ? $0 : $0.unlisted }
 
     /// The settings for nodes whose URLs have none of their own.
@@ -30,6 +33,12 @@ enum Nodes {
 
     static func urls(_ arguments: Arguments) throws(UsageError) -> [String] {
         let given = try given(arguments)
+        if let path = arguments.value("nodes-file") {
+            guard given.isEmpty else { throw UsageError("give either --node or --nodes-file") }
+            let nodes = try split(NodesFile.list(at: path), named: "--nodes-file")
+            guard !nodes.isEmpty else { throw UsageError("--nodes-file has no node; write a URL on each line") }
+            return nodes
+        }
         let nodes = try given.isEmpty ? ofEnvironment : given
         guard !nodes.isEmpty else {
             throw UsageError("no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES")
@@ -62,16 +71,15 @@ enum Nodes {
     /// The nodes from REDLOCK_NODES; none if it is not set.
     static var ofEnvironment: [String] {
         get throws(UsageError) {
-            let name = "REDLOCK_NODES"
-            guard let value = unsafe getenv(name) else { return [] }
+            guard let value = unsafe getenv(variable) else { return [] }
             guard let list = unsafe String(validatingCString: value) else {
-                throw UsageError("\(name) is not UTF-8 text")
+                throw UsageError("\(variable) is not UTF-8 text")
             }
-            do throws(RedlockError) {
-                return try Redlock.nodes(inList: list, named: name)
-            } catch {
-                throw UsageError(error.message)
-            }
+            return try split(list, named: variable)
         }
+    }
+
+    private static func split(_ list: String, named name: String) throws(UsageError) -> [String] {
+        do { return try Redlock.nodes(inList: list, named: name) } catch { throw UsageError(error.message) }
     }
 }

@@ -9,9 +9,14 @@ struct OnceOptions: Sendable {
     /// The exit code if the slot is done already.
     let exitCode: Int32
 
+    /// The options that name a slot.
+    static let names = ["once", "every", "schedule"]
+
     static let options: [Option] = [
         .init("once", .text("SLOT"), "run once for this time, on one machine: 2026-12-01T03:00"),
-        .init("every", .text("PERIOD"), "the same for the nearest time of a schedule: 15m, 1d+3h"),
+        .init("schedule", .text("CRON"), "the same for the time that is due by TZ: '0 3 * * *'"),
+        .init("every", .text("PERIOD"), "the same by a period and an offset in UTC: 15m, 1d+3h").unlisted,
+        .init("clock-skew", .text("TIME"), "how long before its time a slot counts as due (10s)").unlisted,
         .init("once-for", .text("TIME"), "how long the nodes remember that a slot is done (1d)").unlisted,
         .init("once-ok", "exit with 0 if the slot is done already (77)").unlisted,
     ]
@@ -19,17 +24,27 @@ struct OnceOptions: Sendable {
     /// Nil if the arguments have no slot.
     init?(_ arguments: Arguments) throws(UsageError) {
         let memory = try arguments.time("once-for", .seconds(1) ... .seconds(365 * 86_400))
-        switch (arguments.value("once"), arguments.value("every")) {
-        case (let slot?, nil): self.slot = try Self.slot(slot)
-        case (nil, let period?): slot = try Self.slot(every: period)
-        case (.some, .some): throw UsageError("give either --once or --every: both name the slot")
-        case (nil, nil):
+        let skew = try arguments.time("clock-skew", Slot.clockSkews)
+        let given = Self.names.filter(arguments.has)
+        guard given.count <= 1 else {
+            throw UsageError("give either --\(given[0]) or --\(given[1]): both name the slot")
+        }
+        guard skew == nil || arguments.has("every") || arguments.has("schedule") else {
+            throw UsageError("--clock-skew is for --schedule and --every")
+        }
+        guard let name = given.first, let text = arguments.value(name) else {
             guard memory == nil, !arguments.has("once-ok") else {
-                throw UsageError("--once-for and --once-ok need a slot: give --once SLOT or --every PERIOD")
+                throw UsageError("--once-for and --once-ok need a slot: give --once, --schedule or --every")
             }
             return nil
         }
-        self.memory = memory ?? .seconds(86_400)
+        slot =
+            switch name {
+            case "once": try Self.slot(text)
+            case "every": try Self.slot(every: text, skew)
+            default: try Self.slot(schedule: text, skew)
+            }
+        self.memory = slot.memory(atLeast: memory ?? .seconds(86_400))
         exitCode = arguments.has("once-ok") ? 0 : ExitCode.alreadyDone
     }
 
@@ -62,8 +77,13 @@ struct OnceOptions: Sendable {
         return words.compactMap { Int($0) }
     }
 
-    /// The slot of a schedule that is nearest to now.
-    private static func slot(every text: String) throws(UsageError) -> Slot {
+    private static func slot(schedule text: String, _ skew: Duration?) throws(UsageError) -> Slot {
+        do { return try Slot.due(schedule: text, clockSkew: skew) } catch {
+            throw UsageError("--schedule: \(error.message)")
+        }
+    }
+
+    private static func slot(every text: String, _ skew: Duration?) throws(UsageError) -> Slot {
         let parts = text.split(separator: "+", maxSplits: 1, omittingEmptySubsequences: false)
         let times = parts.compactMap { Duration(argument: String($0)) }
         guard times.count == parts.count else {
@@ -71,7 +91,7 @@ struct OnceOptions: Sendable {
                 "--every '\(text.withoutCredentials)' is not a period; write 15m, or 1d+3h for every day at 03:00 UTC")
         }
         do throws(RedlockError) {
-            return try Slot.nearest(every: times[0], offset: times.count > 1 ? times[1] : .zero)
+            return try Slot.due(every: times[0], offset: times.count > 1 ? times[1] : .zero, clockSkew: skew)
         } catch {
             throw UsageError("--every \(text): \(error.message)")
         }

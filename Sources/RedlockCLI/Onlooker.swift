@@ -1,8 +1,11 @@
 import CommandSupport
 import Redlock
+import RedlockCore
+import RedlockDoctor
+import RedlockRedis
 
 /// The client of subcommands that look at locks and acquire none.
-enum Onlooker {
+struct Onlooker {
     static let options: [Option] =
         Nodes.shortOptions + [
             .init("key-prefix", .bytes("TEXT"), "text before RESOURCE in its key (none)"),
@@ -11,33 +14,47 @@ enum Onlooker {
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
 
-    static func redlock(_ arguments: Arguments) throws -> Redlock {
+    let redlock: Redlock
+    let nodes: NodeLists
+
+    private init(_ arguments: Arguments) throws {
         var configuration = Redlock.Configuration()
-        configuration.nodeTimeout = try arguments.time("timeout", timeoutLimits) ?? .seconds(1)
+        configuration.nodeTimeout = try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(1)
         configuration.connectTimeout = configuration.nodeTimeout
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
         configuration.tls = try Nodes.tls(arguments)
+        // A key that it copies must not name it as the holder.
+        configuration.holder = .anonymous
         // Nothing is decided by what a server is, or by its clock. So it is not asked again.
         configuration.clockGuard = false
         configuration.quarantine = .off
+        let urls = try Nodes.urls(arguments)
+        redlock = try Redlock(nodes: urls, configuration: configuration)
+        nodes = try NodeLists(urls, tls: configuration.tls.settings)
+    }
+
+    /// Returns what the body does with a client, which is shut down after it. An invalid name is an error of the command line.
+    static func using(_ arguments: Arguments, _ body: (Onlooker) async throws -> Int32) async throws -> Int32 {
         do {
-            return try Redlock(nodes: try Nodes.urls(arguments), configuration: configuration)
+            let onlooker = try Onlooker(arguments)
+            return try await onlooker.redlock.shuttingDown { try await body(onlooker) }
         } catch let error as RedlockError where error.code == .invalidArgument {
             throw UsageError(error.message)
         }
     }
 
-    /// Returns what the body does with a client, which is shut down after it. An invalid name is an error of the command line.
-    static func using<Value>(_ arguments: Arguments, _ body: (Redlock) async throws -> Value) async throws -> Value {
-        let redlock = try redlock(arguments)
-        do {
-            let value = try await body(redlock)
-            await redlock.shutdown()
-            return value
-        } catch {
-            await redlock.shutdown()
-            if let error = error as? RedlockError, error.code == .invalidArgument { throw UsageError(error.message) }
-            throw error
-        }
+    /// Finds the names of locks that begin with the prefix.
+    func search(_ prefix: [UInt8], limit: Int, within time: Duration) async throws -> KeySearch.Report {
+        try await KeySearch(
+            keyPrefix: redlock.configuration.keyPrefixBytes, prefix: prefix, limit: limit,
+            stepTimeout: Nanoseconds(redlock.configuration.nodeTimeout), timeLimit: Nanoseconds(time)
+        ).run(on: nodes.addresses)
+    }
+
+    /// Whether a search of these nodes finds every lock that is held on one of the lists.
+    ///
+    /// - Parameter lists: Nil for all lists.
+    func findsAll(on searched: NodeSet, of lists: [NodeSet]? = nil) -> Bool {
+        Quorum(nodes: nodes.addresses.count, lists: lists ?? nodes.lists).isMet(by: searched)
     }
 }

@@ -28,8 +28,9 @@ struct ProcessStart: Sendable {
         unsafe sigaddset(&awaited, SIGCHLD)
         self.awaited = awaited
         signal(SIGCHLD, SIG_DFL)
-        // The reader of the output may leave.
+        // The reader of the output may leave, and a file may reach its limit.
         signal(SIGPIPE, SIG_IGN)
+        signal(SIGXFSZ, SIG_IGN)
         unsafe pthread_sigmask(SIG_BLOCK, &awaited, nil)
         // In the background, these signals would stop this program: SIGTTOU when it gives the terminal away, and
         // SIGTTIN with the rest of its group when another member reads from the terminal. It must not stop while the
@@ -49,6 +50,9 @@ struct ProcessStart: Sendable {
             }
         }
     }
+
+    /// Whether the process was started without standard output.
+    static var lacksOutput: Bool { fcntl(STDOUT_FILENO, F_GETFD) & FD_CLOEXEC != 0 }
 
     /// Stops this process, as Ctrl-Z does, and returns when it continues.
     ///

@@ -10,7 +10,8 @@ struct RedlockCommand {
         notes: "Exit codes, environment and the lines of --json: docs/command.md.",
         [
             RunCommand.subcommand, StatusCommand.subcommand, BreakCommand.subcommand, DoctorCommand.subcommand,
-            TicketCommands.acquire, TicketCommands.extend, TicketCommands.release, ForgetNumbersCommand.subcommand,
+            TicketCommands.acquire, TicketCommands.extend, TicketCommands.release, CarryOverCommand.subcommand,
+            ForgetNumbersCommand.subcommand,
             BenchCommand.subcommand,
         ] + storeCommands)
 

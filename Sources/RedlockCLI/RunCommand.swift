@@ -2,6 +2,7 @@ import CommandSupport
 import Glibc
 import PosixLock
 import Redlock
+import RedlockCore
 
 /// `redlock run`: runs a command while the lock is held.
 enum RunCommand {
@@ -16,21 +17,17 @@ enum RunCommand {
     private static let resourceVariable = "REDLOCK_RESOURCE"
     /// The environment variable with the number of the permit, with `--permits`.
     private static let permitVariable = "REDLOCK_PERMIT"
-    /// The environment variable with the slot of `--once` or `--every`.
+    /// The environment variable with the slot of `--once`, `--every` or `--schedule`.
     private static let slotVariable = "REDLOCK_SLOT"
 
     @MainThread
     private static func run(_ options: RunOptions) async -> Int32 {
-        let log = EventLog(format: options.format)
+        let log = EventLog(format: options.format, options.configuration, isEndless: options.isForever)
         let redlock: Redlock
         do {
-            // A thread that serves a lock must not wait for the reader of standard error.
-            try Console.queue(.errors, droppedLine: { log.droppedLine($0) })
-            var configuration = options.configuration
-            configuration.observe { log.log($0) }
-            redlock = try Redlock(nodes: options.nodes, configuration: configuration)
+            redlock = try log.client(of: options.nodes, options.configuration)
         } catch let error as RedlockError {
-            log.failure(EventLog.words(error.message), code: error.code.rawValue, hint: hint(for: error.code))
+            log.failure(EventLog.words(error.message), code: error.code.rawValue, hint: log.hint(for: error.code))
             return error.code == .invalidArgument ? ExitCode.usage : ExitCode.system
         } catch {
             log.failure("\(error)", code: RedlockError.Code.system.rawValue)
@@ -40,7 +37,6 @@ enum RunCommand {
 
         let parent = HeldLocks.inherited.holder(of: options.keys, on: redlock.databases)
         let jobs = Jobs(options.job, log: log)
-        log.beginWait(for: options.resource, heldByParent: parent)
         // Until the command starts, a signal ends the wait, even between two leases.
         let running = MainThread.start {
             options.isForever
@@ -58,6 +54,7 @@ enum RunCommand {
     enum Outcome {
         /// The command ran to its end under the lock.
         case done(Job.Outcome)
+        /// The lock was lost, or the nodes do not remember that the command is done.
         case lost(RedlockError, Job.Outcome)
         case notStarted(any Error)
     }
@@ -68,6 +65,8 @@ enum RunCommand {
     static func run(
         _ job: Job, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog
     ) async -> Outcome {
+        log.beginWait(
+            for: options.resource, heldByParent: HeldLocks.inherited.holder(of: options.keys, on: redlock.databases))
         defer { log.endWait() }
         do {
             var wait = try redlock.wait(upTo: options.wait, for: options.resource)
@@ -100,13 +99,7 @@ enum RunCommand {
             if let permit = lease.permit { environment.append([UInt8]("\(permitVariable)=\(permit)".utf8)) }
             if let token = lease.fencingToken { environment.append([UInt8]("\(Job.fencingVariable)=\(token)".utf8)) }
             let outcome = try await job.run(environment: environment, ifHeld: { lease.isValid })
-            if let once = options.once, outcome.exitCode == 0, outcome.ending == nil {
-                await finish(lease, once, log)
-                return .done(outcome)
-            }
-            let loss = await lease.lossOrLapse()
-            await lease.release()
-            return loss.map { .lost($0, outcome) } ?? .done(outcome)
+            return await finish(lease, after: outcome, options, log)
         } catch is Job.LockIsOver {
             return nil
         } catch {
@@ -115,13 +108,27 @@ enum RunCommand {
         }
     }
 
-    /// Has the nodes remember that the slot is done. If too few can be told, the command has run all the same.
-    private static func finish(_ lease: Lease, _ once: OnceOptions, _ log: EventLog) async {
-        do throws(RedlockError) {
-            try await lease.finish(rememberedFor: once.memory)
+    /// Releases the lease after the command has run.
+    @MainThread
+    private static func finish(_ lease: Lease, after job: Job.Outcome, _ options: RunOptions, _ log: EventLog) async
+        -> Outcome
+    {
+        let end: WorkEnd =
+            job.ending != nil || job.interruption != nil ? .interrupted : job.exitCode == 0 ? .succeeded : .failed
+        // It has begun long ago, but only the release depends on that.
+        lease.beginWork(options.terms)
+        if options.once != nil || options.minimumHold != nil { log.beginWaitForRelease(upTo: options.ttl) }
+        do {
+            try await lease.finish(end, rememberedFor: options.once?.memory)
         } catch {
-            log.warning(error.message, error.code.rawValue)
+            return .lost(error, job)
         }
+        if let count = lease.tooFewRemembering {
+            log.warning(
+                "no quorum of nodes, but \(count), is known to keep the lock for --at-least: another process may get it earlier",
+                RedlockError.Code.notRemembered.rawValue)
+        }
+        return .done(job)
     }
 }
 
@@ -135,9 +142,17 @@ extension RunCommand {
         switch outcome {
         case .done(let outcome):
             if let signal = outcome.terminalSignal { end(of: signal) }
-            return outcome.exitCode
+            guard options.once != nil, outcome.exitCode == 0, let signal = outcome.interruption else {
+                return outcome.exitCode
+            }
+            log.failure(
+                "'\(options.lock)' is not done: the command exited with 0, but signal \(signal) had asked it to end",
+                code: "interrupted", hint: "the next process that asks for the slot runs it again")
+            return ExitCode.signal(signal)
         case .lost(let error, let outcome):
-            log.failure(EventLog.words(error.description), code: error.code.rawValue, hint: hint(for: outcome))
+            log.failure(
+                EventLog.words(error.description), code: error.code.rawValue,
+                hint: error.code == .lost ? hint(for: outcome) : "")
             return ExitCode.lost
         case .notStarted(let error as Job.StartError):
             log.failure(error.description, code: "commandNotStarted")
@@ -154,7 +169,7 @@ extension RunCommand {
             }
             let hint = error.code == .heldByAnother ? parent.map(\.hint) : nil
             log.failure(
-                EventLog.words(error.description), code: error.code.rawValue, hint: hint ?? self.hint(for: error.code))
+                EventLog.words(error.description), code: error.code.rawValue, hint: hint ?? log.hint(for: error.code))
             switch error.code {
             case .heldByAnother: return options.conflictExitCode
             case .unavailable, .expired: return ExitCode.unavailable
@@ -185,16 +200,6 @@ extension RunCommand {
                 + "\(outcome.exitCode); \(after)"
         case .restOfGroup:
             return "the command was ended, but not all of its group; \(after)"
-        }
-    }
-
-    private static func hint(for code: RedlockError.Code) -> String {
-        switch code {
-        case .heldByAnother: "`--wait TIME` waits longer; `-v` shows each attempt"
-        case .unavailable: "`redlock doctor` reports problems of the nodes, and what to change"
-        case .expired: "the nodes answer too slowly for this lock: use a longer --ttl or closer nodes"
-        case .invalidArgument: "`redlock help run` has the details"
-        default: ""
         }
     }
 }

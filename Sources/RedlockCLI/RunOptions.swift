@@ -46,6 +46,8 @@ struct RunOptions: Sendable {
             .init("forever", "start COMMAND again whenever the lock is held again"),
             .init("grace", .text("TIME"), "time from SIGTERM to SIGKILL after a loss (ttl / 10)"),
             .init("no-die-with-parent", "keep COMMAND running if redlock is killed").unlisted,
+            .init("release-at-exit", "release when COMMAND ends, though its children run on").unlisted,
+            .init("hide-nodes", "keep REDLOCK_NODES and its passwords from COMMAND").unlisted,
             .init("max-hold", .text("TIME"), "longest time to hold the lock (no limit)").unlisted,
             .init("node-timeout", .text("TIME"), "how long to wait for a node's answer (100ms)").unlisted,
             .init("key-prefix", .bytes("TEXT"), "text before RESOURCE in its key (none)").unlisted,
@@ -89,13 +91,15 @@ struct RunOptions: Sendable {
         format = arguments.has("json") ? .json : arguments.has("verbose") ? .text : .quiet
         let command: [[UInt8]]
         (resource, command) = try Self.resourceAndCommand(arguments.operands)
-        for other in ["shared", "permits", "once", "every", "at-least"]
+        for other in ["shared", "permits", "at-least"] + OnceOptions.names
         where resource.all.count > 1 && arguments.has(other) {
             throw UsageError("--\(other) does not go with several resources: together they have only a plain lock")
         }
-        // Whether the time of day is between two slots matters only if all else is right.
         once = try OnceOptions(arguments)
-        job = Job.Settings(command: command, grace: grace, diesWithParent: !arguments.has("no-die-with-parent"))
+        job = Job.Settings(
+            command: command, grace: grace, diesWithParent: !arguments.has("no-die-with-parent"),
+            rest: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,
+            hidesNodes: arguments.has("hide-nodes"))
         nodes = try Nodes.urls(arguments)
     }
 
@@ -108,7 +112,7 @@ struct RunOptions: Sendable {
 
     /// Checks for options that exclude each other.
     private static func checkTogether(_ arguments: Arguments) throws(UsageError) {
-        let isOnce = arguments.has("once") || arguments.has("every")
+        let isOnce = OnceOptions.names.contains(where: arguments.has)
         if isOnce, arguments.has("fencing") {
             throw UsageError("there is no --fencing for a slot: each slot has a lock of its own")
         }
@@ -116,13 +120,14 @@ struct RunOptions: Sendable {
             throw UsageError("--at-least does not go with a slot: the nodes remember it, for --once-for")
         }
         for mode in ["shared", "permits"] where arguments.has(mode) {
-            for other in ["shared", "permits", "once", "every", "at-least", "fencing"]
+            for other in ["shared", "permits", "at-least", "fencing"] + OnceOptions.names
             where other != mode && arguments.has(other) {
                 throw UsageError("--\(other) does not go with --\(mode): it is for a lock with one holder")
             }
         }
         guard arguments.has("forever") else { return }
-        for other in ["wait", "nonblock", "once", "every", "at-least"] where arguments.has(other) {
+        for other in ["wait", "nonblock", "release-at-exit", "at-least"] + OnceOptions.names where arguments.has(other)
+        {
             throw UsageError("--\(other) does not go with --forever, which waits for the lock again and again")
         }
     }
@@ -135,7 +140,7 @@ struct RunOptions: Sendable {
         }
         let next = words.dropFirst().first.map { String(decoding: $0, as: UTF8.self) }
         if let next, next == "-c" || next == "--command" {
-            throw UsageError("there is no option \(next); write \(Resource(bytes: first)) -- sh -c 'COMMAND'")
+            throw UsageError("there is no option \(next); write RESOURCE -- sh -c 'COMMAND'")
         }
         let resources = words.prefix { $0 != separator }
         // A name cannot begin with a dash, because it would be an option in the first place.

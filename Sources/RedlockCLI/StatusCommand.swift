@@ -1,7 +1,6 @@
 import CommandSupport
 import Redlock
 import RedlockDoctor
-import RedlockRedis
 
 /// `redlock status`: reports who holds locks, and for how long.
 enum StatusCommand {
@@ -16,93 +15,99 @@ enum StatusCommand {
         notes: """
             It changes nothing, and needs the right to read the keys.
             What the states mean, and `redlock break`: docs/holders.md.
-            exit: 0 held, 1 free, 2 split votes, 69 too few nodes answer,
+            exit: 0 held, 1 free, 2 split or reserved, 69 too few nodes answer,
               64 wrong arguments; of several resources, the highest code
             example: redlock status --node redis://a nightly-report
             """,
         run: { try await run($0) })
 
     private static let intervalLimits: ClosedRange<Duration> = .milliseconds(100) ... .seconds(3_600)
+    /// The time for a search of all nodes, in multiples of `--timeout`.
+    private static let timeoutsPerSearch = 10
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         let asJSON = arguments.has("json")
         let interval = try arguments.time("interval", intervalLimits)
         guard arguments.has("watch") || interval == nil else { throw UsageError("--interval is for --watch") }
-        let resources = try await resources(arguments)
-        return try await Onlooker.using(arguments) { redlock in
-            guard arguments.has("watch") else {
-                let statuses = try await redlock.status(of: resources)
-                if asJSON {
-                    for status in statuses { Console.say(status.json) }
-                } else {
-                    Console.say(statuses.isEmpty ? "no key has this prefix" : statuses.text)
-                }
-                return statuses.map(\.exitCode).max() ?? ExitCode.free
+        let prefix = arguments.bytes("prefix")
+        let named = arguments.operands.map { Resource(bytes: $0) }
+        guard prefix != nil || !named.isEmpty else { throw UsageError("name a resource, or give --prefix TEXT") }
+        guard prefix == nil || named.isEmpty else { throw UsageError("give either resources or --prefix") }
+        return try await Onlooker.using(arguments) { onlooker in
+            func look() async throws -> View {
+                guard let prefix else { return View(statuses: try await onlooker.redlock.status(of: named)) }
+                return try await search(prefix, onlooker)
             }
-            try await watch(resources, redlock, every: interval ?? .seconds(1), asJSON: asJSON)
+            guard arguments.has("watch") else { return print(try await look(), asJSON: asJSON) }
+            try await watch(onlooker.redlock, every: interval ?? .seconds(1), asJSON: asJSON, look)
             return 0
         }
     }
 
-    /// Repeats the look until a signal ends the program or nobody can read the output.
-    @MainThread
-    private static func watch(
-        _ resources: [Resource], _ redlock: Redlock, every interval: Duration, asJSON: Bool
-    ) async throws {
-        try Console.queue(.output) { "\(Timestamp.now) \($0) lines were dropped: the output was not read" }
-        var last: [String] = []
-        while Console.isRead(.output) {
-            let next = ContinuousClock.now + interval
-            let statuses = try await redlock.status(of: resources)
-            if asJSON {
-                for status in statuses { Console.say(status.json) }
-            } else if Console.outputIsScreen {
-                Console.redraw("\(Timestamp.now)  every \(interval.argument), Ctrl-C ends\n\n" + statuses.text)
-            } else {
-                let states = statuses.map(\.change)
-                for (index, state) in states.enumerated() where index >= last.count || last[index] != state {
-                    Console.say("\(Timestamp.now) \(statuses[index])")
-                }
-                last = states
-            }
-            await MainThread.sleep(until: next)
+    /// The result of one look.
+    private struct View {
+        var statuses: [LockStatus]
+        /// Lines about what could not be searched or shown.
+        var remarks: [String] = []
+        /// Whether no lock can be hidden on nodes that could not be searched.
+        var isCertain = true
+
+        var text: String {
+            !statuses.isEmpty
+                ? statuses.text : isCertain ? "no key has this prefix" : "it is not known which locks have this prefix"
         }
     }
 
-    // MARK: - Which locks
+    private static func search(_ prefix: [UInt8], _ onlooker: Onlooker) async throws -> View {
+        let limit = Redlock.resourcesPerStatus
+        let found = try await onlooker.search(
+            prefix, limit: limit, within: onlooker.redlock.configuration.nodeTimeout * timeoutsPerSearch)
+        let statuses = try await onlooker.redlock.status(of: found.names.map { Resource(bytes: $0) })
+        // A lock may have ended since it was found.
+        var view = View(
+            statuses: statuses.filter { $0.state != .free }, remarks: found.failures,
+            isCertain: onlooker.findsAll(on: found.searched))
+        if !view.isCertain { view.remarks.append("too few nodes could be searched, so locks may be missing") }
+        if found.isCut {
+            view.remarks.append("the list is cut: more than \(limit) keys have this prefix; give a longer one")
+        }
+        return view
+    }
 
-    private static func resources(_ arguments: Arguments) async throws -> [Resource] {
-        let named = arguments.operands.map { Resource(bytes: $0) }
-        guard let prefix = arguments.bytes("prefix") else {
-            guard !named.isEmpty else { throw UsageError("name a resource, or give --prefix TEXT") }
-            return named
-        }
-        guard named.isEmpty else { throw UsageError("give either resources or --prefix") }
-        let keyPrefix = arguments.bytes("key-prefix") ?? []
-        let addresses: [NodeAddress]
-        do {
-            addresses = try NodeAddress.set(of: try Nodes.urls(arguments), tls: try Nodes.tls(arguments).settings)
-        } catch let error as NodeAddress.ParseError {
-            throw UsageError("\(error)")
-        }
-        let search = KeySearch(prefix: keyPrefix + prefix, limit: Redlock.resourcesPerStatus)
-        var names: Set<String> = []
-        for address in addresses {
-            guard address.store == .redis else {
-                Console.complain("redlock status: \(address): --prefix searches Redis nodes only")
-                continue
+    private static func print(_ view: View, asJSON: Bool) -> Int32 {
+        for line in asJSON ? view.statuses.map(\.json) : [view.text] { Console.say(line) }
+        for line in view.remarks { Console.complain("redlock status: \(line)") }
+        return view.isCertain ? view.statuses.map(\.exitCode).max() ?? ExitCode.free : ExitCode.unavailable
+    }
+
+    /// Repeats the look until a signal ends the program or nobody can read the output. It holds no lock, so it can wait for its
+    /// reader.
+    @MainThread
+    private static func watch(
+        _ redlock: Redlock, every interval: Duration, asJSON: Bool, _ look: () async throws -> View
+    ) async throws {
+        var last = View(statuses: [])
+        while Console.isRead(.output), Console.writeFailure == nil {
+            let next = ContinuousClock.now + interval
+            let view = try await look()
+            if Console.outputIsScreen, !asJSON {
+                let lines = ["\(Timestamp.now)  every \(interval.argument), Ctrl-C ends", "", view.text] + view.remarks
+                Console.redraw(lines.joined(separator: "\n"))
+            } else {
+                // Locks that a search no longer finds are shown once more.
+                let present = Set(view.statuses.map(\.resource))
+                let gone = try await redlock.status(of: last.statuses.map(\.resource).filter { !present.contains($0) })
+                let known = Set(last.statuses.map(\.change))
+                for status in view.statuses + gone where asJSON || !known.contains(status.change) {
+                    Console.say(asJSON ? status.json : "\(Timestamp.now) \(status)")
+                }
+                for line in view.remarks where !last.remarks.contains(line) {
+                    Console.complain("redlock status: \(line)")
+                }
             }
-            let report = await Task.detached {
-                search.run(on: address) { Console.progress("\(address): \($0) keys") }
-            }.value
-            Console.endProgress()
-            if let failure = report.failure { Console.complain("redlock status: \(address): \(failure)") }
-            names.formUnion(report.names)
-        }
-        // A lock that is held is on most nodes, so a node that cannot be searched hides none.
-        return names.sorted().prefix(Redlock.resourcesPerStatus).map {
-            Resource(bytes: [UInt8]($0.utf8).dropFirst(keyPrefix.count))
+            last = view
+            await MainThread.sleep(until: next)
         }
     }
 }
@@ -112,13 +117,15 @@ extension LockStatus {
         switch state {
         case .held: 0
         case .free, .leftover: ExitCode.free
-        case .split: ExitCode.split
+        case .split, .reserved: ExitCode.split
         default: ExitCode.unavailable
         }
     }
 
     /// What `--watch` compares: everything but the time.
     fileprivate var change: String {
-        "\(state.rawValue) \((holders.isEmpty ? owner.map { [$0] } ?? [] : holders).map(\.token).sorted()) \(keys) \(answers) \(waiting)"
+        let tokens = (holders.isEmpty ? owner.map { [$0] } ?? [] : holders).map(\.token).sorted()
+        return
+            "\(resource) \(state.rawValue) \(kind.rawValue) \(tokens) \(keys) \(answers) \(waiting) \(hasWaitingWriter)"
     }
 }

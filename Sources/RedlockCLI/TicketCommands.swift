@@ -1,5 +1,6 @@
 import CommandSupport
 import Glibc
+import PrintableText
 import Redlock
 
 /// `redlock acquire`, `redlock extend` and `redlock release`: a lock for scripts whose steps are different processes. The lease
@@ -11,7 +12,7 @@ enum TicketCommands {
         notes: """
             Nobody extends the lock. If the script dies, it lasts for the rest of its ttl;
             if a step takes longer than the ttl, another client gets it. Prefer `run`.
-            exit: as `redlock run`. example:
+            exit: as `redlock run`; 74 if the ticket cannot be written. example:
               ticket=$(redlock acquire --ttl 50s deploy) && ./deploy &&
                 redlock release "$ticket"
             """,
@@ -19,18 +20,23 @@ enum TicketCommands {
 
     static let extend = Subcommand(
         "extend", operands: "TICKET", summary: "extends a lock by its ticket, for a whole ttl from now",
-        options: options([]), notes: ticketNotes, run: { try await adopt($0) { _ in } })
+        options: options([]),
+        notes: """
+            \(ticketNote)
+            exit: 0 done, 64 wrong arguments, 69 too few nodes answer, 76 the lock was
+              over: another client may have had it
+            """,
+        run: { try await extend($0) })
 
     static let release = Subcommand(
         "release", operands: "TICKET", summary: "releases a lock by its ticket", options: options([]),
-        notes: ticketNotes,
-        run: { try await adopt($0) { await $0.release() } })
+        notes: """
+            \(ticketNote)
+            exit: 0 released, or over before; 64 wrong arguments, 69 too few nodes answer
+            """,
+        run: { try await release($0) })
 
-    private static let ticketNotes = """
-        TICKET is what `redlock acquire` printed, or - to read it from standard input.
-        exit: 0 done, 64 wrong arguments, 69 too few nodes answer, 76 the lock was
-          over: another client may have had it
-        """
+    private static let ticketNote = "TICKET is what `redlock acquire` printed, or - to read it from standard input."
 
     /// Options of `redlock run`, with these besides those that all clients have.
     private static func options(_ others: [String]) -> [Option] {
@@ -42,6 +48,7 @@ enum TicketCommands {
 
     // MARK: - Running
 
+    @MainThread
     private static func acquire(_ arguments: Arguments) async throws -> Int32 {
         guard let name = arguments.operands.first, arguments.operands.count == 1 else {
             throw UsageError("name one resource: redlock acquire RESOURCE")
@@ -52,15 +59,31 @@ enum TicketCommands {
         let wait = try ClientOptions.wait(arguments)
         let conflict = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
-        return try await using(arguments, configuration, conflict: conflict) { redlock in
-            let lease = try await redlock.acquire(Resource(bytes: name), ttl: ttl, waitingUpTo: wait)
-            Console.say("\(try await lease.detach())")
+        return try await using(arguments, configuration, conflict: conflict) { redlock, log in
+            try await Acquisition(redlock, log).run(Resource(bytes: name), ttl: ttl, wait: wait)
         }
     }
 
-    /// Adopts the lease, does something with it, and leaves it to the next process unless it is released then.
-    private static func adopt(
-        _ arguments: Arguments, _ body: @escaping @Sendable (Lease) async -> Void
+    @MainThread
+    private static func extend(_ arguments: Arguments) async throws -> Int32 {
+        try await withTicket(arguments) { redlock, ticket in
+            let lease = try await redlock.adopt(ticket)
+            _ = try await lease.detachWithoutExtension()
+        }
+    }
+
+    @MainThread
+    private static func release(_ arguments: Arguments) async throws -> Int32 {
+        try await withTicket(arguments) { redlock, ticket in
+            guard try await redlock.release(ticket) == 0 else { return }
+            Console.complain("redlock: the lease of this ticket was over already: it was released, or has expired")
+        }
+    }
+
+    /// Runs the body with a client for the ticket, and prints where the arguments differ from those that it was made with.
+    @MainThread
+    private static func withTicket(
+        _ arguments: Arguments, _ body: (Redlock, LeaseTicket) async throws -> Void
     ) async throws -> Int32 {
         guard let word = arguments.operands.first, arguments.operands.count == 1 else {
             throw UsageError("give one ticket, as `redlock acquire` printed it, or - for standard input")
@@ -71,44 +94,44 @@ enum TicketCommands {
         var configuration = try ClientOptions.configuration(arguments)
         // The nodes have to be connected first, and there is one attempt.
         if !arguments.has("node-timeout") { configuration.nodeTimeout = .seconds(1) }
-        return try await using(arguments, configuration, conflict: ExitCode.heldByAnother) { redlock in
-            let lease = try await redlock.adopt(ticket)
-            await body(lease)
-            if lease.isValid { _ = try await lease.detach() }
+        if let prefix = ticket.keyPrefix, prefix != configuration.keyPrefixBytes {
+            Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord), so that is used")
+            configuration.keyPrefixBytes = prefix
+        }
+        if ticket.ttl > configuration.ttlLimits.upperBound {
+            Console.complain(
+                "redlock: the ticket was made with a --max-ttl of \(ticket.ttl.argument) or more; use the same")
+        }
+        return try await using(arguments, configuration, conflict: ExitCode.heldByAnother) { redlock, _ in
+            if redlock.hasOtherNodes(than: ticket) {
+                Console.complain("redlock: the ticket was made with another list of nodes, or other names for them")
+            }
+            try await body(redlock, ticket)
+            return 0
         }
     }
 
     /// A line of standard input, read on a thread of its own, so that signals end the program meanwhile.
     private static func line() async -> String { await Task.detached { StandardLine.read() }.value }
 
+    @MainThread
     private static func using(
         _ arguments: Arguments, _ configuration: Redlock.Configuration, conflict: Int32,
-        _ body: (Redlock) async throws -> Void
+        _ body: (Redlock, EventLog) async throws -> Int32
     ) async throws -> Int32 {
-        let redlock: Redlock
+        let log = EventLog(format: .quiet, configuration)
         do {
-            redlock = try Redlock(nodes: try Nodes.urls(arguments), configuration: configuration)
+            let redlock = try log.client(of: try Nodes.urls(arguments), configuration)
+            return try await redlock.shuttingDown { try await body(redlock, log) }
         } catch let error as RedlockError {
-            return try complain(error, conflict: conflict)
-        }
-        do {
-            try await body(redlock)
-        } catch let error as RedlockError {
-            await redlock.shutdown()
-            return try complain(error, conflict: conflict)
-        }
-        await redlock.shutdown()
-        return 0
-    }
-
-    private static func complain(_ error: RedlockError, conflict: Int32) throws(UsageError) -> Int32 {
-        guard error.code != .invalidArgument else { throw UsageError(EventLog.words(error.message)) }
-        Console.complain("\(Console.styled("redlock:", .bad, on: .errors)) \(EventLog.words(error.description))")
-        return switch error.code {
-        case .heldByAnother: conflict
-        case .unavailable, .expired: ExitCode.unavailable
-        case .lost, .released, .notExtended: ExitCode.lost
-        default: ExitCode.system
+            guard error.code != .invalidArgument else { throw UsageError(EventLog.words(error.message)) }
+            log.failure(EventLog.words(error.description), code: error.code.rawValue)
+            return switch error.code {
+            case .heldByAnother: conflict
+            case .unavailable, .expired: ExitCode.unavailable
+            case .lost, .released, .notExtended: ExitCode.lost
+            default: ExitCode.system
+            }
         }
     }
 }

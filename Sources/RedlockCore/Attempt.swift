@@ -17,6 +17,7 @@ struct Attempt: Sendable {
     var fencing: Fencing?
     /// On how many nodes each slot is free, as far as nodes that refused said so. Empty for a lock without slots.
     var freePermits: [UInt8] = []
+    var objections: OnHeap<Objections>?
 }
 
 // MARK: - Votes
@@ -27,6 +28,8 @@ extension Attempt {
         /// A quorum granted.
         case won
         case refused(Refusal.Reason)
+        /// Refused, and another attempt is useless.
+        case objected(Refusal.Reason)
         /// Ask these nodes too.
         case ask(NodeSet)
         /// Offer a higher fencing number.
@@ -56,11 +59,20 @@ extension Attempt {
 
     private mutating func decide(_ policy: Policy) -> Step? {
         if isWon(policy) { return .won }
-        if isLost(policy) {
-            // An outage, and not contention, if a quorum is out of reach whatever the others say.
-            return .refused(policy.quorum.isOutOfReach(without: tally.failed) ? .unavailable : .heldByAnother)
-        }
+        if isLost(policy) { return refusal(policy.quorum) }
         return fencing?.nextRaise(&tally, policy.quorum).map { .raise($0) }
+    }
+
+    /// Why the attempt is lost; nil if missing votes can still confirm an objection.
+    private func refusal(_ quorum: Quorum) -> Step? {
+        var useless = tally.failed
+        if let objections = objections?.value {
+            if quorum.isOutOfReach(without: objections.nodes) { return .objected(objections.reason) }
+            if quorum.isOutOfReach(without: objections.nodes.union(tally.pending)) { return nil }
+            useless = useless.union(objections.nodes)
+        }
+        // An outage, and not contention, if a quorum is out of reach whatever the others say.
+        return .refused(quorum.isOutOfReach(without: useless) ? .unavailable : .heldByAnother)
     }
 
     /// Whether a quorum granted and, with fencing, accepted the number.
@@ -84,7 +96,7 @@ extension Attempt {
         let rest = heldBack
         heldBack = NodeSet()
         askedAt = now
-        guard vote != .heldByAnother else {
+        guard vote != .heldByAnother || objections != nil else {
             // The arbiter has no key of ours, and no other node was asked.
             asked = NodeSet()
             return .refused(.heldByAnother)

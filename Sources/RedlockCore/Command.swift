@@ -19,7 +19,7 @@ package struct Command: Hashable, Sendable {
         /// number.
         case release
         /// Release, and leave something in the key that expires after this time. If the key holds another token, change
-        /// nothing. A marker is set also if the key is missing.
+        /// nothing. A marker is set also if the key is missing. A time of zero deletes the marker with our token.
         case leave(Remains, milliseconds: Int64)
         /// `PUBLISH`: announce the release of the key to waiters.
         case announce
@@ -237,6 +237,9 @@ extension Reply {
         else { return nil }
         return free
     }
+
+    /// What stands for a string that is too long to be read.
+    package static let tooLong = Reply.unexpected("a string that is too long")
 
     /// The first number of an answer that says that the work is done.
     package static let done: Int64 = 3

@@ -304,9 +304,9 @@ extension Contention {
         var approach = Approach(takingOverFrom: token, isContended: token == nil && (waiter.hasTried || isWatched))
         if token == nil, let arbiter = watch?.value.arbiterHeard {
             let isWorthIt = waiter.hasTried ? seemsFree : hasRivals || !seemsFree
-            if isWorthIt { approach.asksFirst = arbiter }
+            if isWorthIt, watch?.value.mayAskArbiterFirst == true { approach.asksFirst = arbiter }
         }
-        watch?.value.beginAttempt()
+        watch?.value.beginAttempt(asksArbiterFirst: approach.asksFirst != nil)
         var waiter = waiter
         waiter.hasTried = true
         state = .acquiring(waiter, triesFree: seemsFree)

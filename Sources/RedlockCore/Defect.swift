@@ -47,6 +47,10 @@ package enum Defect: String, Sendable, CaseIterable {
     case markerWithoutQuorum = "marker-without-quorum"
     case markerLivesForTTL = "marker-lives-for-ttl"
     case minimumHoldIgnored = "minimum-hold-ignored"
+    case minimumHoldWithoutWork = "minimum-hold-without-work"
+    case interruptedIsDone = "interrupted-is-done"
+    case markerSentOnce = "marker-sent-once"
+    case nearestSlot = "nearest-slot"
 
     // Quarantine
     case quarantineOff = "quarantine-off"

@@ -106,6 +106,8 @@ extension Engine {
             releaseAttempt(slot, &batch)
         case .refused(let refusal):
             refuse(slot, followUp(refusal, isFinal: true, slot, &batch), &batch)
+        case .objected(let refusal):
+            refuse(slot, refusal, &batch)
         }
     }
 
@@ -139,7 +141,7 @@ extension Engine {
         let waited = batch.now - locks[slot].requestedAt
         report(.refused(lock, refusal, retryAt: nil, waited: waited), &batch)
         batch.directives.append(.answer(.refused(lock, refusal)))
-        releaseAttempt(slot, &batch)
+        if case .alreadyDone = refusal.reason { spreadMarker(slot, &batch) } else { releaseAttempt(slot, &batch) }
     }
 
     /// Releases every key that the attempt set or may still set.
@@ -298,7 +300,9 @@ extension Engine {
         guard let slot = locks.slot(of: lock) else { return }
         let isValid = locks[slot].isValid(at: batch.now)
         let wasLost = locks[slot].lossReason != nil
-        guard locks[slot].beginRelease(marking: remembered != nil) else { return }
+        let leaving =
+            locks[slot].readHold { Leaving($0, isValid: isValid, remembered: remembered, at: batch.moment) } ?? nil
+        guard locks[slot].beginRelease(leaving) else { return }
         endExtensions(.released, slot, &batch)
         let targets = locks[slot].readHold { hold in
             policy.rules.nodesToRelease(
@@ -306,8 +310,10 @@ extension Engine {
         }
         guard let nodes = targets else { return }
         let awaited: NodeSet
-        if let (remains, time) = remains(of: slot, remembered: remembered, at: batch.moment) {
-            awaited = broadcastRelease(slot, nodes, leaving: remains, for: time, &batch)
+        if let leaving {
+            // The more nodes remember, the better. A second name of a server must not count as a second node.
+            let more = leaving.remains == .marker ? allNodes.filter { sessions[$0].twin == nil } : NodeSet()
+            awaited = leave(leaving, on: nodes.union(more), slot, &batch)
         } else {
             awaited = broadcastRelease(slot, nodes, isValid: isValid, &batch)
         }
@@ -325,6 +331,11 @@ extension Engine {
         let sign = keySign(ofRelease: vote, node, slot, at: batch.moment)
         let outcome = locks[slot].countRelease(vote, of: node, sign, policy)
         for node in outcome.gone { noteKeysGone(on: node, early: outcome.early, &batch) }
+        endRelease(outcome, lock, &batch)
+    }
+
+    /// Answers the holder if the release is over.
+    private mutating func endRelease(_ outcome: LockMachine.ReleaseOutcome, _ lock: LockID, _ batch: inout Batch) {
         guard let wonAt = outcome.wonAt else { return }
         if let marked = outcome.marked {
             batch.directives.append(.answer(.remembered(lock, by: marked, isQuorum: outcome.isMarkedByQuorum)))
@@ -384,6 +395,8 @@ extension Engine {
         case .repair(let repair): carryOut(repair, slot, &batch)
         case .lost(let loss): reportLoss(loss, slot, &batch)
         case .release: release(locks.lock(in: slot), &batch)
+        case .leaveAgain(let leaving, let nodes): leaveAgain(leaving, on: nodes, slot, &batch)
+        case .endRelease(let outcome): endRelease(outcome, locks.lock(in: slot), &batch)
         case nil: break
         }
     }

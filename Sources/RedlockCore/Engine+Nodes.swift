@@ -125,11 +125,7 @@ extension Engine {
             reportDenied(node, "publish", &batch)
             announceElsewhere(entry.command, besides: node, &batch)
         case .contend where entry.command.mode != .exclusive, .acquireFenced where entry.command.mode == .several:
-            if case .attempt(let lock, let number) = entry.purpose,
-                hasEnded(lock, attempt: number, by: reply, of: node, &batch)
-            {
-                return
-            }
+            if case .attempt(let lock, let number) = entry.purpose { note(reply, of: node, lock, attempt: number) }
         case .acquire, .acquireFenced, .raise, .contend, .extend, .repair, .leave, .read:
             break
         }

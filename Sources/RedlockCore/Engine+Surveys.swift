@@ -1,4 +1,4 @@
-// Questions of people, and not of lock requests: who holds a lock, and the release of a lock by its token.
+// Questions of people, and not of lock requests: who holds a lock, and changes of keys by their tokens.
 
 /// A name for a survey, which the shell chooses.
 package struct SurveyID: Hashable, Sendable {
@@ -13,8 +13,21 @@ package struct SurveyID: Hashable, Sendable {
 package enum Survey: Sendable {
     /// Read these keys, with plain commands that change nothing: a reply to each ``Command/Facet`` of each key.
     case look([[UInt8]])
-    /// Delete the key where it holds this token: one reply, that of a ``Command/Operation/release``.
-    case release(key: [UInt8], Token, Mode = .exclusive)
+    /// Send these commands: a reply to each.
+    case send([Command])
+
+    /// Delete the key where it holds this token.
+    package static func release(key: [UInt8], _ token: Token) -> Survey {
+        .send([Command(.release, key: key, token: token)])
+    }
+
+    fileprivate var commands: [Command] {
+        switch self {
+        case .look(let keys):
+            keys.flatMap { key in Command.Facet.allCases.map { Command(.read($0), key: key, token: Token(number: 0)) } }
+        case .send(let commands): commands
+        }
+    }
 
     /// What one node answered.
     package struct Answers: Sendable {
@@ -38,22 +51,14 @@ package enum Survey: Sendable {
 
 extension Engine {
     mutating func begin(_ survey: Survey, _ id: SurveyID, _ batch: inout Batch) {
-        let purpose = NodeSession.Purpose.survey(id)
+        let commands = survey.commands
+        precondition(!commands.isEmpty, "a survey without a question has no end")
+        add(id, expecting: commands.count, &batch)
         var failures: [(node: Int, failure: Vote.Failure)] = []
-        switch survey {
-        case .look(let keys):
-            let commands = keys.flatMap { key in
-                Command.Facet.allCases.map { Command(.read($0), key: key, token: Token(number: 0)) }
-            }
-            add(id, expecting: commands.count, &batch)
-            for command in commands {
-                failures += broadcast(command, to: allNodes, purpose: purpose, &batch).failed
-            }
-        case .release(let key, let token, let mode):
-            add(id, expecting: 1, &batch)
-            let (asked, _) = broadcast(
-                Command(.release, key: key, token: token, mode: mode), to: allNodes, purpose: purpose, &batch)
-            failures += allNodes.subtracting(asked).map { ($0, .unreachable("not connected")) }
+        for command in commands {
+            let (asked, failed) = broadcast(command, to: allNodes, purpose: .survey(id), &batch)
+            failures +=
+                command.isRelease ? allNodes.subtracting(asked).map { ($0, .unreachable("not connected")) } : failed
         }
         for (node, failure) in failures { noteSurvey(id, failure, of: node, &batch) }
     }

@@ -118,7 +118,9 @@ package struct Engine: Sendable {
         case .adopt(let lock, let request, let adoption): adopt(lock, request, adoption, &batch)
         case .detach(let lock): detach(lock, &batch)
         case .release(let lock): release(lock, &batch)
-        case .finish(let lock, let remembered): release(lock, remembered: remembered, &batch)
+        case .beginWork(let lock): if let slot = locks.slot(of: lock) { locks[slot].changeHold { $0.hasWorked = true } }
+        case .finish(let lock, let end, let time):
+            release(lock, remembered: policy.rules.isDone(end) ? time : nil, &batch)
         case .cancel(let lock): abandon(lock, .cancelled, &batch)
         case .survey(let id, let survey): begin(survey, id, &batch)
         case .connected(let node, let connection, let greeting): connected(node, connection, greeting, &batch)
@@ -321,7 +323,8 @@ extension Engine {
             batch.directives.append(.answer(.detached(lock, false)))
         case .survey(let id, _):
             batch.directives.append(.answer(.surveyed(id, answersAfterShutdown(at: batch.now))))
-        case .start, .release, .finish, .cancel, .connected, .complained, .disconnected, .replies, .pushed, .timer,
+        case .start, .release, .beginWork, .finish, .cancel, .connected, .complained, .disconnected, .replies, .pushed,
+            .timer,
             .shutdown:
             break
         }

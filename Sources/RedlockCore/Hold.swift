@@ -24,6 +24,8 @@ struct Hold: Sendable {
     var queued: QueuedExtension?
     /// The number of extension rounds so far.
     var rounds: UInt32 = 0
+    /// See ``Input/beginWork(_:)``.
+    var hasWorked = false
 
     init(_ attempt: Attempt, _ request: AcquireRequest, wonAt: Instant, _ policy: Policy) {
         self.request = request

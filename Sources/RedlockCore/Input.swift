@@ -11,8 +11,10 @@ package enum Input: Sendable {
     case detach(LockID)
     /// The holder releases. A second release has no effect.
     case release(LockID)
-    /// The holder has done the work that was to be done once. It releases, and the nodes remember that for this time.
-    case finish(LockID, remembered: Nanoseconds)
+    /// The holder begins its work. Only then does a minimum hold apply.
+    case beginWork(LockID)
+    /// The holder releases after work that is to be done once. If it is done, the nodes remember that for this time.
+    case finish(LockID, WorkEnd, remembered: Nanoseconds)
     /// The caller of acquire stops waiting. No effect once it has its answer.
     case cancel(LockID)
     /// Ask all nodes something that no lock request needs.
@@ -76,8 +78,8 @@ package enum Answer: Sendable {
     /// it is valid only until this instant, which may have come.
     case doubted(LockID, validUntil: Instant)
     case lost(LockID, Loss)
-    /// These nodes are known to remember that the work is done. ``released(_:)`` follows. If it comes without this answer, no
-    /// node was asked to remember anything, because the lease was released before the work was done.
+    /// These nodes are known to have the marker, or the rest of the minimum hold. ``released(_:)`` follows. If it comes without
+    /// this answer, the release was to leave nothing.
     case remembered(LockID, by: NodeSet, isQuorum: Bool)
     /// A quorum confirmed the release, or the result of every node is known. The lock's number is free.
     case released(LockID)

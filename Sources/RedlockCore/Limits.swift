@@ -60,6 +60,9 @@ package enum Limits {
     /// How often that pause is doubled at most when others were faster.
     package static let wakeDoublings: Int64 = 3
 
+    /// Attempts in a row that the arbiter alone may refuse. The next one asks all nodes, because the arbiter may be broken.
+    package static let arbiterRefusals = 16
+
     /// The longest uptime that counts: 30 days, which is longer than any quarantine at any drift.
     package static let longestUptime = Nanoseconds.seconds(30 * 86_400)
 

@@ -29,11 +29,17 @@ struct LockMachine: Sendable {
         /// Nodes that had the key, and deleted it.
         var deleted = NodeSet()
         var failed = NodeSet()
-        /// Whether the release is to leave a marker. Then `deleted` has the nodes that set it.
-        var isMarking = false
+        /// What the release leaves; nil for nothing. With it, `deleted` has the nodes that keep it.
+        var leaving: OnHeap<Leaving>?
 
-        /// The nodes that set the marker; nil if there is to be none.
-        var marked: NodeSet? { isMarking ? deleted : nil }
+        /// Whether more votes can change nothing that the holder has to know.
+        func isOver(_ policy: Policy) -> Bool {
+            let isComplete = confirmed.count + failed.count == policy.parameters.nodes
+            guard leaving != nil else { return isComplete || policy.quorum.isMet(by: confirmed) }
+            let isHopeless = policy.quorum.isOutOfReach(without: confirmed.subtracting(deleted))
+            return policy.rules.isRemembered(by: deleted, policy.quorum)
+                || isComplete && (isHopeless || !policy.rules.repeatsRemains)
+        }
 
         /// Records a vote. A later vote of a node replaces an earlier one.
         mutating func record(_ vote: Vote, of node: Int) {
@@ -91,10 +97,8 @@ struct LockMachine: Sendable {
         case .held:
             let news = changeHeld { $0.noteRisk(at: moment) }
             return FollowUp(wantsLock: true, isHeld: true, deadline: deadline(moment.policy), news: news)
-        case .lost:
+        case .lost, .releasing:
             return FollowUp(deadline: deadline(moment.policy))
-        case .releasing:
-            return FollowUp(deadline: .distantFuture)
         case .ended:
             return FollowUp(hasEnded: true, deadline: .distantFuture)
         }
@@ -117,7 +121,9 @@ struct LockMachine: Sendable {
         case .lost(let hold, _):
             let end = releasesAtEnd ? hold.value.validUntil : .distantFuture
             return min(end, changeHold { $0.repairDeadline(isHeld: false, policy) } ?? .distantFuture)
-        case .releasing, .ended:
+        case .releasing(_, let releases):
+            return releases.leaving?.value.nextTry ?? .distantFuture
+        case .ended:
             return .distantFuture
         }
     }
@@ -241,9 +247,10 @@ extension LockMachine {
     /// Sets the slot to ask for.
     mutating func setMode(_ mode: Mode) { request.mode = mode }
 
-    mutating func noteFreePermits(_ free: String, attempt number: UInt32) {
+    mutating func note(_ reply: Reply, of node: Int, attempt number: UInt32) {
         guard number == attemptNumber else { return }
-        changeAttempt { $0.noteFreePermits(free) }
+        let mode = request.mode
+        changeAttempt { $0.note(reply, of: node, mode) }
     }
 
     mutating func noteTaken(name: Int, attempt number: UInt32) {
@@ -302,6 +309,8 @@ extension LockMachine {
         case retry(because: Refusal)
         /// Release what was set; the refusal is final.
         case refused(Refusal)
+        /// The same, because of ``Objections``. Requests that are queued behind this one ask for themselves.
+        case objected(Refusal)
     }
 
     /// Starts the next attempt, with a token of its own. Its time counts from here, before anything is sent.
@@ -328,9 +337,6 @@ extension LockMachine {
             for (node, failure) in failed { attempt.tally.record(.failed(failure), of: node) }
         }
     }
-
-    /// Records that a node refused, without a decision.
-    mutating func noteRefused(by node: Int) { changeAttempt { $0.tally.record(.heldByAnother, of: node) } }
 
     /// Marks nodes that are asked after the arbiter, unless it refuses.
     mutating func holdBack(_ nodes: NodeSet) {
@@ -387,6 +393,7 @@ extension LockMachine {
         case .ask(let nodes): return .ask(nodes)
         case .raise(let raise): return .raise(raise)
         case .refused(let reason): return refuse(reason, at: moment)
+        case .objected(let reason): return abandon(reason, moment.policy).map { .objected($0) }
         case .won:
             guard case .acquiring(let attempt) = state else { return nil }
             var hold = Hold(attempt.value, request, wonAt: moment.now, moment.policy)
@@ -463,6 +470,10 @@ extension LockMachine {
         case lost(Loss)
         /// The validity of a lease that was lost by the shutdown is over.
         case release
+        /// These nodes do not have what the release leaves yet.
+        case leaveAgain(Leaving, NodeSet)
+        /// The time for that is over.
+        case endRelease(ReleaseOutcome)
     }
 
     /// Does what is due according to ``deadline(_:)``; nil if nothing is.
@@ -486,7 +497,9 @@ extension LockMachine {
             }
         case .lost(let hold, _):
             if releasesAtEnd, hold.value.validUntil <= moment.now { return .release }
-        case .releasing, .ended:
+        case .releasing:
+            return continueRelease(at: moment)
+        case .ended:
             return nil
         }
         let isHeld = isHeld
@@ -559,12 +572,10 @@ extension LockMachine {
     }
 
     /// Begins the release; false if it was begun before.
-    ///
-    /// - Parameter isMarking: Whether it is to leave a marker on a quorum.
-    mutating func beginRelease(marking isMarking: Bool = false) -> Bool {
+    mutating func beginRelease(_ leaving: Leaving? = nil) -> Bool {
         switch state {
         case .held(let hold), .lost(let hold, _):
-            state = .releasing(hold, ReleaseVotes(isMarking: isMarking))
+            state = .releasing(hold, ReleaseVotes(leaving: leaving.map { OnHeap($0) }))
             return true
         case .releasing, .ended:
             return false
@@ -573,14 +584,14 @@ extension LockMachine {
         }
     }
 
-    struct ReleaseOutcome {
+    struct ReleaseOutcome: Hashable, Sendable {
         /// When the lease was won; nil unless the release is over: a quorum confirmed that the key is gone, or the result
         /// of every node is known.
         var wonAt: Instant?
         /// Nodes that lost the key at least `early` before its time; see ``Hold/noteKey(_:on:round:deleted:)``.
         var gone = NodeSet()
         var early = Nanoseconds.zero
-        /// The nodes with a marker, if the release was to leave one and is over.
+        /// The nodes that keep what the release leaves, if it leaves something and is over.
         var marked: NodeSet?
         var isMarkedByQuorum = false
     }
@@ -594,13 +605,31 @@ extension LockMachine {
         let gone =
             sign.map { hold.value.noteKey($0, on: node, round: Hold.KeyAnswers.release, deleted: releases.deleted) }
             ?? NodeSet()
-        let isComplete = releases.confirmed.count + releases.failed.count == policy.parameters.nodes
-        let isEnough = policy.rules.releaseQuorum(policy.quorum, confirmed: releases.confirmed, marked: releases.marked)
-        let isOver = isEnough || isComplete
-        let outcome = ReleaseOutcome(
-            wonAt: isOver ? hold.value.wonAt : nil, gone: gone, early: hold.value.keyAnswers.early,
-            marked: isOver ? releases.marked : nil, isMarkedByQuorum: isEnough)
-        if !isOver { state = .releasing(hold, releases) }
+        var outcome = ReleaseOutcome(gone: gone, early: hold.value.keyAnswers.early)
+        guard releases.isOver(policy) else {
+            state = .releasing(hold, releases)
+            return outcome
+        }
+        outcome.wonAt = hold.value.wonAt
+        if releases.leaving != nil {
+            outcome.marked = releases.deleted
+            outcome.isMarkedByQuorum = policy.rules.isRemembered(by: releases.deleted, policy.quorum)
+        }
         return outcome
+    }
+
+    /// Repeats a release that leaves something, or gives it up. Nodes that refused are asked again too, because the key of a
+    /// contender's attempt is there only for a moment.
+    private mutating func continueRelease(at moment: borrowing Moment) -> TimerStep? {
+        guard case .releasing(let hold, var releases) = state, let leaving = releases.leaving?.value else { return nil }
+        guard moment.now < leaving.deadline else {
+            state = .ended(nil)
+            // A minimum hold that is over needs no node any more.
+            let isNeeded = leaving.remains == .marker || moment.now < leaving.expiry
+            return .endRelease(ReleaseOutcome(wonAt: hold.value.wonAt, marked: isNeeded ? releases.deleted : nil))
+        }
+        releases.leaving?.value.planTry(ttl: request.ttl, at: moment)
+        state = .releasing(hold, releases)
+        return .leaveAgain(leaving, releases.failed.union(releases.confirmed).subtracting(releases.deleted))
     }
 }

@@ -33,6 +33,7 @@ package struct KeyReport: Hashable, Sendable {
         self.init()
         switch replies.next()! {
         case .text(let text): value = StoredValue([UInt8](text.utf8))
+        case .tooLong: value = .other([UInt8]("a value that is too long to read".utf8))
         case .null: break
         case let other: throw Failure(other)
         }
@@ -83,6 +84,8 @@ package struct LockReport: Hashable, Sendable {
         case leftover
         /// The same, but too few nodes are free: nobody holds the lock, and nobody can acquire it until keys expire.
         case split
+        /// Nobody holds the lock, but readers are refused, because a writer waits or did so a moment ago.
+        case reserved
         /// Too few nodes answered.
         case unclear
     }
@@ -94,78 +97,86 @@ package struct LockReport: Hashable, Sendable {
     package private(set) var nodes = NodeSet()
     /// All holders, if they are several beside each other.
     package private(set) var holders: [StoredValue] = []
-    /// The whole key of one of these nodes. It says what kind of lock it is.
+    /// The whole key of one of these nodes, of the kind of lock that most of them have.
     package private(set) var key: StoredValue?
     /// How long this state can last at most if nobody extends, releases or acquires the lock: `held` until a quorum of keys is
-    /// gone, `split` until a quorum of nodes is free, `leftover` until the last key is gone; `forever` for keys without an
+    /// gone, `split` and `reserved` until a quorum of nodes is free, `leftover` until the last key is gone; `forever` for keys without an
     /// expiry. Zero in other states.
     package private(set) var remaining = Nanoseconds.zero
+    /// Whether new readers are refused because of a writer.
+    package private(set) var hasWaitingWriter = false
+
+    /// One client's keys, as each of the nodes has them.
+    private struct Owner {
+        var values: [StoredValue] = []
+        var nodes = NodeSet()
+
+        var value: StoredValue? { values.mostCommon { $0 } }
+    }
 
     /// - Parameters:
     ///   - keys: What each node says; nil for a node that did not answer.
     ///   - lists: See ``Parameters/lists``.
     package init(_ keys: [KeyReport?], lists: [NodeSet] = []) {
-        let rules = Rules()
-        var parameters = Parameters(nodes: keys.count)
-        parameters.lists = lists
-        self.init(keys, quorum: Quorum(ofEach: rules.lists(parameters), rules.quorum))
-    }
-
-    private init(_ keys: [KeyReport?], quorum: Quorum) {
-        var silent = NodeSet()
-        var owners: [(value: StoredValue, nodes: NodeSet)] = []
-        for (node, key) in keys.enumerated() {
-            guard let key else {
-                silent.insert(node)
-                continue
-            }
-            for value in key.value?.holders ?? [] {
-                if let index = owners.firstIndex(where: { $0.value.isSameLock(as: value) }) {
-                    owners[index].nodes.insert(node)
-                } else {
-                    owners.append((value, NodeSet(node)))
-                }
-            }
-        }
+        let quorum = Quorum(nodes: keys.count, lists: lists)
+        let all = NodeSet(first: keys.count)
+        let answering = all.filter { keys[$0] != nil }
+        let silent = all.subtracting(answering)
+        let owners = Self.owners(keys, \.holders)
+        let taken = owners.reduce(NodeSet()) { $0.union($1.nodes) }
+        let reserving = all.filter { keys[$0]?.value?.writers.isEmpty == false }
         // A holder may have a quorum of the old list, and an attempt that is under way more nodes of a new one.
         let holders = owners.filter { quorum.isMetInOneList(by: $0.nodes) }
-        var most: (value: StoredValue, nodes: NodeSet)?
-        for owner in holders.isEmpty ? owners : holders where owner.nodes.count > most?.nodes.count ?? 0 {
-            most = owner
-        }
-        (value, nodes) = (most?.value, most?.nodes ?? NodeSet())
-        self.holders = holders.map(\.value)
-        key = nodes.lazy.compactMap { keys[$0]?.value }.first
+        self.holders = holders.compactMap(\.value)
+        hasWaitingWriter = !reserving.isEmpty && !quorum.isMet(by: answering.subtracting(reserving))
+        state = .free
+        name(holders.isEmpty ? owners : holders, keys)
 
-        func left(_ node: Int) -> Nanoseconds { keys[node]?.remaining ?? .forever }
-        let all = NodeSet(first: keys.count)
-        let taken = owners.reduce(NodeSet()) { $0.union($1.nodes) }
-        // The moments at which a key is gone, in order.
-        let expiries = taken.map(left).sorted()
-        if quorum.isMetInOneList(by: nodes) {
-            state = .held
-            remaining = expiries.first { time in
-                !quorum.isMetInOneList(
-                    by: nodes.filter { left($0) > time }.reduce(into: NodeSet()) { $0.insert($1) })
-            }!
-        } else if owners.contains(where: { quorum.isMetInOneList(by: $0.nodes.union(silent)) })
-            || !quorum.isMet(by: all.subtracting(silent))
+        /// How long it takes until the nodes that still have their key meet the condition.
+        func time(until isOver: (NodeSet) -> Bool, of nodes: NodeSet) -> Nanoseconds {
+            func left(_ node: Int) -> Nanoseconds { keys[node]?.remaining ?? .forever }
+            return nodes.map(left).sorted().first { time in isOver(nodes.filter { left($0) > time }) } ?? .forever
+        }
+        func leavesQuorum(_ nodes: NodeSet) -> Bool { quorum.isMet(by: answering.subtracting(nodes)) }
+
+        if !holders.isEmpty {
+            (state, remaining) = (.held, time(until: { !quorum.isMetInOneList(by: $0) }, of: nodes))
+        } else if !quorum.isMet(by: answering)
+            || owners.contains(where: { quorum.isMetInOneList(by: $0.nodes.union(silent)) })
         {
             state = .unclear
-        } else if taken.isEmpty {
-            state = .free
-        } else if key?.isShared == true || quorum.isMet(by: all.subtracting(silent).subtracting(taken)) {
-            state = .leftover
-            remaining = expiries.last!
-        } else {
-            state = .split
-            remaining =
-                expiries.first { time in
-                    quorum.isMet(
-                        by: all.subtracting(silent).filter { !taken.contains($0) || left($0) <= time }
-                            .reduce(into: NodeSet()) { $0.insert($1) })
-                } ?? .forever
+        } else if hasWaitingWriter {
+            name(Self.owners(keys, \.writers), keys)
+            (state, remaining) = (.reserved, time(until: leavesQuorum, of: reserving))
+        } else if key?.isShared != true, !leavesQuorum(taken) {
+            (state, remaining) = (.split, time(until: leavesQuorum, of: taken))
+        } else if !taken.isEmpty {
+            (state, remaining) = (.leftover, time(until: \.isEmpty, of: nodes))
         }
+    }
+
+    /// Names the owner with keys on most nodes.
+    private mutating func name(_ owners: [Owner], _ keys: [KeyReport?]) {
+        guard let most = owners.max(by: { $0.nodes.count < $1.nodes.count }) else { return }
+        (value, nodes) = (most.value, most.nodes)
+        key = nodes.compactMap { keys[$0]?.value }.mostCommon(by: \.withoutRows)
+    }
+
+    private static func owners(_ keys: [KeyReport?], _ values: (StoredValue) -> [StoredValue]) -> [Owner] {
+        var owners: [Owner] = []
+        // For look-up only.
+        var places: [StoredValue: Int] = [:]
+        for (node, key) in keys.enumerated() {
+            for value in key?.value.map(values) ?? [] {
+                let place = places[value.identity] ?? owners.count
+                places[value.identity] = place
+                if place == owners.count { owners.append(Owner()) }
+                guard !owners[place].nodes.contains(node) else { continue }
+                owners[place].values.append(value)
+                owners[place].nodes.insert(node)
+            }
+        }
+        return owners
     }
 }
 
@@ -173,12 +184,25 @@ extension StoredValue {
     /// Whether others can join the holders.
     fileprivate var isShared: Bool { if case .rows = self { true } else { false } }
 
-    /// Whether both are of one holder. Labels do not count.
-    fileprivate func isSameLock(as other: StoredValue) -> Bool {
-        switch (self, other) {
-        case (.lock(let token, _), .lock(let otherToken, _)), (.done(let token, _), .done(let otherToken, _)):
-            token == otherToken
-        default: self == other
+    fileprivate var withoutRows: StoredValue {
+        if case .rows(let permits, _) = self { .rows(permits: permits, []) } else { self }
+    }
+
+    /// The same for all keys of one holder, whatever their labels. All markers of a slot count as one, because a client that
+    /// passes a marker on gives it its own token.
+    fileprivate var identity: StoredValue {
+        switch self {
+        case .lock(let token, _): .lock(token, label: "")
+        case .done: .done(Token(number: 0), label: "")
+        case .rows, .other: self
         }
+    }
+}
+
+extension Array {
+    /// The first element of the largest group with an equal part. For the answers of nodes, so that no single one decides.
+    func mostCommon(by part: (Element) -> some Equatable) -> Element? {
+        let parts = map(part)
+        return zip(self, parts.map { one in parts.count { $0 == one } }).max { $0.1 < $1.1 }?.0
     }
 }

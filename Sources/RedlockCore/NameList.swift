@@ -7,7 +7,7 @@
 package enum NameList {
     /// - Parameter names: 2 to ``Limits/names`` different names, sorted, so that requests for the same names have the same key.
     package static func joined(_ names: [[UInt8]]) -> [UInt8] {
-        names.flatMap { [UInt8($0.count >> 8), UInt8($0.count & 0xff)] + $0 }
+        names.flatMap { [UInt8(truncatingIfNeeded: $0.count >> 8), UInt8($0.count & 0xff)] + $0 }
     }
 
     /// The names of a key that ``joined(_:)`` made.

@@ -104,6 +104,11 @@ struct NodeSession: Sendable {
         return !isStalled && twin == nil && quarantineFailure(at: now) == nil
     }
 
+    /// Whether it is connected and not stalled, and its answer to a release counts.
+    var isResponsive: Bool {
+        if case .ready = phase { !isStalled && twin == nil } else { false }
+    }
+
     /// Why its votes do not count; nil if they do. Inlined, because a call would copy the session.
     @inline(__always)
     func barredFailure(at now: Instant) -> Vote.Failure? {

@@ -6,9 +6,11 @@ extension Attempt {
     var hasFreePermit: Bool { freePermits.contains { $0 > 0 } }
 
     /// Notes the slots that are free on a node that refused.
+    ///
+    /// - Parameter free: A digit for each slot.
     mutating func noteFreePermits(_ free: String) {
         if freePermits.isEmpty { freePermits = [UInt8](repeating: 0, count: free.utf8.count) }
-        for (slot, digit) in free.utf8.enumerated() where slot < freePermits.count && digit == UInt8(ascii: "1") {
+        for (slot, digit) in free.utf8.enumerated() where digit == UInt8(ascii: "1") {
             freePermits[slot] += 1
         }
     }

@@ -28,6 +28,11 @@ package struct NodeSet: Hashable, Sendable {
     package mutating func insert(_ node: Int) { bits |= 1 << UInt16(node) }
     package mutating func remove(_ node: Int) { bits &= ~(1 << UInt16(node)) }
 
+    /// The nodes for which the condition is true.
+    package func filter(_ isIncluded: (Int) -> Bool) -> NodeSet {
+        reduce(into: NodeSet()) { if isIncluded($1) { $0.insert($1) } }
+    }
+
     package func union(_ other: NodeSet) -> NodeSet { NodeSet(bits: bits | other.bits) }
     package func intersection(_ other: NodeSet) -> NodeSet { NodeSet(bits: bits & other.bits) }
     package func subtracting(_ other: NodeSet) -> NodeSet { NodeSet(bits: bits & ~other.bits) }
@@ -86,6 +91,13 @@ package struct Quorum: Hashable, Sendable {
         self = quorums.count == 2 ? Quorum(joining: quorums[0], quorums[1]) : quorums[0]
     }
 
+    /// The quorum of this many nodes, by the rules as they ship.
+    ///
+    /// - Parameter lists: See ``Parameters/lists``.
+    package init(nodes: Int, lists: [NodeSet]) {
+        self.init(ofEach: lists.isEmpty ? [NodeSet(first: nodes)] : lists, Rules().quorum)
+    }
+
     /// Whether any majority of a list shares a node with any majority of another list, by the numbers of their nodes.
     package static func majoritiesMeet(_ count: Int, _ other: Int, shared: Int) -> Bool {
         let all = count + other - shared
@@ -115,7 +127,7 @@ package struct Quorum: Hashable, Sendable {
     }
 
     /// Whether all nodes but these cannot make a quorum.
-    func isOutOfReach(without nodes: NodeSet) -> Bool {
+    package func isOutOfReach(without nodes: NodeSet) -> Bool {
         !isMet(by: share.nodes.union(other.nodes).subtracting(nodes))
     }
 

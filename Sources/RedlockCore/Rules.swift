@@ -95,13 +95,21 @@ package struct Rules: Sendable {
         }
     }
 
-    /// Whether enough nodes have confirmed a release. If it is to leave a marker, a quorum must have set that: only then
-    /// does every later quorum contain a node that refuses.
-    ///
-    /// - Parameter marked: The nodes that set the marker; nil if there is to be none.
-    func releaseQuorum(_ quorum: Quorum, confirmed: NodeSet, marked: NodeSet?) -> Bool {
-        guard let marked else { return quorum.isMet(by: confirmed) }
-        return quorum.isMet(by: marked) || defect == .markerWithoutQuorum && !marked.isEmpty
+    /// Whether enough nodes have what a release leaves. Only with a quorum does every later quorum contain a node that
+    /// refuses.
+    func isRemembered(by nodes: NodeSet, _ quorum: Quorum) -> Bool {
+        quorum.isMet(by: nodes) || defect == .markerWithoutQuorum && !nodes.isEmpty
+    }
+
+    /// Whether nodes that failed are asked again to keep what a release leaves.
+    var repeatsRemains: Bool { defect != .markerSentOnce }
+
+    /// Whether work counts as done, so that nobody does it again.
+    func isDone(_ end: WorkEnd) -> Bool { end == .succeeded || end == .interrupted && defect == .interruptedIsDone }
+
+    /// Whether a release leaves the rest of the minimum hold. Without work it would keep out the client that can do it.
+    func keepsMinimumHold(hasWorked: Bool) -> Bool {
+        hasWorked ? defect != .minimumHoldIgnored : defect == .minimumHoldWithoutWork
     }
 
     /// For how long a marker stays.

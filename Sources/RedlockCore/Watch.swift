@@ -21,6 +21,8 @@ struct Watch: Sendable {
     private var backoffAfterOthers: Nanoseconds?
     /// How often the drawn pauses are doubled. Grows with every attempt that came too late.
     private var collisions: Int64 = 0
+    /// Attempts in a row that asked the arbiter first, since the last grant.
+    private var arbiterAttempts = 0
 
     init(nodes: Int) {
         forecast = Forecast(nodes: nodes)
@@ -57,12 +59,18 @@ struct Watch: Sendable {
         backoff = moment.rules.wakeDelay(window * (1 << collisions), random: moment.random())
     }
 
-    mutating func beginAttempt() {
+    var mayAskArbiterFirst: Bool { arbiterAttempts < Limits.arbiterRefusals }
+
+    mutating func beginAttempt(asksArbiterFirst: Bool = false) {
+        arbiterAttempts = asksArbiterFirst ? arbiterAttempts + 1 : 0
         isUnchecked = false
         takenNames = 0
     }
 
-    mutating func noteGrant() { collisions = max(collisions - 1, 0) }
+    mutating func noteGrant() {
+        arbiterAttempts = 0
+        collisions = max(collisions - 1, 0)
+    }
 
     /// Lets others go first: the back-off is longer than any of theirs, until they are heard to have taken the
     /// resource.

@@ -88,8 +88,8 @@ package struct Expectations: Sendable {
     /// Whether the clients' prefix was given. If so, the key starts with it.
     package var knowsPrefix = false
 
-    /// The keys of the resources whose locks and fencing numbers are checked, for display.
-    package var resources: [String] = []
+    /// The keys of the resources whose locks and fencing numbers are checked.
+    package var resources: [[UInt8]] = []
     /// The value for repairing a floor, in microseconds since 1970.
     package var wallClock: Int64 = 0
 

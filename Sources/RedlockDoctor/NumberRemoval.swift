@@ -92,7 +92,9 @@ package struct NumberRemoval: Sendable {
             report.failure = if case .error(let text) = reply { text } else { "no answer to the command" }
             return cursor
         }
-        let counts = elements[2...].map { if case .integer(let count) = $0 { count } else { Int64(0) } }
+        let counts = elements[2...].map {
+            if case .integer(let count) = $0 { Int64(UInt16(clamping: count)) } else { Int64(0) }
+        }
         report.floor = floor
         report.numbers += counts[0]
         report.deleted += counts[1]

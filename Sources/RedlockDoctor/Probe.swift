@@ -91,9 +91,11 @@ enum Probe {
         }
     }
 
-    static func connect(_ address: NodeAddress, _ deadline: Int64) throws(ProbeFailure) -> BlockingConnection {
+    static func connect(_ address: NodeAddress, _ deadline: Int64, expecting content: ReplyReader.Content = .answers)
+        throws(ProbeFailure) -> BlockingConnection
+    {
         do throws(BlockingConnection.Failure) {
-            return try BlockingConnection(to: address, until: deadline)
+            return try BlockingConnection(to: address, until: deadline, expecting: content)
         } catch {
             throw .connection(error)
         }

@@ -111,7 +111,7 @@ extension ServerReport.Cluster {
             self = .unknown("CLUSTER INFO lacks the nodes or the slots")
             return
         }
-        if nodes > 1 + replicas {
+        if nodes > 1, nodes - 1 > replicas {
             self = .shared
         } else {
             self = slots == Self.slots ? .alone : .lacksSlots(slots)
@@ -124,7 +124,7 @@ extension ServerReport.Version {
     init?(_ info: InfoText) {
         product = info["server_name"] == "valkey" || info["valkey_version"] != nil ? "Valkey" : "Redis"
         guard let text = info["valkey_version"] ?? info["redis_version"] else { return nil }
-        numbers = text.split(separator: ".").map { Int($0.prefix { $0.isNumber }) ?? 0 }
+        numbers = text.split(separator: ".").prefix(4).map { Int($0.prefix { $0.isNumber }) ?? 0 }
     }
 
     package var text: String {
@@ -209,5 +209,7 @@ extension ServerReport.ClockOffset {
 
 extension InfoText {
     fileprivate func number(_ name: String) -> Int64? { self[name].flatMap { Int64($0) } }
-    fileprivate func fraction(_ name: String) -> Double? { self[name].flatMap { Double($0) } }
+    fileprivate func fraction(_ name: String) -> Double? {
+        self[name].flatMap { Double($0) }.flatMap { (0...1e15).contains($0) ? $0 : nil }
+    }
 }

@@ -16,14 +16,14 @@ extension SetFindings {
         }
     }
 
-    private static func finding(_ resource: String, _ report: LockReport, on nodes: [String]) -> Finding? {
+    private static func finding(_ key: [UInt8], _ report: LockReport, on nodes: [String]) -> Finding? {
         guard let value = report.value else { return nil }
-        let (holder, ending) = Self.holder(value, report, resource)
+        let (resource, holder, ending) = (key.printable, holder(value, report), ending(value, key))
         guard report.remaining < .forever else {
             return Finding(
                 .problem, .lockNeverEnds, seen: "the key of '\(resource)' has no expiry; it is of \(holder)",
                 risk: "{The node never grants|These nodes never grant} this lock to anybody else.",
-                change: "If that client does not use it any more: \(ending).", nodes: nodes)
+                change: "If that client does not use it any more, \(ending)", nodes: nodes)
         }
         let time = report.remaining.secondsText
         switch report.state {
@@ -31,52 +31,39 @@ extension SetFindings {
             return Finding(
                 .note, .lockHeld,
                 seen: "the work of '\(resource)' is done, by \(holder); it is remembered for another \(time)",
-                risk: "Nobody does it again before that.", change: "Only if it has to be done again: \(ending).")
+                risk: "Nobody does it again before that.", change: "Only if it has to be done again, \(ending)")
         case .held:
             return Finding(
                 .note, .lockHeld, seen: "'\(resource)' is held by \(holder), for another \(time) unless it is extended",
                 risk: "Others wait until it is released, or until its holder dies and this time is over.",
-                change: "Only if the holder hangs, and nobody can stop it: \(ending).")
+                change: "Only if the holder hangs, and nobody can stop it, \(ending)")
         case .split:
             return Finding(
                 .warning, .lockSplit,
                 seen:
                     "nobody holds '\(resource)', and nobody can acquire it for \(time): several attempts share the nodes",
                 risk: "Clients wait although the lock is free.",
-                change: "Wait. If it is urgent, and the client of an attempt has died, as perhaps \(holder): \(ending)."
+                change: "Wait. If it is urgent, and the client of an attempt has died, as perhaps \(holder), \(ending)"
             )
-        case .free, .leftover, .unclear: return nil
+        case .free, .leftover, .reserved, .unclear: return nil
         }
     }
 
-    /// The holder in words, and the command that takes its lock away.
-    private static func holder(
-        _ value: StoredValue, _ report: LockReport, _ resource: String
-    ) -> (name: String, ending: String) {
-        if case .rows(let permits, _) = report.key, report.holders.count > 1 {
-            let all = permits.map { "\(report.holders.count) of \($0) permits" } ?? "\(report.holders.count) readers"
-            let (name, ending) = holder(value, resource)
-            return ("\(all), among them \(name)", "\(ending). `redlock status` has the other tokens")
-        }
-        return holder(value, resource)
+    /// The holder in words.
+    private static func holder(_ value: StoredValue, _ report: LockReport) -> String {
+        guard let (token, label) = value.owner else { return "a client of another kind" }
+        let name = label.isEmpty ? "a client without a name (token \(token.description.prefix(12)))" : label.printable
+        guard case .rows(let permits, _) = report.key, report.holders.count > 1 else { return name }
+        let all = permits.map { "\(report.holders.count) of \($0) permits" } ?? "\(report.holders.count) readers"
+        return "\(all), among them \(name)"
     }
 
-    private static func holder(_ value: StoredValue, _ resource: String) -> (name: String, ending: String) {
-        switch value {
-        case .lock(let token, let label):
-            let digits = token.description.prefix(12)
-            return (
-                label.isEmpty ? "a client without a name (token \(digits))" : label.printable,
-                "redlock break --token \(digits) '\(resource)'; docs/holders.md says what that breaks"
-            )
-        case .done(_, let label):
-            return (label.isEmpty ? "a client without a name" : label.printable, Self.deletion(of: resource))
-        case .rows, .other: return ("a client of another kind", Self.deletion(of: resource))
-        }
-    }
-
-    private static func deletion(of resource: String) -> String {
-        "redis-cli DEL '\(resource)', on each of its nodes"
+    /// How to take the lock away. The command has a line of its own.
+    private static func ending(_ value: StoredValue, _ key: [UInt8]) -> String {
+        guard let token = value.owner?.token else { return "run on each of its nodes:\nredis-cli DEL \(key.shellWord)" }
+        let name = (key.first == UInt8(ascii: "-") ? "-- " : "") + key.shellWord
+        return
+            "read in docs/holders.md what this breaks, and run:\nredlock break --token \(token.description.prefix(12)) \(name)"
     }
 }
 

@@ -1,3 +1,4 @@
+import PrintableText
 import RedlockCore
 
 // Findings about the fencing numbers of the named resources. Whether a number is plausible depends on the numbers of
@@ -12,8 +13,8 @@ extension SetFindings {
     private static func numbers(
         of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ spare: Int
     ) -> [Finding] {
-        let resource = expected.resources[index]
-        let key = String(decoding: Command.numberKey(of: [UInt8](resource.utf8)), as: UTF8.self)
+        let resource = expected.resources[index].printable
+        let key = Command.numberKey(of: expected.resources[index])
         let servers = reports.compactMap { report in report.server.map { (node: report.node, server: $0) } }
         let found = servers.filter { $0.server.numbers.indices.contains(index) }
         let highest = found.map { $0.server.highest(index) }
@@ -31,10 +32,10 @@ extension SetFindings {
             case .malformed(let what):
                 seen = "the fencing number of '\(resource)' is not a number: \(what)"
             case .refused(let text):
-                findings.append(refused(key, text, node))
+                findings.append(refused(key.printable, text, node))
                 continue
             }
-            let command = plausible > 0 ? "SET '\(key)' \(plausible)" : "DEL '\(key)'"
+            let command = plausible > 0 ? "SET \(key.shellWord) \(plausible)" : "DEL \(key.shellWord)"
             var rest = found.count < reports.count ? " Before that, run the doctor again when all nodes answer." : ""
             if isRising {
                 rest +=
@@ -44,7 +45,8 @@ extension SetFindings {
                 Finding(
                     .problem, .badNumber, seen: "\(seen)",
                     risk: "With fencing, {its vote for this lock fails|their votes for this lock fail}.",
-                    change: "Set it to the highest number that other nodes confirm: redis-cli \(command).\(rest)",
+                    change:
+                        "Set it to the highest plausible number of the other nodes.\(rest) On {this node|these nodes}:\nredis-cli \(command)",
                     nodes: [node]))
         }
         return findings
@@ -64,7 +66,8 @@ extension SetFindings {
             Finding(
                 .problem, .badFloor, seen: "\(seen)",
                 risk: "With fencing, {its|their} votes for locks without a number fail.",
-                change: "Set it to the current time in µs: redis-cli SET \(Command.floorKey) \(expected.wallClock).",
+                change:
+                    "Set it to the current time in µs, on {this node|these nodes}:\nredis-cli SET \(Command.floorKey) \(expected.wallClock)",
                 nodes: [report.node])
         ]
     }

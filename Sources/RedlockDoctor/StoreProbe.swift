@@ -1,4 +1,5 @@
 internal import PosixLock
+import PrintableText
 internal import RedlockCore
 package import RedlockRedis
 
@@ -108,7 +109,7 @@ extension ServerReport {
             of: answers.greeting, dialledAt: answers.dialledAt, at: answers.answeredAt, parameters)
         if let quarantine { quarantineLeft = quarantine.until - answers.answeredAt }
         guard case .server(let facts) = answers.greeting else { return }
-        runID = facts.runID
+        runID = facts.runID.excerpt()
         uptime = facts.uptime
         isReplica = facts.isReplica
         isDurable = facts.durability == .everyWrite

@@ -18,7 +18,7 @@ package enum StoredNumber: Hashable, Sendable {
             if isNumber, let number = Int64(text) {
                 self = .number(number)
             } else {
-                self = .malformed("'\(text.prefix(40).printable)'")
+                self = .malformed("'\(text.excerpt(40))'")
             }
         case .error(let text) where text.hasPrefix("WRONGTYPE"): self = .malformed("a value of another type")
         case .error(let text): self = .refused(text)

@@ -34,7 +34,7 @@ enum EtcdAnswer {
         guard case .string(let text)? = answer["message"] ?? answer["error"], let code else {
             return EtcdFailure(text: "its error has no message")
         }
-        let words = text.printable
+        let words = text.excerpt()
         switch code {
         case 3 where text.contains("user name is empty"):
             return EtcdFailure(text: "it asks for a user: write etcd://user:password@host")

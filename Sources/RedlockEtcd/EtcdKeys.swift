@@ -22,6 +22,7 @@ enum EtcdKeys {
     /// The end of the range of all keys that begin so.
     static func end(of prefix: [UInt8]) -> [UInt8] {
         var end = prefix
+        while end.last == .max { end.removeLast() }
         end[end.count - 1] += 1
         return end
     }

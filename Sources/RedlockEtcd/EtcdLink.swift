@@ -118,13 +118,13 @@ extension EtcdLink {
 
     private func readIdentity(triesLeft: Int) {
         ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])) { [self] answer, date in
-            guard let header = answer["header"], let revision = header.integer("revision"),
+            guard let header = answer["header"], let revision = header.integer("revision"), revision < .max,
                 case .string(let cluster)? = header["cluster_id"]
             else { return end(EtcdFailure(text: "this is not the JSON gateway of etcd: its answer has no header")) }
             let pair = answer.responses.first?.pair
             let identity = pair.flatMap { EtcdIdentity($0.value) }
             if let pair, identity == nil {
-                let key = String(decoding: pair.key, as: UTF8.self).printable
+                let key = String(decoding: pair.key, as: UTF8.self).excerpt()
                 return end(EtcdFailure(text: "the key \(key) is of another program or version; delete it"))
             }
             if let identity, identity.cluster == cluster { return watch(identity, date, from: revision + 1) }

@@ -228,7 +228,9 @@ extension EtcdScript {
         guard let pair else { return .reply(reply(overdueTime)) }
         guard pair.lease != 0 else { return .reply(reply(-1)) }
         // etcd says whole seconds, rounded down, and -1 for a lease that is over.
-        return .ask(lease: pair.lease) { seconds in reply(seconds < 0 ? overdueTime : (seconds + 1) * 1_000) }
+        return .ask(lease: pair.lease) { seconds in
+            reply(seconds < 0 ? overdueTime : (min(seconds, Int64(Int32.max)) + 1) * 1_000)
+        }
     }
 }
 

@@ -295,7 +295,8 @@ extension HTTPClient {
             let date = unsafe redlock_curl_date(easy)
             return .success(
                 Response(
-                    status: Int(unsafe redlock_curl_status(easy)), date: date < 0 ? nil : Int64(date), body: body))
+                    status: Int(unsafe redlock_curl_status(easy)), date: UInt32(exactly: date).map { Int64($0) },
+                    body: body))
         }
     }
 }

@@ -34,14 +34,15 @@ package struct BlockingConnection: ~Copyable {
     let security: (any TransportSecurity)?
 
     /// Connects before the deadline, in nanoseconds of ``BootClock``. Only the DNS lookup may take longer.
-    ///
-    /// - Parameter boundsReplies: Whether the limits of ``ReplyReader`` apply to replies.
-    package init(to address: NodeAddress, until deadline: Int64, boundsReplies: Bool = true) throws(Failure) {
-        try self.init(to: address, by: TLSConnector(for: address), until: deadline, boundsReplies: boundsReplies)
+    package init(to address: NodeAddress, until deadline: Int64, expecting content: ReplyReader.Content = .answers)
+        throws(Failure)
+    {
+        try self.init(to: address, by: TLSConnector(for: address), until: deadline, expecting: content)
     }
 
     init(
-        to address: NodeAddress, by connector: TLSConnector?, until deadline: Int64, boundsReplies: Bool = true
+        to address: NodeAddress, by connector: TLSConnector?, until deadline: Int64,
+        expecting content: ReplyReader.Content = .answers
     ) throws(Failure) {
         let addresses = try Self.addresses(of: address)
         let security: (any TransportSecurity)?
@@ -60,7 +61,7 @@ package struct BlockingConnection: ~Copyable {
         self.descriptor = descriptor
         self.deadline = deadline
         self.security = security
-        reader = ReplyReader(isBounded: boundsReplies)
+        reader = ReplyReader(expecting: content)
     }
 
     private static func addresses(of address: NodeAddress) throws(Failure) -> [SocketAddress] {

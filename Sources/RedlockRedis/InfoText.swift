@@ -33,8 +33,7 @@ package struct InfoText {
 
     /// Shortens and escapes a value from a server.
     package static func printable(_ value: some StringProtocol) -> String {
-        let isShort = value.count <= quotedCharacters
-        return isShort ? value.printable : value.prefix(quotedCharacters).printable + "…"
+        value.excerpt(quotedCharacters)
     }
 
     /// The server's mode: `standalone`, `cluster` or `sentinel`. Valkey may call the field `server_mode`.

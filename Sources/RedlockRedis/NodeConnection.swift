@@ -221,12 +221,19 @@ extension NodeConnection {
     private func greeted(
         _ reply: Reply, _ unanswered: ArraySlice<String>, _ facts: [Reply], _ complaint: String?
     ) {
+        guard reply != .tooLong else {
+            return end("it sent a reply of more than \(ReplyReader.maximumReplyBytes) bytes", .turnedAway)
+        }
         let command = unanswered.first
         let mustSucceed = command == "AUTH" || command == "SELECT"
         var complaint = complaint
         var isFirst = false
         if case .error(let text) = reply, let command {
             if reply.turnsAway { return end(text, .turnedAway) }
+            // Otherwise it would count as a server that denies INFO, and people would read of a quarantine.
+            if text.hasPrefix("NOAUTH"), address.password == nil {
+                return end("it needs a password, and its URL has none (NOAUTH)", .turnedAway)
+            }
             let words = "\(command): \(withoutPassword(text))"
             if mustSucceed { return end(words, .turnedAway) }
             // The name only helps people who read the list of connections. If it is refused, nothing is lost.

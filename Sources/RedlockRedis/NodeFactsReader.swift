@@ -142,7 +142,7 @@ extension NodeFactsReader {
         return NodeFacts.Lineage(present: String(present), beforePromotion: hasEarlier ? String(earlier) : nil)
     }
 
-    private static func quoted(_ text: Substring) -> String { "'\(text.prefix(40).printable)'" }
+    private static func quoted(_ text: Substring) -> String { "'\(text.excerpt(40))'" }
 }
 
 // MARK: - Durability

@@ -11,6 +11,22 @@ package import RedlockCore
     /// How deep arrays may be nested. hiredis 1.x has no limit, and frees arrays by recursion.
     package static let maximumDepth = 7
 
+    /// Most bytes of a string that is skipped because it is too long: the longest that Redis stores.
+    package static let maximumSkippedBytes = 512 << 20
+    /// Most keys, and most bytes, of one page of `SCAN`.
+    private static let maximumKeys = 16_384
+    private static let maximumPageBytes = 16 << 20
+
+    /// What the replies are.
+    package enum Content: Sendable {
+        /// Answers about locks, within the limits above.
+        case answers
+        /// Pages of `SCAN`. Each byte of a string becomes one scalar, because keys need not be UTF-8.
+        case keys
+        /// Replies without limits. Only for a client of its own test servers.
+        case anything
+    }
+
     package struct ProtocolError: Error, CustomStringConvertible {
         package var description: String
     }
@@ -22,28 +38,32 @@ package import RedlockCore
         return unsafe reader.pointee.fn.pointee
     }()
 
-    private let reader: UnsafeMutablePointer<redisReader>
+    private var reader: UnsafeMutablePointer<redisReader>
     private let functions: UnsafeMutablePointer<redisReplyObjectFunctions>
-    private let isBounded: Bool
+    private let content: Content
+    /// The bytes of a skipped string that have not come yet; nil if none is skipped.
+    private var bytesToSkip: Int?
     private var bytesSinceReply = 0
 
-    /// - Parameter isBounded: Whether the limits above apply. Only a client of its own test servers may do without
-    ///   them.
-    package init(isBounded: Bool = true) {
-        self.isBounded = isBounded
+    package init(expecting content: Content = .answers) {
+        self.content = content
         guard let reader = unsafe redisReaderCreate() else { preconditionFailure("out of memory") }
         unsafe self.reader = unsafe reader
         unsafe functions = .allocate(capacity: 1)
         unsafe functions.initialize(to: Self.defaults)
         // hiredis would allocate all the elements that the peer announces before the first has arrived.
-        if isBounded {
+        switch content {
+        case .answers:
             unsafe functions.pointee.createArray = { task, count in
-                guard count <= ReplyReader.maximumElements, unsafe ReplyReader.depth(task) <= ReplyReader.maximumDepth
-                else {
-                    return nil
-                }
+                guard count <= ReplyReader.maximumElements, unsafe ReplyReader.isShallow(task) else { return nil }
                 return unsafe ReplyReader.defaults.createArray(task, count)
             }
+        case .keys:
+            unsafe functions.pointee.createArray = { task, count in
+                guard count <= ReplyReader.maximumKeys, unsafe ReplyReader.isShallow(task) else { return nil }
+                return unsafe ReplyReader.defaults.createArray(task, count)
+            }
+        case .anything: break
         }
         // Most replies are one of a few constants: represent these without an allocation.
         unsafe functions.pointee.createString = { task, text, length in
@@ -107,18 +127,23 @@ package import RedlockCore
         unsafe functions.deallocate()
     }
 
-    private static func depth(_ task: UnsafePointer<redisReadTask>?) -> Int {
+    private static func isShallow(_ task: UnsafePointer<redisReadTask>?) -> Bool {
         var depth = 1
         var parent = unsafe task?.pointee.parent
         while let task = unsafe parent, depth <= maximumDepth {
             depth += 1
             unsafe parent = unsafe task.pointee.parent
         }
-        return depth
+        return depth <= maximumDepth
     }
 
     /// Adds bytes from the node.
     package func feed(_ bytes: UnsafeRawBufferPointer) throws(ProtocolError) {
+        var bytes = unsafe bytes
+        if let count = bytesToSkip {
+            bytesToSkip = max(count - bytes.count, 0)
+            unsafe bytes = unsafe UnsafeRawBufferPointer(rebasing: bytes.dropFirst(count))
+        }
         bytesSinceReply += bytes.count
         let start = unsafe bytes.baseAddress?.assumingMemoryBound(to: CChar.self)
         guard unsafe redisReaderFeed(reader, start, bytes.count) == REDIS_OK else { throw failure() }
@@ -126,18 +151,43 @@ package import RedlockCore
 
     /// Returns the next complete reply, or nil if more bytes are needed.
     package func next() throws(ProtocolError) -> Reply? {
+        if let count = bytesToSkip {
+            guard count == 0 else { return nil }
+            bytesToSkip = nil
+            return .tooLong
+        }
         var object: UnsafeMutableRawPointer?
         guard unsafe redisReaderGetReply(reader, &object) == REDIS_OK else { throw failure() }
         guard let object = unsafe object else {
-            guard !isBounded || bytesSinceReply <= Self.maximumReplyBytes else {
-                throw ProtocolError(description: "a reply of more than \(Self.maximumReplyBytes) bytes")
+            let limit = content == .answers ? Self.maximumReplyBytes : Self.maximumPageBytes
+            guard bytesSinceReply <= limit || content == .anything || skipString() else {
+                throw ProtocolError(description: "a reply of more than \(limit) bytes")
             }
             return nil
         }
         bytesSinceReply = unsafe reader.pointee.len - reader.pointee.pos
         if let plain = unsafe Plain(object) { return plain.reply }
         defer { unsafe freeReplyObject(object) }
-        return unsafe Reply(object.assumingMemoryBound(to: redisReply.self).pointee)
+        return unsafe Reply(object.assumingMemoryBound(to: redisReply.self).pointee, content)
+    }
+
+    /// Skips the incomplete reply if it is one string. Anybody can put a long value into a key, and to read it must not end the
+    /// connection that all locks share.
+    private func skipString() -> Bool {
+        // Of an incomplete string, hiredis has consumed the `$` alone.
+        let unread = unsafe UnsafeRawBufferPointer(
+            start: reader.pointee.buf + reader.pointee.pos, count: reader.pointee.len - reader.pointee.pos)
+        let head = unsafe [UInt8](unread.prefix(16))
+        let digits = head.prefix { $0 != 0x0d }
+        guard unread.count + 1 == bytesSinceReply, head.dropFirst(digits.count).starts(with: [0x0d, 0x0a]),
+            let length = Int(String(decoding: digits, as: UTF8.self)), (0...Self.maximumSkippedBytes).contains(length),
+            case let rest = digits.count + length + 4 - unread.count, rest > 0, let fresh = unsafe redisReaderCreate()
+        else { return false }
+        unsafe redisReaderFree(reader)
+        unsafe reader = unsafe fresh
+        unsafe reader.pointee.fn = unsafe functions
+        (bytesToSkip, bytesSinceReply) = (rest, 0)
+        return true
     }
 
     private func failure() -> ProtocolError {
@@ -159,7 +209,7 @@ extension Reply {
     /// Longest word, in characters, that is dropped whole at the end of a shortened error.
     private static let longestWord = 60
 
-    fileprivate init(_ reply: redisReply) {
+    fileprivate init(_ reply: redisReply, _ content: ReplyReader.Content) {
         switch unsafe reply.type {
         case REDIS_REPLY_STATUS:
             let text = unsafe Reply.text(reply)
@@ -171,15 +221,15 @@ extension Reply {
         case REDIS_REPLY_ERROR:
             self = unsafe .error(Reply.text(reply))
         case REDIS_REPLY_STRING:
-            self = unsafe .text(Reply.string(reply))
+            self = unsafe .text(Reply.string(reply, isKey: content == .keys))
         case REDIS_REPLY_ARRAY:
             self =
                 unsafe Reply.pair(in: reply)
-                ?? Push(reply).map { .push($0) }
+                ?? (content == .keys ? nil : Push(reply)).map { .push($0) }
                 ?? .list(
                     (0..<Int(reply.elements)).map { index in
                         guard let element = unsafe reply.element[index] else { return .null }
-                        return unsafe Reply(element.pointee)
+                        return unsafe Reply(element.pointee, content)
                     })
         default:
             self = .unexpected("a reply of an unknown type")
@@ -195,9 +245,11 @@ extension Reply {
         return unsafe .pair(one.pointee.integer, other.pointee.integer)
     }
 
-    private static func string(_ reply: redisReply) -> String {
+    private static func string(_ reply: redisReply, isKey: Bool) -> String {
         guard let start = unsafe reply.str else { return "" }
-        return unsafe String(decoding: UnsafeRawBufferPointer(start: start, count: Int(reply.len)), as: UTF8.self)
+        let bytes = unsafe UnsafeRawBufferPointer(start: start, count: Int(reply.len))
+        return unsafe isKey
+            ? String(decoding: bytes.map { UInt16($0) }, as: UTF16.self) : String(decoding: bytes, as: UTF8.self)
     }
 
     private static func text(_ reply: redisReply) -> String {

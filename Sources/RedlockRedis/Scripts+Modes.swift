@@ -20,12 +20,14 @@ extension Script {
 
     /// Releases the lock, and leaves the key for a time. ARGV: the token, the time in ms, and optionally any third
     /// argument, to leave a marker that the work is done in place of the lock. The marker is also set if the key is
-    /// missing.
+    /// missing. A time of 0 deletes the marker with this token.
     ///
     /// Returns 1 if the key now is what is left of our lock, 0 if there is no key, and -1 if it is another client's.
     package static let leave = """
         local prefix=ARGV[3] and '\(Command.markerPrefix)' or '' \
         local held=redis.call('get',KEYS[1]) \
+        local marked=held and prefix~='' and string.sub(held,1,#prefix+\(Token.digits))==prefix..ARGV[1] \
+        if ARGV[2]=='0' then return marked and redis.call('del',KEYS[1]) or 0 end \
         if not held then \
         if prefix=='' then return 0 end \
         redis.call('set',KEYS[1],prefix..ARGV[1],'PX',ARGV[2]) return 1 end \
@@ -33,11 +35,9 @@ extension Script {
         if prefix=='' then redis.call('pexpire',KEYS[1],ARGV[2]) \
         else redis.call('set',KEYS[1],prefix..held,'PX',ARGV[2]) end \
         return 1 end \
-        if prefix~='' and string.sub(held,1,\(Command.markerPrefix.utf8.count + Token.digits))==prefix..ARGV[1] \
-        then return 1 end \
-        return -1
+        return marked and 1 or -1
         """
-    package static let leaveDigest = "ec6f75880f247ff784e04b519507e7825768a02f"
+    package static let leaveDigest = "46fde9bb9281d283a1f2633785c42d71a264a795"
 
     /// Acquires, extends, repairs or releases a lock whose key has a row for each holder; see ``Mode/heading``. It drops the
     /// rows whose time is over. ARGV: the token, with the label if the key may be set; the heading; the name of the operation;
@@ -50,6 +50,7 @@ extension Script {
         local now=time[1]*1000+math.floor(time[2]/1000) \
         local me,label=string.sub(ARGV[1],1,\(Token.digits)),string.sub(ARGV[1],\(Token.digits + 1)) \
         local heading,verb,slot=ARGV[2],ARGV[3],ARGV[5] \
+        if slot~='r' and tonumber(slot)>=tonumber(string.match(heading,'%d+')) then return {err='ERR no such permit'} end \
         local held=redis.call('get',KEYS[1]) \
         if held and string.sub(held,1,#heading)~=heading then \
         if verb=='release' then return 0 end \
@@ -85,7 +86,7 @@ extension Script {
         local count=redis.pcall('publish','redlock:'..KEYS[1],'0') \
         return type(count)=='number' and 1+count or -1
         """
-    package static let rowsDigest = "1962aebf89aa18300e4bb3ca33d419d6f291ac0b"
+    package static let rowsDigest = "da087b48f0060bce8094dddd9bd57fcaed1c7a56"
 
     /// Checks whether readers have the key `held`, for a writer that found it taken: a part of other scripts. If all of their
     /// time is over, it sets `left` to -2, as if there were no key. Otherwise it sets `left` to the rest of that time, and adds

@@ -27,7 +27,7 @@ enum TLSCertificate {
         guard let value = unsafe GENERAL_NAME_get0_value(name, &kind) else { return nil }
         let bytes = unsafe bytes(of: value.assumingMemoryBound(to: ASN1_STRING.self))
         switch kind {
-        case GEN_DNS: return String(decoding: bytes, as: UTF8.self).printable
+        case GEN_DNS: return String(decoding: bytes, as: UTF8.self).excerpt()
         case GEN_IPADD where bytes.count == 4: return bytes.map(String.init).joined(separator: ".")
         case GEN_IPADD: return "an IPv6 address"
         default: return nil

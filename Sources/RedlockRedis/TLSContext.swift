@@ -60,7 +60,8 @@ final class TLSContext {
             throw Self.failure("cannot read a client certificate from", certificate)
         }
         guard unsafe SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 else {
-            throw Self.failure("cannot read a key without a passphrase from", key)
+            // OpenSSL also fails here if the key is that of another certificate.
+            throw Self.failure("cannot read the key of \(certificate.printable), without a passphrase, from", key)
         }
         guard unsafe SSL_CTX_check_private_key(context) == 1 else {
             throw TLSFailure(.settings, "\(key.printable) is not the key of \(certificate.printable)")

@@ -74,11 +74,11 @@ extension TLSCertificate {
         let subject = unsafe X509_get_subject_name(certificate)
         let index = unsafe X509_NAME_get_index_by_NID(subject, NID_commonName, -1)
         if index >= 0, let value = unsafe X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)) {
-            return unsafe text(of: value).printable
+            return unsafe text(of: value).excerpt()
         }
         guard let line = unsafe X509_NAME_oneline(subject, nil, 0) else { return "" }
         defer { unsafe free(line) }
-        return unsafe String(cString: line).printable
+        return unsafe String(cString: line).excerpt()
     }
 }
 #endif

@@ -188,7 +188,7 @@ extension MySQLConnection {
     private func next(after call: Call, _ connection: UnsafeMutablePointer<MYSQL>) -> Call? {
         if call != .storeResult {
             if unsafe mysql_field_count(connection) > 0 { return .storeResult }
-            note(SQLResult(changed: Int(exactly: unsafe mysql_affected_rows(connection)) ?? 0))
+            note(SQLResult(changed: Int(UInt32(exactly: unsafe mysql_affected_rows(connection)) ?? 0)))
         }
         return unsafe mysql_more_results(connection) != 0 ? .nextResult : nil
     }

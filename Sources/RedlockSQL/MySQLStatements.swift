@@ -191,7 +191,8 @@ enum MySQLStatements {
     /// Deletes the expired keys of one page, and reads the last key of the page, as hexadecimal digits. A key stays for some
     /// seconds, because it is often taken again.
     private static func clean(after place: String) -> [String] {
-        [
+        let place = place.filter { $0.isASCII && $0.isHexDigit }
+        return [
             """
             SET @last = (SELECT MAX(resource) FROM
             (SELECT resource FROM redlock WHERE resource > x'\(place)' ORDER BY resource LIMIT 500) AS page)

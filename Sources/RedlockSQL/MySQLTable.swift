@@ -32,7 +32,7 @@ enum MySQLTable {
                 defer { unsafe mysql_free_result(rows) }
                 count = unsafe SQLResult(rows)[0].map { Int($0) } ?? 0
             } else if statement.hasPrefix("DELETE") {
-                count = Int(unsafe mysql_affected_rows(handle.pointer))
+                count = Int(exactly: unsafe mysql_affected_rows(handle.pointer)) ?? 0
             }
         }
         return count

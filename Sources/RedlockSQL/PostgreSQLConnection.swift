@@ -223,6 +223,9 @@ extension PostgreSQLConnection {
             if expected.popFirst() == true { results.append(unsafe SQLResult(result)) }
         case PGRES_PIPELINE_SYNC:
             committed()
+        case PGRES_COPY_IN, PGRES_COPY_OUT, PGRES_COPY_BOTH:
+            // libpq would return this result for ever.
+            end("it answered with a COPY", .turnedAway)
         case PGRES_PIPELINE_ABORTED:
             break
         default:
@@ -238,6 +241,7 @@ extension PostgreSQLConnection {
             phase = .open
             return handler(.opened)
         }
+        guard failure != nil || expected.isEmpty else { return end("it answered too few statements", .turnedAway) }
         handler(failure.map { .rolledBack($0) } ?? .committed(results))
     }
 

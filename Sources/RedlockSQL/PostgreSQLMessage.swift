@@ -10,10 +10,10 @@ enum PostgreSQLMessage {
         let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? "the connection was lost"
         guard let mark = ["FATAL:  ", "ERROR:  "].compactMap({ firstRange(of: $0, in: line) }).first else {
             let isRefused = line.contains("Connection refused") || text.contains("Connection refused")
-            return (line.printable, isRefused ? .refused : .unreachable)
+            return (line.excerpt(), isRefused ? .refused : .unreachable)
         }
         let code = line[mark...].prefix(5)
-        let reason = "PostgreSQL: " + line[mark...].dropFirst(7).printable
+        let reason = "PostgreSQL: " + line[mark...].dropFirst(7).excerpt()
         switch code {
         // Starting, recovering or shutting down: it serves nobody.
         case "57P03": return (reason, .loading)
@@ -36,7 +36,7 @@ enum PostgreSQLMessage {
     }
 
     static func failure(code: String, message: String, statement: Int?) -> SQLFailure {
-        let text = "\(message.printable) (\(code))"
+        let text = "\(message.excerpt()) (\(code.excerpt(5)))"
         func failure(_ scope: SQLFailure.Scope, _ text: String) -> SQLFailure {
             SQLFailure(scope: scope, statement: statement, text: text)
         }

@@ -30,9 +30,9 @@ enum PostgreSQLTable {
                 connection, PostgreSQLStatements.forgetNumbers(upTo: cutoff, age: age, prefix: prefix, isDry: isDry))
             defer { unsafe PQclear(result) }
             guard unsafe PQresultStatus(result) == PGRES_TUPLES_OK else {
-                throw SQLTable.Failure(unsafe PostgreSQLMessage.failure(result!, statement: nil).text)
+                throw SQLTable.Failure(unsafe failure(result))
             }
-            return Int(unsafe String(cString: PQgetvalue(result, 0, 0))) ?? 0
+            return unsafe firstValue(result).flatMap { Int($0) } ?? 0
         }
     }
 
@@ -45,16 +45,25 @@ enum PostgreSQLTable {
         let result = unsafe PQexec(connection, PostgreSQLStatements.table)
         defer { unsafe PQclear(result) }
         guard unsafe PQresultStatus(result) != PGRES_COMMAND_OK else { return .made }
-        let failure = unsafe PostgreSQLMessage.failure(result!, statement: nil)
-        guard failure.text.hasSuffix("(42P07)") else { throw SQLTable.Failure(failure.text) }
+        let failure = unsafe failure(result)
+        guard failure.hasSuffix("(42P07)") else { throw SQLTable.Failure(failure) }
         let version = unsafe PQexec(connection, "SELECT token FROM redlock WHERE resource = ''")
         defer { unsafe PQclear(version) }
-        guard unsafe PQntuples(version) == 1,
-            unsafe String(cString: PQgetvalue(version, 0, 0)) == SQLServer.tableVersion
+        guard unsafe firstValue(version) == SQLServer.tableVersion
         else {
             throw SQLTable.Failure("there is another table of the name redlock, or one of another version")
         }
         return .found
+    }
+
+    private static func failure(_ result: OpaquePointer?) -> String {
+        guard let result = unsafe result else { return "the connection was lost" }
+        return unsafe PostgreSQLMessage.failure(result, statement: nil).text
+    }
+
+    private static func firstValue(_ result: OpaquePointer?) -> String? {
+        guard unsafe PQntuples(result) == 1, unsafe PQnfields(result) > 0 else { return nil }
+        return unsafe String(cString: PQgetvalue(result, 0, 0))
     }
 }
 #endif

@@ -1,3 +1,4 @@
+internal import PrintableText
 internal import RedlockCore
 
 /// Makes ``NodeFacts`` of the columns that every SQL store answers to ``SQLStatement/facts``, after the version of the table:
@@ -14,7 +15,7 @@ enum SQLFacts {
             let uptime = Int64(text), let readOnly = values[2], let isDurable = values[3]
         else { return .malformed("the server did not say since when it runs, or how it keeps its writes") }
         guard readOnly == "0" || readOnly == "1" else {
-            throw SQLServer.Unfit(reason: "it takes no locks: \(readOnly)")
+            throw SQLServer.Unfit(reason: "it takes no locks: \(readOnly.excerpt())")
         }
         let wasReplica = values.count > 5 && values[5] ?? "0" != "0"
         let longest = Limits.longestUptime.count / 1_000

@@ -76,7 +76,8 @@ extension SQLScript {
             let notice = SQLStatement.Notice(command.notice)
             self.init(key, [.free(key: key, token: token, notifies ? notice : .nothing)]) { results in
                 guard results[0].changed > 0 else { return .integer(0) }
-                return .integer(notifies ? 1 + (results[0][0] ?? 0) : command.notice == .nothing ? 1 : -1)
+                return .integer(
+                    notifies ? 1 + Int64(UInt32(clamping: results[0][0] ?? 0)) : command.notice == .nothing ? 1 : -1)
             }
         case .leave(.lock, let milliseconds):
             self.init(key, [.shorten(key: key, token: token, milliseconds: milliseconds)]) {

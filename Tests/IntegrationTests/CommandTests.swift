@@ -54,7 +54,7 @@ struct CommandTests {
             (["run", "-E256", "r", "--", "true"], "a number from 0 to 255"),
             (["run", "-w", "1w", "r", "--", "true"], "write seconds, or a number and a unit"),
             (["run", "--grace", "5", "r", "--", "true"], "--grace '5' is not a time; write a number and a unit"),
-            (["run", "r", "-c", "make all"], "no option -c; write r -- sh -c 'COMMAND'"),
+            (["run", "r", "-c", "make all"], "no option -c; write RESOURCE -- sh -c 'COMMAND'"),
             (["run", "-nc", "make all", "r"], "no option -c; write RESOURCE -- sh -c 'COMMAND'"),
             (["run", "--timeout", "5", "r", "--", "true"], "no option --timeout; write --wait TIME"),
             (["run", "r", "--", "true"], "no nodes"),

@@ -47,6 +47,21 @@ struct NodeChangeTests {
         }
     }
 
+    @Test("observers follow to the next instance, until they are removed")
+    func observers() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let first = try Redlock.patient(cluster.urls)
+        let events = EventRecorder()
+        let observation = first.observe { events.record($0) }
+        let next = try await first.replacingNodes(with: cluster.urls)
+        try await next.withLock("a", ttl: .seconds(60)) { _ in }
+        observation.cancel()
+        try await next.withLock("b", ttl: .seconds(60)) { _ in }
+        first.observe { events.record($0) }
+        try await next.withLock("c", ttl: .seconds(60)) { _ in }
+        #expect(events.events.filter { $0.kind == .acquired }.map(\.resource) == ["a", "c"])
+    }
+
     @Test(
         "five nodes are replaced under load, one by one or all at once, and no addition is lost",
         .timeLimit(.minutes(10)), arguments: [1, 5])

@@ -98,15 +98,17 @@ struct OnceTests {
     }
 
     @Test(
-        "If too few nodes can be told that the work is done, the error says how many know", arguments: Store.all)
+        "If too few nodes take the marker, the error says how many know", arguments: Store.all)
     func notRemembered(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.patient()
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.once("job", slot: Slot("a"), ttl: .seconds(30)) { _ in
                 try await nodes.waitUntilAllHave("job@a")
-                nodes[0].kill()
-                nodes[1].kill()
+                for node in nodes.prefix(2) {
+                    node.delete("job@a")
+                    node.occupy("job@a", for: .seconds(600))
+                }
             }
         }
         #expect(error?.code == .notRemembered)

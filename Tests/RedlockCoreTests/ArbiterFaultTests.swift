@@ -23,6 +23,20 @@ import Testing
         script.reply((0..<5).filter { $0 != node }, .ok)
     }
 
+    @Test("An arbiter that refuses every attempt does not keep a waiter from a free lock")
+    func liar() {
+        playWaiter(fallback: .seconds(1)) { script, lock in
+            for _ in 0...Limits.arbiterRefusals {
+                #expect(!script.isGranted(lock))
+                script.tell(3, .released)
+                while script.unanswered(3).isEmpty { script.advance(by: .milliseconds(1)) }
+                script.refuse(3)
+                answer(script, [0, 1, 2, 4]) { script.reply($0, .ok) }
+            }
+            #expect(script.isGranted(lock))
+        }
+    }
+
     // MARK: No subscription to the arbiter
 
     @Test("A node without a working subscription is not asked again and again")

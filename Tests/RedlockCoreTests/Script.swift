@@ -76,6 +76,8 @@ final class Script {
     private(set) var told: [Told] = []
     /// Risks that holders were told of. They are kept apart because most scripts are about something else.
     private(set) var risks: [RiskNews] = []
+    /// For each release that was to leave something, whether a quorum keeps it.
+    private(set) var remembered: [Bool] = []
     /// The ends of validity of leases in doubt.
     private(set) var doubts: [Instant] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the shell does not read it.
@@ -125,14 +127,15 @@ extension Script {
     @discardableResult
     func acquire(
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
-        extendsItself: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil
+        extendsItself: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
+        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil
     ) -> LockID {
         let lock = engine.newLock()!
         accounts[lock] = Account()
         let request = AcquireRequest(
             key: names.isEmpty ? [UInt8](key.utf8) : NameList.joined(names.map { [UInt8]($0.utf8) }), ttl: ttl,
             deadline: now + wait, maximumAttempts: attempts, extendsItself: extendsItself, maximumHold: maximumHold,
-            mode: names.isEmpty ? .exclusive : .several,
+            minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
         handle(.acquire(lock, request))
         return lock
@@ -160,6 +163,12 @@ extension Script {
 
     func release(_ lock: LockID) {
         if isLegal(lock) { handle(.release(lock)) }
+    }
+
+    func beginWork(_ lock: LockID) { handle(.beginWork(lock)) }
+
+    func finish(_ lock: LockID, _ end: WorkEnd, remembered: Nanoseconds) {
+        handle(.finish(lock, end, remembered: remembered))
     }
 
     /// Adopts a lease by its token.
@@ -616,7 +625,7 @@ extension Script {
             if accounts[lock]!.isOver || report.validUntil != accounts[lock]!.validUntil {
                 complain("a risk of no lease")
             }
-        case .remembered: break
+        case .remembered(_, _, let isQuorum): remembered.append(isQuorum)
         case .recovered(let lock, let validUntil):
             risks.append(.recovered(validUntil: validUntil))
             if accounts[lock]!.risk == nil || accounts[lock]!.isOver { complain("nothing to recover from") }

@@ -62,7 +62,7 @@ struct DiagnosisTests {
     @Test("A lock that is held, split or never ends comes with the command that takes it away")
     func locks() {
         var expected = Expectations()
-        expected.resources = ["r"]
+        expected.resources = [[UInt8]("r".utf8)]
         func finding(_ keys: [(value: String, milliseconds: Int64)?]) -> Finding? {
             let diagnosis = Self.diagnose(3, expected) { index, answers in
                 answers.lock =

@@ -201,6 +201,6 @@ struct NodeFactsReaderTests {
         }
         let long = String(repeating: "x", count: 60_000)
         #expect(Self.greeting(server: Self.server + long + ":" + long) != .malformed(""))
-        #expect(Self.greeting(server: "run_id:\(long)\r\n") == .malformed("INFO says run_id is '\(long.prefix(40))'"))
+        #expect(Self.greeting(server: "run_id:\(long)\r\n") == .malformed("INFO says run_id is '\(long.prefix(40))…'"))
     }
 }

@@ -97,6 +97,19 @@ import Testing
         }
     }
 
+    @Test(
+        "A string that is too long is skipped, and the next reply is read", arguments: [1_000, 16_384, 66_672, 200_014])
+    func skipped(piece: Int) throws {
+        let reader = ReplyReader()
+        let bytes = [UInt8](":7\r\n$200000\r\n\(String(repeating: "x", count: 200_000))\r\n:8\r\n".utf8)
+        var found: [Reply] = []
+        for start in stride(from: 0, to: bytes.count, by: piece) {
+            try feed(Array(bytes[start...].prefix(piece)), to: reader)
+            found += try replies(reader)
+        }
+        #expect(found == [.integer(7), .tooLong, .integer(8)])
+    }
+
     @Test("Replies can arrive byte by byte")
     func byteByByte() throws {
         let reader = ReplyReader()
@@ -164,7 +177,7 @@ import Testing
     /// hiredis accepts any length, and waits for that many bytes. The reader must not wait forever.
     @Test(
         "Reading ends with an error as soon as a reply is larger than allowed",
-        arguments: ["$1000000000\r\n", "$65537\r\n", "-", "+", "*2\r\n$70000\r\n"])
+        arguments: ["$1000000000\r\n", "*1\r\n$200000\r\n", "$536870913\r\n", "-", "+", "*2\r\n$70000\r\n"])
     func largeReply(head: String) throws {
         let reader = ReplyReader()
         try feed(head, to: reader)
@@ -284,7 +297,7 @@ import Testing
 
     @Test("A reader without limits takes a reply of any size")
     func unboundedReader() throws {
-        let reader = ReplyReader(isBounded: false)
+        let reader = ReplyReader(expecting: .anything)
         let count = ReplyReader.maximumElements + 1
         let text = String(repeating: "x", count: 2 * ReplyReader.maximumReplyBytes)
         try feed("$\(text.utf8.count)\r\n" + text, to: reader)

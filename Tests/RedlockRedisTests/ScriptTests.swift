@@ -16,6 +16,18 @@ import Testing
         }
     }
 
+    @Test("A node refuses a permit that the resource does not have")
+    func permitBeyond() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let head = [
+            "EVAL", Script.rows, "1", "r", String(repeating: "a", count: 40), "redlock:permits 2\n", "acquire", "60000",
+        ]
+        for (slot, keys) in [("2", 0), ("1", 1)] {
+            cluster.nodes[0].command(head + [slot])
+            #expect(cluster.nodes[0].command("DBSIZE") == .integer(.init(keys)))
+        }
+    }
+
     @Test(
         "A script is one line of ASCII",
         arguments: [

@@ -157,8 +157,17 @@ struct JudgeTests {
                 story.ask(0, at: 100, atLeast: 5_000)
                 let attempt = story.attempt(0, at: 100)
                 story.grant(0, attempt, at: 100, until: 2_080)
+                story.add(.work(caller: 0, .began), at: 110)
                 story.giveBack(0, attempt, at: 200)
                 story.hold(1, at: isBroken ? 4_000 : 5_200, until: isBroken ? 6_000 : 7_000)
+            }
+        case .work:
+            pair { story, isBroken in
+                story.schedule.options.uses = [.kept]
+                let attempt = story.hold(0, at: 100, until: 2_080)
+                story.add(.work(caller: 0, .began), at: 110)
+                story.add(.work(caller: 0, .ended(isBroken ? .interrupted : .succeeded)), at: 200)
+                story.command(.leave(.marker, milliseconds: 5_000), .left, attempt, 0, 1, at: 201)
             }
         case .permits:
             pair { story, isBroken in

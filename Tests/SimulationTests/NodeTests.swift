@@ -72,7 +72,7 @@ struct NodeTests {
         case 10: .contend(milliseconds: random.choose([60, 90, 5_000, 60_000]))
         case 11: .announce
         case 12: .leave(.lock, milliseconds: random.choose([60, 90, 5_000]))
-        case 13: .leave(.marker, milliseconds: random.choose([60, 90, 5_000]))
+        case 13: .leave(.marker, milliseconds: random.choose([0, 60, 90, 5_000]))
         default: .release
         }
     }

@@ -100,6 +100,8 @@ extension Clients {
         workers[worker].isLost = false
         workers[worker].isInDoubt = false
         workers[worker].hasBegun = false
+        workers[worker].hasWorked = false
+        if request.mode == .once { chooseSlot(worker, &timeline) }
         timeline.record(
             .asked(
                 caller: worker,
@@ -130,6 +132,9 @@ extension Clients {
     private mutating func work(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
         if workers[worker].hasBody, !workers[worker].hasBegun, options.bodies > 0 {
             guard mayBegin(worker, &network, &timeline) else { return }
+        }
+        if options.use(of: workers[worker].resource) == .kept, !beginJob(worker, &network, &timeline) {
+            return release(worker, &network, &timeline)
         }
         let left = workers[worker].holdUntil - timeline.now
         guard left > 0, !workers[worker].isLost else {
@@ -183,17 +188,14 @@ extension Clients {
 
     mutating func release(_ worker: Int, _ network: inout Network, _ timeline: inout Timeline) {
         guard let lock = workers[worker].lock, workers[worker].phase == .held else { return }
+        if options.scripted, options.use(of: workers[worker].resource) == .kept {
+            _ = beginJob(worker, &network, &timeline)
+        }
         timeline.record(.releasing(caller: worker))
         workers[worker].phase = .releasing
         workers[worker].releaseAsked = timeline.now
-        workers[worker].remembered = nil
-        // Some of the work that is done once fails. Work that is done counts even if the lease was lost meanwhile.
-        if workers[worker].request?.mode == .once, workers[worker].random.chance(perMille: 700) {
-            let memory = Nanoseconds(options.memory)
-            workers[worker].memory = memory
-            return feed(.finish(lock, remembered: memory), to: workers[worker].client, &network, &timeline)
-        }
-        feed(.release(lock), to: workers[worker].client, &network, &timeline)
+        let isOnce = workers[worker].request?.mode == .once && workers[worker].hasWorked
+        feed(isOnce ? endJob(worker, lock, &timeline) : .release(lock), to: workers[worker].client, &network, &timeline)
     }
 
     private mutating func think(_ worker: Int, beyond least: Int64 = 0, _ timeline: inout Timeline) {
@@ -250,15 +252,16 @@ extension Clients {
             if let worker = worker(of: lock, client) { tell(worker, "at risk no longer", &timeline) }
         case .lost(let lock, let loss): lost(lock, loss, client, &timeline)
         case .remembered(let lock, _, let isQuorum):
-            if isQuorum, let worker = worker(of: lock, client) { workers[worker].remembered = workers[worker].memory }
+            guard let worker = worker(of: lock, client), workers[worker].request?.mode == .once else { return }
+            timeline.record(
+                isQuorum
+                    ? .finished(caller: worker, remembered: Nanoseconds(options.memory))
+                    : .work(caller: worker, .notRemembered))
         case .released(let lock):
             guard let worker = worker(of: lock, client),
                 workers[worker].phase == .releasing || isOverAtShutdown(worker, at: timeline.now)
             else {
                 return timeline.record(.strayAnswer(client: client, "told of a release that nobody asked for"))
-            }
-            if let memory = workers[worker].remembered.take() {
-                timeline.record(.finished(caller: worker, remembered: memory))
             }
             timeline.record(.released(caller: worker))
             tell(worker, "released", &timeline)

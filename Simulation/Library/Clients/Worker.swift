@@ -41,8 +41,6 @@ struct Worker: Sendable {
     var since: Int64 = 0
     var releaseAsked: Int64 = 0
     var writesPending = 0
-    /// For how long the nodes are to remember its work, if it has them told.
-    var memory: Nanoseconds?
-    /// For how long they remember it, as the client said; nil until then.
-    var remembered: Nanoseconds?
+    /// Whether it has begun work that is done once, or that has a minimum hold.
+    var hasWorked = false
 }

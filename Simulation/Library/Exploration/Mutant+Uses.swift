@@ -18,6 +18,22 @@ extension Mutant {
             without(
                 .markerLivesForTTL, "nodes remember the work for a ttl only", killedBy: [.once],
                 hunt: { $0.use(as: .kept) }),
+            without(
+                .minimumHoldWithoutWork, "a holder that is stopped with its grant leaves the minimum hold",
+                killedBy: [.work],
+                hunt: { $0.use(as: .kept) }),
+            without(
+                .interruptedIsDone, "work that stops half-way, because it is asked to, counts as done",
+                killedBy: [.work],
+                hunt: {
+                    $0.use(as: .kept)
+                    $0.cutHoldersOff()
+                }),
+            without(
+                .markerSentOnce, "a marker is given up if the nodes restart at the end of the work", killedBy: [.work],
+                hunt: { $0.restartAllDuringJobs() }),
+            without(
+                .nearestSlot, "a late start takes the next slot", killedBy: [.work], hunt: { $0.use(as: .kept) }),
             onNode(
                 "marks-over-others", "a node marks work as done for a client that has lost the lock", killedBy: [.once],
                 hunt: {
@@ -73,6 +89,16 @@ extension Mutant {
 }
 
 extension Schedule {
+    /// Restarts all nodes at once for a part of a ttl, again and again.
+    mutating func restartAllDuringJobs() {
+        use(as: .kept)
+        faults = stride(from: options.ttl / 4, to: healAt, by: Int(options.ttl * 3)).map { time in
+            Fault(
+                .nodeKill, at: time / 1_000 * 1_000, nodes: Array(0..<options.nodes), for: options.ttl / 4_000 * 1_000)
+        }
+        endAt = max(endAt, lastFaultEnd + options.livenessBound)
+    }
+
     /// Lets many readers come and go without a pause, and few writers.
     mutating func readAllTheTime() {
         use(as: .shared)

@@ -44,6 +44,7 @@ package struct HistoryRecord: Sendable {
         case released(caller: Int)
         /// The caller was told that the nodes remember for this time that its work is done. Its release follows.
         case finished(caller: Int, remembered: Nanoseconds)
+        case work(caller: Int, WorkStep)
         /// An event said how long the caller waited for its lock, or held it.
         case toldOfWait(caller: Int, Nanoseconds)
         case toldOfHold(caller: Int, Nanoseconds)
@@ -136,6 +137,16 @@ package struct HistoryRecord: Sendable {
         case starved(String)
         /// A deliberate failure.
         case canary
+    }
+
+    /// A step of work that is done once, or that has a minimum hold.
+    package enum WorkStep: Sendable {
+        /// The slot is due this long after the start, in nanoseconds; negative for a late start.
+        case choseSlot(lead: Int64)
+        case began
+        case ended(WorkEnd)
+        /// The caller was told that too few nodes remember its work.
+        case notRemembered
     }
 
     /// A caller's request. `deadline` is on the client's clock. `wall` is the reading of the client's wall clock, if

@@ -58,6 +58,7 @@ extension Judge {
             if !isPlain(callers[caller].resource) { noteKept(caller) }
             noteReleased(caller)
         case .finished(let caller, let remembered): noteFinished(caller, remembered: remembered)
+        case .work(let caller, let step): noteWork(step, of: caller)
         case .foundInvalid(let grant): holders.all[grant].foundInvalidAt = min(holders.all[grant].foundInvalidAt, now)
         case .toldOfWait(let caller, let length): judgeDuration(length, since: callers[caller].askedOnClock, caller)
         case .toldOfHold(let caller, let length): judgeDuration(length, since: callers[caller].grantedOnClock, caller)

@@ -4,10 +4,6 @@ import RedlockCore
 // validity.
 
 extension Judge {
-    private func attempt(of caller: Int) -> Int32 {
-        callers[caller].hold < 0 ? -1 : holders.all[callers[caller].hold].attempt
-    }
-
     private func began(_ caller: Int) -> Instant? {
         let attempt = attempt(of: caller)
         return attempt < 0 ? nil : attempts[Int(attempt)].began

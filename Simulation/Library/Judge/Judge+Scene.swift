@@ -243,7 +243,8 @@ extension Judge {
     private mutating func noteRare(_ what: HistoryRecord.What) {
         switch what {
         case .asked, .granted, .refused, .extended, .notExtended, .extensionAsked, .extensionAnswered, .lost, .doubted,
-            .releasing, .released, .finished, .foundInvalid, .toldOfWait, .toldOfHold, .toldOfPause, .strayAnswer,
+            .releasing, .released, .finished, .work, .foundInvalid, .toldOfWait, .toldOfHold, .toldOfPause,
+            .strayAnswer,
             .unanswered:
             noteCaller(what)
         case .attempt, .sent, .executed, .replied, .met, .looked: break
@@ -319,6 +320,7 @@ extension Judge {
         links[link].book.executed(at: now)
         noteClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
+        if case .leave(let remains, _) = operation { judgeRemains(remains, effect, attempt) }
         guard isPlain(resource) else { return noteUse(effect, attempt, node, resource) }
         judgeOwnership(effect, operation, attempt, node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {

@@ -78,7 +78,9 @@ extension Judge {
         guard let minimum = callers[caller].request.minimumHold, callers[caller].wasValid else { return }
         let attempt = attempt(of: caller)
         judged(.minimumHold)
-        guard attempt >= 0, activeFaults == 0, lastFaultAt <= attempts[Int(attempt)].start else { return }
+        guard attempt >= 0, works[attempt] != nil, activeFaults == 0, lastFaultAt <= attempts[Int(attempt)].start else {
+            return
+        }
         reserve(caller, .minimumHold, until: attempts[Int(attempt)].start + minimum.count)
     }
 
@@ -127,7 +129,7 @@ extension Judge {
     /// How long a writer may take to ask all nodes: it may wait for earlier requests of its process, and for one fallback.
     private var passingBound: Int64 { 3 * options.fallbackDelay + 2 * options.livenessBound }
 
-    private func attempt(of caller: Int) -> Int32 {
+    func attempt(of caller: Int) -> Int32 {
         callers[caller].hold < 0 ? -1 : holders.all[callers[caller].hold].attempt
     }
 

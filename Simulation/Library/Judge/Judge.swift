@@ -50,6 +50,8 @@ package struct Judge: Sendable {
     var writes: WriteRecords
     var waits: [Starvation]
     var uses: [UseRecords]
+    /// By attempt. For look-up only.
+    var works: [Int32: WorkRecord] = [:]
 
     package internal(set) var findings = Findings()
     package var trace: [TraceRecord] = []

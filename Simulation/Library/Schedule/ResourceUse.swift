@@ -26,6 +26,9 @@ extension WorldOptions {
     /// The number of permits of each resource that has any.
     static let permits = 2
 
+    /// The time from one slot of a job to the next, in nanoseconds.
+    static let slotPeriod = milliseconds(3_600_000)
+
     /// For how long nodes remember in this world that work is done, and the longest minimum hold; in nanoseconds.
     var memory: Int64 { 2 * ttl }
 }

@@ -34,6 +34,20 @@ struct cprocess_start {
 // If the file is a script without `#!`, /bin/sh runs it, as shells do.
 int cprocess_start(const struct cprocess_start *how, pid_t *id);
 
+// Makes this process the parent of its descendants whose parents end, so that it learns of their end.
+void cprocess_adopt_orphans(void);
+
+// Keeps the memory and the environment of this process from other processes of its user, and out of core dumps.
+void cprocess_hide_memory(void);
+
+// Has the kernel kill a process group when this process ends, however it ends, unless it is untethered before. Without
+// two free descriptors it has no effect.
+struct cprocess_tether {
+    int ends[2];
+};
+struct cprocess_tether cprocess_tether(pid_t group);
+void cprocess_untether(struct cprocess_tether tether);
+
 // The signals that this thread blocks, and those that this process ignores. All other signals are in `defaults`.
 void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults);
 

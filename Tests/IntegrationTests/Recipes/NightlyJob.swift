@@ -4,7 +4,7 @@ import Redlock
 ///
 /// - Returns: Whether it was this machine.
 func runNightly(_ redlock: Redlock, report: @escaping @Sendable () async throws -> Void) async throws -> Bool {
-    let slot = try Slot.nearest(every: .seconds(86_400), offset: .seconds(3 * 3_600))
+    let slot = try Slot.due(every: .seconds(86_400), offset: .seconds(3 * 3_600))
     return try await redlock.once("nightly", slot: slot, ttl: .seconds(30), waitingUpTo: .seconds(7_200)) { _ in
         try await report()
     } != nil

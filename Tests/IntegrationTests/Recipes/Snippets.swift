@@ -112,7 +112,7 @@ enum Snippets {
 
     static func onceForASlot(_ redlock: Redlock) async throws {
         // Twenty machines start this at three o'clock.
-        let slot = try Slot.nearest(every: .seconds(86_400), offset: .seconds(3 * 3_600))
+        let slot = try Slot.due(every: .seconds(86_400), offset: .seconds(3 * 3_600))
         try await redlock.once("nightly", slot: slot, ttl: .seconds(30), waitingUpTo: .seconds(3_600)) { lease in
             try await report()
         }

@@ -1,0 +1,76 @@
+import CommandSupport
+import Glibc
+import Redlock
+
+/// The work of `redlock acquire`. It either prints a ticket and succeeds, or leaves no lock.
+@MainThread
+final class Acquisition {
+    /// How often a full pipe is checked for room.
+    private static let interval = Duration.milliseconds(20)
+
+    private let redlock: Redlock
+    private let log: EventLog
+    private var signal: ReceivedSignal?
+
+    init(_ redlock: Redlock, _ log: EventLog) {
+        self.redlock = redlock
+        self.log = log
+    }
+
+    /// Returns the exit code.
+    func run(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
+        guard !ProcessStart.lacksOutput else { return fail("standard output is closed") }
+        let work = MainThread.start { try await self.acquire(resource, ttl: ttl, wait: wait) }
+        MainLoop.shared.handleSignals { signal in
+            if signal.number == SIGTSTP { _ = ProcessStart.stop(withGroup: false) }
+            guard ![SIGCHLD, SIGWINCH, SIGTSTP].contains(signal.number) else { return }
+            self.signal = signal
+            work.cancel()
+        }
+        do {
+            return try await work.value
+        } catch {
+            guard let signal else { throw error }
+            await redlock.shutdown()
+            Ending.end(by: signal)
+        }
+    }
+
+    private func acquire(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
+        log.beginWait(for: resource, heldByParent: nil)
+        let lease = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: wait)
+        log.endWait()
+        let problem = await write(lease)
+        if let problem {
+            await lease.release()
+            try Task.checkCancellation()
+            return fail(problem)
+        }
+        _ = try await lease.detachWithoutExtension()
+        return 0
+    }
+
+    /// Writes the ticket while the lease is valid and no signal has come. Returns the reason if it is not written.
+    private func write(_ lease: Lease) async -> String? {
+        var rest = [UInt8]("\(LeaseTicket(lease))\n".utf8)[...]
+        while !rest.isEmpty {
+            MainLoop.shared.takePendingSignals()
+            guard signal == nil, lease.isValid else { return "its lease has ended" }
+            // A pipe with room takes a whole ticket, so the write does not block.
+            var entry = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
+            guard unsafe poll(&entry, 1, 0) == 1 else {
+                await MainThread.sleep(until: .now + Self.interval)
+                continue
+            }
+            let count = unsafe rest.withUnsafeBytes { unsafe Glibc.write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+            guard count > 0 || errno == EAGAIN else { return unsafe String(cString: strerror(errno)) }
+            rest = rest.dropFirst(max(count, 0))
+        }
+        return nil
+    }
+
+    private func fail(_ problem: String) -> Int32 {
+        log.failure("the ticket cannot be written: \(problem); the lock is not held", code: "outputFailed")
+        return ExitCode.outputFailed
+    }
+}

@@ -1,0 +1,73 @@
+import CommandSupport
+import Redlock
+import RedlockCore
+import RedlockDoctor
+import RedlockRedis
+
+/// `redlock carry-over`: copies what outlives the longest ttl from the old list of nodes to the new one.
+enum CarryOverCommand {
+    static let subcommand = Subcommand(
+        "carry-over", operands: "[RESOURCE...]", summary: "copies done slots and minimum holds to new nodes",
+        options: Onlooker.options + RunOptions.options.filter { $0.name == "max-ttl" },
+        notes: """
+            Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
+            Without RESOURCE, it searches the nodes by SCAN. It can be run again.
+            The steps: docs/operations.md, Changing the list of nodes.
+            exit: 0 both lists have everything, 64 wrong arguments, 69 incomplete
+            """,
+        run: { try await run($0) })
+
+    /// The most keys, and the longest search.
+    private static let limit = 1_000_000
+    private static let searchTime = Duration.seconds(600)
+    /// Keys that are copied in one step. A node that syncs each write must do them within the timeout.
+    private static let keysPerStep = 100
+
+    @MainThread
+    private static func run(_ arguments: Arguments) async throws -> Int32 {
+        let longestTTL = try ClientOptions.ttlLimits(arguments).upperBound
+        return try await Onlooker.using(arguments) { onlooker in
+            guard let old = onlooker.nodes.lists.first else {
+                throw UsageError("give the old list of nodes, '|', and the new one")
+            }
+            var names = arguments.operands[...]
+            if names.isEmpty {
+                let found = try await onlooker.search([], limit: limit, within: searchTime)
+                for line in found.failures { Console.complain("redlock carry-over: \(line)") }
+                guard !found.isCut else { return fail("the nodes have more than \(limit) keys; give a --key-prefix") }
+                guard onlooker.findsAll(on: found.searched, of: [old]) else {
+                    return fail("too few of the old nodes could be searched; mend that, or name the resources")
+                }
+                names = found.names[...]
+            }
+            return try await copy(names, onlooker.redlock, longestTTL)
+        }
+    }
+
+    private static func copy(_ names: ArraySlice<[UInt8]>, _ redlock: Redlock, _ longestTTL: Duration) async throws
+        -> Int32
+    {
+        var complete = 0
+        var missing: [Resource] = []
+        for start in stride(from: 0, to: names.count, by: keysPerStep) {
+            let resources = names.dropFirst(start).prefix(keysPerStep).map { Resource(bytes: $0) }
+            for (resource, state) in zip(resources, try await redlock.carryOver(resources, longestTTL: longestTTL)) {
+                switch state {
+                case .nothing: break
+                case .complete: complete += 1
+                case .needed, .unknown: missing.append(resource)
+                }
+            }
+        }
+        Console.say("done slots and minimum holds on a quorum of both lists: \(complete)")
+        guard let first = missing.first else { return 0 }
+        return fail(
+            "\(missing.count) could not be copied or read, such as '\(first)'; `redlock doctor` checks the nodes. "
+                + "Only Redis nodes can remember slots")
+    }
+
+    private static func fail(_ message: String) -> Int32 {
+        Console.complain("redlock carry-over: \(message). Keep both lists until this succeeds.")
+        return ExitCode.unavailable
+    }
+}

@@ -1,0 +1,90 @@
+import Redlock
+
+/// Decides what to print while the program waits for a lock, so that no wait that needs a person is silent.
+struct WaitNotice: Sendable {
+    /// How long there must be no quorum before a line says so.
+    private static let outagePatience = Duration.milliseconds(400)
+    /// The least time between two lines with different causes, and with the same cause.
+    private static let shortestPause = Duration.seconds(10)
+    private static let repetition = Duration.seconds(300)
+
+    private enum Cause: Equatable {
+        case holder
+        /// Enough nodes answer, but they are barred from voting.
+        case quarantine
+        case outage
+    }
+
+    let trustsDurableNodes: Bool
+    let isEndless: Bool
+    /// The end of each node's last quarantine.
+    private var barred: [String: ContinuousClock.Instant] = [:]
+    private var refusal: Redlock.Event?
+    private var noQuorumSince: ContinuousClock.Instant?
+    private var printed: (cause: Cause, at: ContinuousClock.Instant)?
+
+    init(trustsDurableNodes: Bool, isEndless: Bool) {
+        self.trustsDurableNodes = trustsDurableNodes
+        self.isEndless = isEndless
+    }
+
+    /// Notes an event, and returns the text to print because of it, if any.
+    mutating func note(_ event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
+        switch event.kind {
+        case .nodeQuarantined: barred[event.node ?? ""] = now + (event.remaining ?? .zero)
+        case .acquired: (refusal, noQuorumSince, printed) = (nil, nil, nil)
+        case .refused: refusal = event
+        case .retry:
+            refusal = event
+            noQuorumSince = cause == .holder ? nil : noQuorumSince ?? now
+            return isDue(at: now) ? text(at: now) : nil
+        default: break
+        }
+        return nil
+    }
+
+    /// The text for a wait that takes long; nil if one was printed already, or if the wait is no news.
+    ///
+    /// - Parameter isWatched: Whether a person reads along. Otherwise it is normal to wait for a holder, and cron must not
+    ///   send a mail about it.
+    mutating func reminder(isWatched: Bool, at now: ContinuousClock.Instant) -> String? {
+        printed == nil && (cause != .holder || isWatched || isEndless) ? text(at: now) : nil
+    }
+
+    /// When barred nodes vote, and what to do; nil if they are not the cause.
+    func advice(at now: ContinuousClock.Instant) -> String? {
+        guard cause == .quarantine, let end = barredVotes.compactMap({ barred[$0.node] }).max() else { return nil }
+        let seconds = max(Int(((end - now) / .seconds(1)).rounded(.up)), 1)
+        let wait = isEndless ? "Wait" : "Use --wait \(seconds + 5)s or longer"
+        guard barredVotes.allSatisfy({ $0.detail.contains("it was started") }) else {
+            return "nodes may have lost locks, and vote in \(seconds) s. \(wait)"
+        }
+        let settings = "(appendonly yes, appendfsync always)"
+        let trust =
+            trustsDurableNodes
+            ? "; --trust-durable is only for nodes that keep every write"
+            : ", or use --trust-durable if they keep every write"
+        return "nodes were just started, and vote in \(seconds) s. \(wait)\(trust) \(settings)"
+    }
+
+    private var barredVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
+
+    private var cause: Cause {
+        guard let refusal else { return .outage }
+        guard refusal.code != .heldByAnother else { return .holder }
+        let answering = refusal.votes.count { [.granted, .heldByAnother, .pending, .quarantined].contains($0.kind) }
+        return !barredVotes.isEmpty && answering * 2 > refusal.votes.count ? .quarantine : .outage
+    }
+
+    private func isDue(at now: ContinuousClock.Instant) -> Bool {
+        guard let since = noQuorumSince else { return printed.map { $0.cause != .holder } ?? false }
+        guard now - since >= Self.outagePatience else { return false }
+        return printed.map { now - $0.at >= ($0.cause == cause ? Self.repetition : Self.shortestPause) } ?? true
+    }
+
+    private mutating func text(at now: ContinuousClock.Instant) -> String {
+        printed = (cause, now)
+        guard let refusal else { return "no quorum of nodes has answered" }
+        return (advice(at: now) ?? refusal.reason) + refusal.failures
+    }
+}

@@ -1,0 +1,24 @@
+/// A day of the Gregorian calendar.
+package struct CivilDate: Hashable, Sendable {
+    package let year: Int64
+    /// 1 to 12.
+    package let month: Int64
+    /// 1 to 31.
+    package let day: Int64
+    /// 0 for Sunday to 6.
+    let weekday: Int64
+
+    /// - Parameter days: Days since 1 January 1970.
+    package init(days: Int64) {
+        // Years begin in March here, so that the leap day is their last day. Day 0 is 1 March of the year 0, a Wednesday.
+        let days = days + 719_468
+        let dayOfEra = days % 146_097
+        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
+        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
+        let march = (5 * dayOfYear + 2) / 153
+        month = march < 10 ? march + 3 : march - 9
+        year = days / 146_097 * 400 + yearOfEra + (month <= 2 ? 1 : 0)
+        day = dayOfYear - (153 * march + 2) / 5 + 1
+        weekday = (days + 3) % 7
+    }
+}

@@ -1,0 +1,134 @@
+import ChildProcesses
+import Folders
+import Glibc
+import LocalCluster
+import Redlock
+import TestSupport
+import Testing
+
+@Suite("Jobs: what counts as done, and what the nodes remember")
+struct JobTests {
+    @Test(
+        "A command that is asked to end and exits with 0 has not done its slot", arguments: [SIGTERM, SIGINT, SIGHUP])
+    func interrupted(by signal: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start(
+            #"exec $RUN --once 2026-12-01 r -- sh -c 'trap "exit 0" TERM INT HUP; echo begins; read x; exit 0'"#)
+        await job.skip(to: "begins")
+        job.process.signal(signal)
+        await job.expect(exit: 128 + signal, ["'r@2026-12-01' is not done"])
+        #expect(!cluster.hasKey("r@2026-12-01"))
+    }
+
+    @Test(
+        "A body that returns because it is cancelled has not done its slot", arguments: ["caller", "shutdown", "loss"])
+    func cancelled(by cause: String) async throws {
+        let nodes = try await startNodes(3, on: .memory)
+        let (redlock, other) = (try nodes.patient(), try nodes.patient())
+        let (leases, began) = AsyncStream<Lease>.makeStream()
+        let call = Task {
+            try await redlock.once("job", slot: Slot("a"), ttl: .seconds(60)) { lease in
+                began.yield(lease)
+                try? await Task.sleep(for: .seconds(600))
+            }
+        }
+        let lease = await leases.first { _ in true }
+        switch cause {
+        case "caller": call.cancel()
+        case "shutdown": await redlock.shutdown()
+        default:
+            try await nodes.takeAway("job@a")
+            _ = try? await lease?.extend()
+        }
+        let error = await #expect(throws: (any Error).self) { try await call.value }
+        #expect(cause == "caller" ? error is CancellationError : (error as? RedlockError)?.code == .lost)
+        #expect(try await other.once("job", slot: Slot("a"), ttl: .seconds(60)) { _ in 7 } == 7)
+    }
+
+    @Test(
+        "Nodes that restart at the end of a job still get its marker or its minimum hold",
+        arguments: [("--once 2026-12-01", "r@2026-12-01"), ("--at-least 1h", "r")])
+    func restart(option: String, key: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN -v --ttl 60s \(option) r -- sh -c 'read x'")
+        await job.skip(to: "command started")
+        cluster.nodes[0].kill()
+        job.write("end")
+        await job.skip(to: "command ended")
+        try await TestNodes(cluster)[0].start()
+        await job.expect(exit: 0)
+        #expect(TestNodes(cluster)[0].lifetime(of: key) > .seconds(1_800))
+    }
+
+    @Test("If the lease was lost, the exit code is 76 unless a quorum took the marker")
+    func lost() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = "$RUN --ttl 60s --once 2026-12-01"
+        try await cluster.expect(
+            "\(job) a -- redis-cli -u $REDLOCK_NODES SET a@2026-12-01 other", exits: 76, saying: "do it again")
+        try await cluster.expect("\(job) b -- redis-cli -u $REDLOCK_NODES DEL b@2026-12-01")
+        try await cluster.expect("\(job) b -- true", exits: 77)
+    }
+
+    @Test("A minimum hold needs a command that was started, but not one that succeeded")
+    func minimumHold() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN --at-least 1h r -- /no/such", exits: 127)
+        try await cluster.expect("$RUN --at-least 1h -n r -- false", exits: 1)
+        try await cluster.expect("$RUN -n r -- true", exits: 75)
+    }
+
+    @Test("carry-over gives new nodes the done slots and the minimum holds, and no leases")
+    func carryOver() async throws {
+        let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
+        try await old.expect(
+            "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'b\\xff' -- true; $ACQUIRE --ttl 60s c")
+        old.onAll("SET", "d", String(repeating: "x", count: 300_000))
+        let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R carry-over $LOOK"
+        TestNodes(new)[0].refuse(.outOfMemory)
+        try await old.expect(carry, exits: 69, saying: "2 could not be copied")
+        TestNodes(new)[0].accept()
+        try await old.expect(carry, saying: "both lists: 2")
+        #expect(TestNodes(new)[0].keyCount == 2)
+        try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
+        try await new.expect("$RUN -n $'b\\xff' -- true", exits: 75)
+        try await old.expect("$R carry-over", exits: 64)
+        old.nodes[0].kill()
+        try await old.expect(carry, exits: 69, saying: "too few of the old nodes")
+    }
+
+    @Test("The crontab of the documentation works in cron's environment, in the time zone of TZ")
+    func crontab() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        try folder.write("# The nodes\n\(cluster.urls[0])\n", to: "nodes")
+        let line = try #require(TextFile.lines(of: "docs/command.md").first { $0.hasPrefix("    0 3 * * *") })
+        #expect(TextFile.lines(of: "docs/recipes.md").contains(line))
+        let job = line.dropFirst(14).replacing("/etc/redlock", with: folder.path).replacing("redlock run", with: "$RUN")
+            .replacing("/usr/local/bin/report", with: "env")
+        let lines = try await cluster.expect("env -i TZ=AEST-10 \(job)", saying: "T17:00Z")
+        #expect(!lines.contains { $0.hasPrefix("REDLOCK_NODES") })
+        try await cluster.expect("env -i TZ=Australia/Sidney \(job)", exits: 64, saying: "no such time zone")
+        try folder.write("redis://:secret@127.0.0.1:1", to: "nodes")
+        try await cluster.expect(
+            "cd \(folder.path); chmod 644 nodes; $R status --nodes-file nodes r", exits: 69, saying: "chmod 600")
+        try await cluster.expect("$R status --nodes-file /dev/zero r", exits: 64, saying: "at most 65536 bytes")
+        try await cluster.expect("$RUN --hide-nodes r -- printenv REDLOCK_NODES", exits: 1)
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test("A wait says why there is no quorum, also without a terminal")
+    func notices() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let run = "exec $R run --node-timeout 10s --max-ttl 1h"
+        try await cluster.expect("\(run) -n r -- true", exits: 69, saying: "nodes were just started, and vote in 3")
+        try await cluster.start("\(run) r -- true").skip(to: "s or longer, or use --trust-durable")
+        cluster.onAll("CONFIG", "SET", "requirepass", "right")
+        let wrong = cluster.urls[0].replacing("//", with: "//:wrong@")
+        for (url, reason) in [
+            (cluster.urls[0], "needs a password"), (wrong, "WRONGPASS"), ("redis://127.0.0.1:1", "refused"),
+        ] {
+            try await cluster.start("\(run) --forever --node \(url) r -- true").skip(to: reason)
+        }
+    }
+}

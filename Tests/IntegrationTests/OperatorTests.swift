@@ -1,0 +1,119 @@
+import ChildProcesses
+import Glibc
+import LocalCluster
+import TestSupport
+import Testing
+
+@Suite("What operators see and change")
+struct OperatorTests {
+    private let token = String(repeating: "a", count: 40)
+
+    @Test("No value of a key ends a reader, forges a line, or hides another lock")
+    func hostileValues() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let values = [
+            "redlock:shared\n\(Int64.min) \(token) r", "redlock:permits 70000\n1 \(token) 0",
+            "x\n\nforged\(Unicode.Scalar(0xfdd1)!)",
+            "\(token) x\nforged\t\u{202e}", "\(token) " + String(repeating: "\u{301}", count: 30_000),
+            String(repeating: "x", count: 300_000), token,
+        ]
+        for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
+        let lines = try await cluster.expect("$R status $LOOK --prefix k && $R status $LOOK k3")
+        #expect(lines.count == values.count + 5 && lines.allSatisfy { $0.utf8.count < 300 && !$0.contains("\u{1b}") })
+        try await cluster.expect("$R status $LOOK --json k3", saying: #""holder":"x\nforged\t\u202e""#)
+        try await cluster.expect("$R break $LOOK --token \(token) k0 k1 k2", exits: 1)
+    }
+
+    @Test(
+        "The doctor's command can be pasted, whatever the name of the lock is",
+        arguments: [#""-x'; id;  '""#, #"$'\xff\n\'\\'"#])
+    func pasted(name: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            #"redlock() { $R $1 $LOOK "${@:2}"; }; $ACQUIRE --ttl 60s -- \#(name); "#
+                + #"eval "$(redlock doctor --resource=\#(name) | grep '^ *redlock break')""#,
+            saying: "deleted on 1 of 1")
+    }
+
+    @Test("status --prefix shows 1,000 locks, says where it cuts, and is never free without evidence")
+    func prefix() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let status = "$R status --timeout 60s --prefix k"
+        try await cluster.expect(status, exits: 1)
+        let watch = try cluster.start("exec \(status) --watch --interval 100ms")
+        for key in ["ka", "kb"] {
+            cluster.onAll("SET", key, token)
+            await watch.skip(to: "'\(key)' is held")
+            cluster.onAll("DEL", key)
+            await watch.skip(to: "'\(key)' is free")
+        }
+        watch.process.signal(SIGKILL)
+        cluster.onAll("EVAL", "for i=1000,3500 do redis.call('set','k'..i,ARGV[1]) end", "0", token)
+        let lines = try await cluster.expect(status, saying: "k1000 ", "k1999 ", "the list is cut")
+        #expect(lines.count == 1_002)
+        cluster.onAll("ACL", "SETUSER", "default", "-scan")
+        try await cluster.expect(status, exits: 69, saying: "NOPERM", "it is not known")
+    }
+
+    @Test("break removes a reader, a permit, several names, a minimum hold and a done slot")
+    func breaks() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let other = String(repeating: "b", count: 40)
+        let end = (time(nil) + 600) * 1_000
+        let values = [
+            "redlock:shared\n\(end) \(token) r", "redlock:permits 2\n\(end) \(token) 1", token, "redlock:done \(token)",
+        ]
+        for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
+        // A client has passed the marker on, and the first node is wrong about the kind of lock and its holder.
+        cluster.nodes[0].command("SET", "k3", "redlock:done \(other)")
+        cluster.nodes[0].command("SET", "k2", values[0] + " liar", "PX", "600000")
+        try await cluster.expect("$R status $LOOK k3", saying: "3 of 3 nodes remember")
+        try await cluster.expect("$R status $LOOK k2", saying: "is held by a client without a name")
+        let command = "$R break $LOOK --token \(token.prefix(12))"
+        try await cluster.expect("\(command) --if-holder liar k2", exits: 75)
+        try await cluster.expect("\(command) --if-holder '' k2", exits: 64)
+        cluster.onAll("ACL", "SETUSER", "default", "-del")
+        try await cluster.expect("\(command) k2", exits: 69)
+        cluster.onAll("ACL", "SETUSER", "default", "+del")
+        try await cluster.expect("\(command) k0 k1 k2 k3")
+        #expect(TestNodes(cluster).map(\.keyCount) == [0, 0, 0])
+    }
+
+    @Test("A lock is not free while a writer's note keeps readers out")
+    func reserved() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("SET", "r", "redlock:shared\n\((time(nil) + 600) * 1_000) \(token) w web-3", "PX", "600000")
+        try await cluster.expect("$R status $LOOK r", exits: 2, saying: "readers are refused", "web-3")
+        try await cluster.expect("$R break $LOOK --token \(token) r", saying: "'r' is free")
+    }
+
+    @Test("release deletes by token, also on nodes in quarantine, with other settings, and twice")
+    func release() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let ticket = try await cluster.expect("$ACQUIRE --key-prefix p: --max-ttl 1h --ttl 1h r")[0]
+        let (release, one) = ("$R release --node-timeout 10s \(ticket)", "--node \(cluster.urls[0])")
+        try await cluster.expect("$R extend \(one) \(ticket)", exits: 64, saying: "needs a quorum of 2")
+        try await cluster.expect("\(release) \(one)", exits: 69, saying: "another list of nodes")
+        #expect(cluster.values(of: "p:r")[0] == nil)
+        try await cluster.expect(release, saying: "--key-prefix 'p:'", "--max-ttl")
+        #expect(!cluster.hasKey("p:r"))
+        try await cluster.expect(release, saying: "was over already")
+    }
+
+    @Test("acquire leaves no lock if nobody gets its ticket")
+    func noTicket() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        for output in [">/dev/full", ">&-", ">&3"] {
+            try await cluster.expect("exec 3> >(:); wait $!; $ACQUIRE --ttl 60s r \(output)", exits: 74)
+            #expect(!cluster.hasKey("r"))
+        }
+        // The pipe is full, so the signal comes between the grant and the ticket.
+        let program = try cluster.start(
+            "exec 3< <(:) 4<>/dev/fd/3; dd if=/dev/zero of=/dev/fd/4 oflag=nonblock 2>/dev/null; exec $ACQUIRE --ttl 60s r >&4"
+        )
+        try await TestNodes(cluster).waitUntilAllHave("r")
+        program.process.signal(SIGTERM)
+        await program.expect(exit: 128 + SIGTERM)
+        #expect(!cluster.hasKey("r"))
+    }
+}

@@ -1,0 +1,97 @@
+import ChildProcesses
+import Folders
+import Glibc
+import LocalCluster
+import TestSupport
+import Testing
+
+@Suite("redlock run and the processes that its command leaves behind")
+struct ProcessGroupTests {
+    private func worker(of program: Conversation) async throws -> pid_t {
+        try #require(await program.skip(to: "worker ").split(separator: " ").last.flatMap { pid_t($0) })
+    }
+
+    @Test("The lock lasts until the last process of the group has ended, and a line names it")
+    func held() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN r -- sh -c 'sleep 60 & echo worker $!; exit 3'")
+        let worker = try await worker(of: program)
+        await program.skip(to: "\(worker) (sleep). The lock is held until then")
+        try await cluster.expect("$RUN -n r -- true", exits: 75)
+        kill(worker, SIGKILL)
+        await program.expect(exit: 3)
+        #expect(!cluster.hasKey("r"))
+    }
+
+    @Test("With --release-at-exit a daemon runs on without the lock")
+    func daemon() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start(
+            "exec $RUN --release-at-exit r -- sh -c 'sleep 60 >/dev/null 2>&1 & echo worker $!'")
+        let worker = try await worker(of: program)
+        await program.expect(exit: 0)
+        #expect(!hasEnded(worker) && !cluster.hasKey("r"))
+        kill(worker, SIGKILL)
+    }
+
+    @Test("The rest of the group ends with redlock, and with the lock", arguments: [SIGTERM, SIGINT, SIGKILL, 0])
+    func ended(by signal: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN -v --ttl 3s r -- sh -c 'sleep 600 & echo worker $!'")
+        let worker = try await worker(of: program)
+        await program.skip(to: "command ended")
+        if signal == 0 { cluster.onAll("DEL", "r") } else { program.process.signal(signal) }
+        try await eventually("the worker ends") { hasEnded(worker) }
+        if signal == 0 { await program.expect(exit: 76) }
+    }
+
+    @Test("--forever kills the rest of the group before the next start, and at its own end")
+    func forever() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let service = try cluster.start(
+            #"exec $RUN --forever --grace 50ms r -- sh -c 'trap "" TERM; sleep 600 & trap - TERM; echo worker $!; read x'"#
+        )
+        let first = try await worker(of: service)
+        service.write("end")
+        let second = try await worker(of: service)
+        #expect(hasEnded(first))
+        service.process.signal(SIGTERM)
+        try await eventually("the worker ends") { hasEnded(second) }
+        await service.expect(exit: 128 + SIGTERM)
+    }
+
+    /// Slow: the command must outlive the signals by more than a second, and each start follows a pause.
+    @Test(
+        "--forever outlasts signals that its command handles, a reload between two runs, and a command that is missing")
+    func handled() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        let app = "\(folder.path)/app"
+        let service = try cluster.start(
+            #"ln -s /bin/sh \#(app); exec $RUN --forever r -- \#(app) -c 'trap "echo handled" INT QUIT; echo begins; "#
+                + "until read x; do :; done; sleep 1.1; exit 1'")
+        await service.skip(to: "begins")
+        for signal in [SIGQUIT, SIGINT] {
+            service.process.signal(signal)
+            await service.skip(to: "handled")
+        }
+        unsafe unlink(app)
+        service.write("crash")
+        await service.skip(to: "it is tried again")
+        service.process.signal(SIGHUP)
+        await service.skip(to: "it is tried again")
+        service.process.signal(SIGINT)
+        await service.expect(exit: 128 + SIGINT)
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test("--forever ends if its command dies of a SIGINT that was passed on, or cannot be started at all")
+    func interrupted() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let service = try cluster.start("exec $RUN --forever r -- env --default-signal sh -c 'echo begins; read x'")
+        await service.skip(to: "begins")
+        service.process.signal(SIGINT)
+        try await eventually("it ends") { hasEnded(service.process.id) }
+        try await cluster.expect("$RUN --forever r -- /no/such", exits: 127)
+    }
+}

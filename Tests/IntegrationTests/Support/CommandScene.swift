@@ -1,0 +1,55 @@
+import ChildProcesses
+import LocalCluster
+import Testing
+
+extension LocalCluster {
+    /// Starts a line of bash with these nodes in REDLOCK_NODES. `$R` is the command. `$RUN` and `$ACQUIRE` have the options that the
+    /// servers of a test need, and so has `$LOOK` for subcommands that acquire no lock.
+    func start(_ script: String) throws -> Conversation {
+        let options = "--trust-durable --node-timeout 10s"
+        return try Conversation([
+            "env", "--default-signal", "REDLOCK_NODES=\(urls.joined(separator: ","))", "R=\(Programs.redlock)",
+            "RUN=\(Programs.redlock) run \(options)", "ACQUIRE=\(Programs.redlock) acquire \(options)",
+            "LOOK=--timeout 10s",
+            "bash", "-c", script,
+        ])
+    }
+
+    /// Runs such a line, and expects its exit code and parts of its output.
+    @discardableResult
+    func expect(
+        _ script: String, exits code: Int32 = 0, saying parts: String...,
+        sourceLocation: SourceLocation = #_sourceLocation
+    ) async throws -> [String] {
+        try await start(script).expect(exit: code, parts, sourceLocation: sourceLocation)
+    }
+
+    func onAll(_ words: String...) { for node in nodes { node.command(words) } }
+}
+
+extension Conversation {
+    /// Waits for the end, and expects the exit code and parts of the rest of the output.
+    @discardableResult
+    func expect(exit code: Int32, _ parts: [String] = [], sourceLocation: SourceLocation = #_sourceLocation) async
+        -> [String]
+    {
+        let (lines, status) = await finish()
+        let text = lines.joined(separator: "\n")
+        #expect(
+            status == .exited(code) && parts.allSatisfy { text.contains($0) }, "\(status): \(text.suffix(2_000))",
+            sourceLocation: sourceLocation)
+        return lines
+    }
+
+    /// Reads lines up to one that contains the text, and returns it.
+    @discardableResult
+    func skip(to text: String, sourceLocation: SourceLocation = #_sourceLocation) async -> String {
+        var lines: [String] = []
+        while let line = await readLine() {
+            if line.contains(text) { return line }
+            lines.append(line)
+        }
+        Issue.record("no line has '\(text)': \(lines)", sourceLocation: sourceLocation)
+        return ""
+    }
+}

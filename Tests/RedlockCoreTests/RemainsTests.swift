@@ -1,0 +1,133 @@
+import Testing
+
+@testable import RedlockCore
+
+/// Markers and minimum holds, and answers of one node that must not decide alone.
+@Suite struct RemainsTests {
+    private static let hour = Nanoseconds.seconds(3_600)
+
+    private func hold(_ script: Script, _ mode: Mode = .once, atLeast: Nanoseconds? = nil) -> LockID {
+        let lock = script.acquire(mode: mode, minimumHold: atLeast)
+        script.reply(0..<script.nodeCount, .ok)
+        _ = script.news()
+        return lock
+    }
+
+    private func refusal(_ script: Script) -> Refusal.Reason? {
+        if case .refused(_, let refusal)? = script.news().last { refusal.reason } else { nil }
+    }
+
+    @Test("Only work that succeeded leaves a marker", arguments: [WorkEnd.succeeded, .failed, .interrupted])
+    func marker(end: WorkEnd) {
+        play { script in
+            script.finish(hold(script), end, remembered: Self.hour)
+            #expect(
+                script.operations(0).last == (end == .succeeded ? .leave(.marker, milliseconds: 3_600_000) : .release))
+        }
+    }
+
+    @Test("Only work that began leaves a minimum hold", arguments: [true, false])
+    func minimumHold(begins: Bool) {
+        play { script in
+            let lock = hold(script, .exclusive, atLeast: Self.hour)
+            if begins { script.beginWork(lock) }
+            script.release(lock)
+            #expect(script.operations(0).last == (begins ? .leave(.lock, milliseconds: 3_600_000) : .release))
+        }
+    }
+
+    @Test(
+        "Nodes that fail are asked again, and keep the lock until they take the marker",
+        arguments: [Remains.marker, .lock])
+    func repeated(remains: Remains) {
+        play { script in
+            let lock = hold(script, atLeast: Self.hour)
+            script.beginWork(lock)
+            script.finish(lock, remains == .marker ? .succeeded : .failed, remembered: Self.hour)
+            script.reply(0, .integer(1))
+            script.reply(1, .error("OOM"))
+            script.reply(2, .integer(-1))
+            script.advance(by: .milliseconds(100))
+            let again: [Command.Operation] =
+                (remains == .marker ? [.extend(milliseconds: 9_900)] : []) + [.leave(remains, milliseconds: 3_599_900)]
+            #expect((0..<3).map { script.unanswered($0).map(\.operation) } == [[], again, again])
+            #expect(script.news() == [])
+            for _ in again { script.reply(1, .integer(1)) }
+            #expect(script.news() == [.released(lock)] && script.remembered == [true])
+        }
+    }
+
+    @Test("A marker is given up after one ttl, and each node that is away is owed it once")
+    func givenUp() {
+        play { script in
+            let lock = hold(script)
+            for node in 0..<3 { script.disconnect(node) }
+            script.finish(lock, .succeeded, remembered: Self.hour)
+            script.advance(by: .milliseconds(9_999))
+            #expect(script.news() == [])
+            script.advance(by: .milliseconds(1))
+            #expect(script.news() == [.released(lock)] && script.remembered == [false])
+            #expect(script.engine.sessions.map(\.owedCount) == [1, 1, 1])
+        }
+    }
+
+    @Test("A marker is given up at once if another client has a quorum")
+    func taken() {
+        play { script in
+            script.finish(hold(script), .succeeded, remembered: Self.hour)
+            script.reply(0..<3, .integer(-1))
+            #expect(script.remembered == [false])
+        }
+    }
+
+    @Test(
+        "One node cannot end a request",
+        arguments: [Mode.once, .shared, .permit(slot: 0, of: 2)],
+        [Reply.pair(Reply.done, 9), .error("PERMITS it has 7")])
+    func oneObjection(mode: Mode, reply: Reply) {
+        play { script in
+            let lock = script.acquire(mode: mode)
+            script.reply(0, reply)
+            script.reply(1...2, .ok)
+            #expect(script.isGranted(lock))
+        }
+    }
+
+    @Test("A slot is done if more nodes than may fail say so, and the others get the shortest marker")
+    func done() {
+        play(nodes: 5) { script in
+            script.disconnect(0)
+            script.acquire(mode: .once)
+            script.reply(1, .pair(Reply.done, .max))
+            script.reply(2, .pair(Reply.done, 5_000))
+            #expect(script.news() == [], "the quorum is out of reach, but the reason is not known")
+            script.reply(3, .pair(Reply.done, 6_000))
+            #expect(refusal(script) == .alreadyDone)
+            #expect(script.operations(4).last == .leave(.marker, milliseconds: 5_000))
+        }
+    }
+
+    @Test("If the nodes that could confirm a marker are away, that is an outage")
+    func unconfirmed() {
+        play { script in
+            script.disconnect(0)
+            script.acquire(mode: .once)
+            script.reply(1, .pair(Reply.done, 5_000))
+            script.reply(2, .ok)
+            #expect(refusal(script) == .unavailable)
+            #expect(script.operations(2).last == .release)
+        }
+    }
+
+    @Test("A node cannot offer a permit that does not exist")
+    func permitBeyond() {
+        play { script in
+            script.acquire(wait: .seconds(1), mode: .permit(slot: 0, of: 2))
+            script.reply(0, .list([.integer(5), .text("001")]))
+            script.reply(1...2, .list([.integer(5), .text("00")]))
+            script.reply(0...2, .integer(0))
+            script.advance(by: .seconds(1))
+            #expect(script.sent(1).count > 2 && !script.sent(1).contains { $0.mode == .permit(slot: 2, of: 2) })
+        }
+    }
+}
