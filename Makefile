@@ -27,7 +27,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help agree bench check deb demo docs install test test-all test-rest test-compose test-debian13 redlock sanitize sim lint uninstall
+.PHONY: help agree bench check deb demo docs fuzz install test test-all test-rest test-compose test-debian13 redlock sanitize sim lint uninstall
 help:
 	@echo "make redlock   build the command, with the package traits whose libraries are installed"
 	@echo "make install   install the command, with manual pages and completions, below PREFIX (/usr/local)"
@@ -41,6 +41,7 @@ help:
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside the bare wire, in one run"
 	@echo "make sanitize  run all tests under the thread sanitizer, then the address sanitizer"
+	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
 	@echo "make sim       the simulator: all scenarios, all mutants, determinism, 10,000 seeds"
 	@echo "make agree     the simulator beside real servers: 24 schedules in both worlds; prints those that disagree"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
@@ -102,6 +103,10 @@ sanitize:
 	@NEEDS=traits .ci/needs
 	@SLOW=yes .ci/test $(every_trait) --sanitize=thread --scratch-path .build/thread
 	@SLOW=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(every_trait) --sanitize=address --scratch-path .build/address
+
+fuzz:
+	@.ci/needs
+	@.ci/fuzz
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Simulation Tests \

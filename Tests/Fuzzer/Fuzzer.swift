@@ -1,0 +1,94 @@
+import CommandSupport
+import JSONText
+import PrintableText
+import RedlockRedis
+
+@testable import Redlock
+@testable import RedlockCore
+@testable import RedlockDoctor
+
+// The readers of everything that comes from outside, for libFuzzer: `make fuzz`. None may trap, and none may pass a control
+// character on to people.
+
+@_cdecl("LLVMFuzzerTestOneInput")
+public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
+    let bytes = [UInt8](UnsafeBufferPointer(start: start, count: count).dropFirst())
+    let text = String(decoding: bytes, as: UTF8.self)
+    switch count > 0 ? Unicode.Scalar(start[0]) : " " {
+    case "k": readKeys(replies(in: text))
+    case "d": examine(replies(in: text))
+    case "w": readWire(bytes)
+    case "j": _ = try? JSON(parsing: bytes)
+    case "s": _ = try? Slot.due(schedule: text, clockSkew: nil, at: 1_796_094_000_000) { _ in 60 }
+    default: readArguments(text)
+    }
+    return 0
+}
+
+/// Replies with `|` between them. The wire format has lengths, which random changes would rarely get right.
+private func replies(in text: String) -> [Reply] {
+    func reply(_ word: Substring) -> Reply {
+        switch word.first {
+        case nil: .null
+        case ":": .integer(Int64(word.dropFirst()) ?? (word.contains("-") ? .min : .max))
+        case "!": .error(word.dropFirst().printable)
+        case "*": .list(word.drop { $0 == "*" }.split(separator: ",").map(reply))
+        default: .text(String(word))
+        }
+    }
+    let given = text.split(separator: "|", omittingEmptySubsequences: false).map(reply)
+    return (0..<16).map { given[$0 % given.count] }
+}
+
+private func show(_ text: String) { precondition(text == text.printable, "not printable: \(text.printable)") }
+
+private func readKeys(_ replies: [Reply]) {
+    let results = (0..<4).map { node in
+        Result { () throws(KeyReport.Failure) in try KeyReport(replies.dropFirst(4 * node).prefix(4)) }
+    }
+    let keys = results.map { try? $0.get() }
+    for lists in [[], [NodeSet(first: 3), NodeSet(3)]] {
+        let status = LockStatus(of: "r", results, nodes: ["a", "b", "c", "d"], lists: lists) { failure, _ in
+            NodeVote(.failed(failure), node: "a") { _ in "b" }
+        }
+        show(status.description)
+        _ = try? Break([1], keys, lists: lists, digits: "a")
+        _ = CarryOver([1], keys, lists: lists, longestTTL: .seconds(60))
+    }
+}
+
+private func examine(_ replies: [Reply]) {
+    var answers = NodeAnswers(
+        dialledAt: Instant(nanoseconds: 1), answeredAt: Instant(nanoseconds: 2), facts: Array(replies[..<4]),
+        info: Array(replies[4..<7]), rights: Right.all.map { _ in replies[7] },
+        clock: [.init(sentAt: 1_796_094_000_000_000, roundTrip: .milliseconds(1), reply: replies[8])])
+    (answers.cluster, answers.numbers, answers.locks) = (replies[9], Array(replies[10..<12]), Array(replies[12..<14]))
+    var expected = Expectations()
+    expected.resources = [[1]]
+    let server = ServerReport(answers, Parameters(nodes: 2))
+    let reports = ["a", "b"].map { NodeReport(node: $0, host: $0, outcome: .success(server)) }
+    for finding in Diagnosis(reports, expected).findings { show(finding.seen) }
+}
+
+private func readWire(_ bytes: [UInt8]) {
+    let reader = ReplyReader()
+    try? bytes.withUnsafeBytes { try reader.feed($0) }
+    while let reply = try? reader.next() {
+        for operation in [
+            Command.Operation.contend(milliseconds: 1), .acquireFenced(milliseconds: 1, number: 1), .release,
+        ] {
+            _ = (reply.vote(on: operation), reply.remaining(on: operation), reply.subscribers(on: operation))
+        }
+        _ = (reply.doneFor, reply.otherPermits, reply.freePermits, reply.takenName, reply.wallClock)
+        if case .message(_, let payload) = reply.push { _ = Channel.Message(payload) }
+    }
+}
+
+private func readArguments(_ text: String) {
+    if let ticket = LeaseTicket(text) { precondition(LeaseTicket(ticket.description) == ticket) }
+    _ = Duration(argument: text)
+    _ = try? Redlock.nodes(inList: text)
+    do { show(try NodeAddress(text).description) } catch { show(error.description) }
+    show(text.withoutCredentials)
+    show([UInt8](text.utf8).shellWord)
+}
