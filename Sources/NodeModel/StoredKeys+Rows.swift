@@ -11,7 +11,7 @@ extension StoredKeys {
         let heading: String
         switch entry.form {
         case .lock: return entry.token.description
-        case .marker: return Command.markerPrefix + entry.token.description
+        case .marker: return Command.markerPrefix + entry.token.reversed.description
         case .rows(.readers): heading = Mode.sharedHeading
         case .rows(.permits(let count)): heading = "\(Mode.permitsHeading)\(count)\n"
         }

@@ -134,7 +134,8 @@ extension Lease {
 extension Redlock {
     /// Makes a lease of a ticket: extends its keys, and returns once a quorum has done so.
     ///
-    /// It waits for nothing but the nodes, at most for the node timeout. If it fails, the keys stay as they are, and the ticket may be
+    /// It waits for nothing but the nodes, at most for the node timeout. If it fails, it releases nothing: nodes that
+    /// answered have extended their keys, and the ticket may be
     /// tried again until its ttl is over. The ticket's keys are on the nodes of the ``Redlock`` that made it, with its key prefix: use
     /// the same here.
     ///
@@ -159,6 +160,12 @@ extension Redlock {
             return try request.takeOutcome().get()
         } catch {
             guard error.code == .heldByAnother else { throw error }
+            guard await isOver(ticket, key) else {
+                throw RedlockError(
+                    .unavailable,
+                    "no quorum of these nodes extended the lease of this ticket, but it may still be held",
+                    resource: ticket.resource, votes: error.votes)
+            }
             throw RedlockError(
                 .lost, "the lease of this ticket is over: it has expired, or was released", resource: ticket.resource,
                 votes: error.votes)
@@ -199,6 +206,15 @@ extension Redlock {
         ticket.origin.map { $0.lists != TicketOrigin(self).lists } ?? false
     }
 
+    /// Whether so many nodes are known to lack the ticket's key that no list has it on a quorum.
+    private func isOver(_ ticket: LeaseTicket, _ key: [UInt8]) async -> Bool {
+        let keys = await look(at: [key])[0].map { try? $0.get() }
+        let possible = NodeSet(first: keys.count).filter {
+            keys[$0] == nil || keys[$0]?.value?.owner?.token == ticket.token
+        }
+        return !Quorum(nodes: keys.count, lists: lists).isMetInOneList(by: possible)
+    }
+
     private func checkOrigin(of ticket: LeaseTicket) throws(RedlockError) {
         guard let origin = ticket.origin else { return }
         guard origin.keyPrefix == configuration.keyPrefixBytes else {
@@ -207,10 +223,10 @@ extension Redlock {
                 "the ticket was made with the key prefix '\(origin.keyPrefix.printable)'; use the same",
                 resource: ticket.resource)
         }
-        guard quorum >= origin.leastQuorum else {
+        guard quorum >= origin.quorum || TicketOrigin(self).lists.contains(where: origin.lists.contains) else {
             throw RedlockError(
                 .invalidArgument,
-                "the ticket needs a quorum of \(origin.leastQuorum) nodes, and these have one of \(quorum); use the same nodes",
+                "the ticket needs a quorum of \(origin.quorum) nodes, and these have one of \(quorum); use the same nodes",
                 resource: ticket.resource)
         }
     }

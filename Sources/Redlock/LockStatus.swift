@@ -216,11 +216,13 @@ extension LockStatus: CustomStringConvertible {
         case .reserved:
             "nobody holds '\(resource)', but readers are refused \(time ?? "for ever"): a writer waits, or has just given up: \(who)"
         case .free: "'\(resource)' is free"
+        case .leftover where kind == .done:
+            "'\(resource)' is free; only \(of) remember that its work is done, by \(who)"
         case .leftover:
             "'\(resource)' is free; \(of) have a key of \(who), whose attempt is under way or has died; "
                 + (remaining.map { "it expires in \(Self.seconds($0))" } ?? "it has no expiry")
         case .split:
-            "nobody holds '\(resource)', and nobody can acquire it "
+            "nobody holds '\(resource)', and \(kind == .exclusive ? "nobody can" : "some clients cannot") acquire it "
                 + (remaining.map { "for \(Self.seconds($0))" } ?? "until somebody deletes keys")
                 + ": several attempts share the nodes"
         default:

@@ -51,7 +51,9 @@ extension Redlock {
         let keys = try resources.map(configuration.key)
         func states() async -> [CarryOver] {
             zip(keys, await look(at: keys)).map { key, reports in
-                CarryOver(key, reports.map { try? $0.get() }, lists: lists, longestTTL: Nanoseconds(longestTTL))
+                CarryOver(
+                    key, reports.map { $0 == .failure(.tooLong) ? KeyReport() : try? $0.get() }, lists: lists,
+                    longestTTL: Nanoseconds(longestTTL))
             }
         }
         let before = await states()

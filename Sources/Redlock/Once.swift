@@ -7,7 +7,8 @@ extension Redlock {
     /// returns nil. If too few nodes answer at that moment, the function keeps trying for one ttl, even if it is cancelled.
     ///
     /// The slot is not done if `body` throws, if its process dies, or if `body` returns after it was cancelled: by a loss, a
-    /// shutdown or the caller. Then the next process that asks runs it; one that waits does so within the ttl.
+    /// shutdown or the caller. Nor is it done if the lease is not valid when `body` returns, because `body` may have stopped for
+    /// that reason. Then the next process that asks runs it; one that waits does so within the ttl.
     ///
     /// ```swift
     /// // Twenty machines start this at three o'clock.

@@ -6,8 +6,8 @@ struct TicketOrigin: Hashable, Sendable {
     /// A digest of each node's database, for one list or two.
     let lists: [Set<UInt32>]
 
-    /// The least number of nodes that exclude another client of the ticket's nodes.
-    var leastQuorum: Int { lists.map { Rules().quorum(of: $0.count) }.min() ?? 1 }
+    /// The quorum of the longer list.
+    var quorum: Int { lists.map { Rules().quorum(of: $0.count) }.max() ?? 1 }
 
     /// Whether the lock is free again.
     ///

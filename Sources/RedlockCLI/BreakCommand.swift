@@ -67,6 +67,9 @@ enum BreakCommand {
             } else {
                 Console.say("no node that answers has a key with this token; \(after.lines)")
             }
+            if isKept {
+                Console.complain("redlock break: too few nodes deleted the key; `redlock doctor` checks the rights")
+            }
             return isKept || after.contains { $0.state == .unclear }
                 ? ExitCode.unavailable : deleted > 0 ? 0 : ExitCode.free
         }

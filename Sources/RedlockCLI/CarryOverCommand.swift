@@ -11,7 +11,7 @@ enum CarryOverCommand {
         options: Onlooker.options + RunOptions.options.filter { $0.name == "max-ttl" },
         notes: """
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
-            Without RESOURCE, it searches the nodes by SCAN. It can be run again.
+            It searches the nodes by SCAN; RESOURCE limits it. It can be run again.
             The steps: docs/operations.md, Changing the list of nodes.
             exit: 0 both lists have everything, 64 wrong arguments, 69 incomplete
             """,
@@ -30,21 +30,30 @@ enum CarryOverCommand {
             guard let old = onlooker.nodes.lists.first else {
                 throw UsageError("give the old list of nodes, '|', and the new one")
             }
-            var names = arguments.operands[...]
-            if names.isEmpty {
-                let found = try await onlooker.search([], limit: limit, within: searchTime)
-                for line in found.failures { Console.complain("redlock carry-over: \(line)") }
-                guard !found.isCut else { return fail("the nodes have more than \(limit) keys; give a --key-prefix") }
-                guard onlooker.findsAll(on: found.searched, of: [old]) else {
-                    return fail("too few of the old nodes could be searched; mend that, or name the resources")
-                }
-                names = found.names[...]
+            let named = arguments.operands
+            // Only Redis nodes have slots, and only they can be searched.
+            let hasSlots = onlooker.findsAll(on: old.filter { onlooker.nodes.addresses[$0].store == .redis }, of: [old])
+            guard hasSlots || !named.isEmpty else {
+                return fail("only Redis nodes can be searched; name the resources")
+            }
+            guard hasSlots else { return try await copy(named, onlooker.redlock, longestTTL) }
+
+            let found = try await onlooker.search(named.count == 1 ? named[0] : [], limit: limit, within: searchTime)
+            for line in found.failures { Console.complain("redlock carry-over: \(line)") }
+            guard !found.isCut else {
+                return fail("the nodes have more than \(limit) keys; name one resource at a time")
+            }
+            guard onlooker.findsAll(on: found.searched, of: [old]) else {
+                return fail("too few of the old nodes could be searched")
+            }
+            let names = found.names.filter { name in
+                named.isEmpty || named.contains { name == $0 || name.starts(with: $0 + "@".utf8) }
             }
             return try await copy(names, onlooker.redlock, longestTTL)
         }
     }
 
-    private static func copy(_ names: ArraySlice<[UInt8]>, _ redlock: Redlock, _ longestTTL: Duration) async throws
+    private static func copy(_ names: [[UInt8]], _ redlock: Redlock, _ longestTTL: Duration) async throws
         -> Int32
     {
         var complete = 0

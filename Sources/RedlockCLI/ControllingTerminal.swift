@@ -16,6 +16,8 @@ struct ControllingTerminal: Sendable {
 
     var isThere: Bool { descriptor != nil }
 
+    var hasHungUp: Bool { descriptor.map { tcgetpgrp($0) < 0 } ?? false }
+
     /// Whether this program is in the foreground now. The shell may have put it into the background meanwhile.
     var isOurs: Bool { belongs(to: getpgrp()) }
 

@@ -14,7 +14,7 @@ struct EventLog: Sendable {
     }
 
     /// How long a wait lasts before a line says, once, what the program waits for.
-    private static let patience = Duration.seconds(3)
+    static let patience = Duration.seconds(3)
 
     private struct Wait {
         /// Counts the waits that have ended.
@@ -46,6 +46,7 @@ struct EventLog: Sendable {
     /// Prints an event. The calling thread serves the lock, so the function must not block.
     func log(_ event: Redlock.Event) {
         if event.kind == .retry { noteRetry(event) }
+        if event.kind == .acquired || event.kind == .refused { wait.withLock { $0.number += 1 } }
         if let text = wait.withLock({ $0.notice.note(event, at: .now) }), let resource = event.resource {
             waiting(for: resource, text)
         }
@@ -131,27 +132,13 @@ extension EventLog {
     func beginWait(for resource: Resource, heldByParent parent: HeldLocks.Holder?) {
         wait.withLock { $0.parent = parent }
         guard parent == nil else { return }
-        ifWaitLasts {
-            let text = wait.withLock { $0.notice.reminder(isWatched: Console.errorsAreWatched, at: .now) }
-            if let text { waiting(for: resource, text) }
-        }
-    }
-
-    /// Prints a line if the nodes take long to confirm the end of the work.
-    @MainThread
-    func beginWaitForRelease(upTo limit: Duration) {
-        ifWaitLasts {
-            warning(
-                "the command has ended; waiting up to \(limit.argument) for a quorum of nodes to note that", "waiting")
-        }
-    }
-
-    @MainThread
-    private func ifWaitLasts(_ body: @escaping @Sendable () -> Void) {
         let number = wait.withLock { $0.number }
         MainThread.start {
             await MainThread.sleep(until: .now + Self.patience)
-            if wait.withLock({ $0.number }) == number { body() }
+            let text = wait.withLock {
+                $0.number == number ? $0.notice.reminder(isWatched: Console.errorsAreWatched, at: .now) : nil
+            }
+            if let text { waiting(for: resource, text) }
         }
     }
 
@@ -161,7 +148,9 @@ extension EventLog {
 
     /// - Parameter mayLeave: Whether to name the option with which the program would not wait.
     func waitingForGroup(_ group: Int32, _ members: [ChildProcess.Member], mayLeave: Bool) {
-        let names = members.filter { !$0.hasEnded }.map(\.description).joined(separator: ", ").excerpt(120)
+        let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }.joined(
+            separator: ", "
+        ).excerpt(120)
         warning(
             "the command has ended; waiting for the rest of its process group \(group)"
                 + (names.isEmpty ? "" : ": \(names)")
@@ -190,10 +179,6 @@ extension EventLog {
         if let parent, let resource = event.resource {
             warning("waiting for '\(resource)': \(parent.hint)", "heldByParent")
         }
-    }
-
-    func endWait() {
-        wait.withLock { $0.number += 1 }
     }
 
     func commandStarted(_ process: Int32) {

@@ -48,14 +48,10 @@ final class Job {
         let terminalSignal: TerminalSignal?
         /// How the command was ended because the lock was lost; nil if it ran to its end.
         let ending: Ending?
-        /// The signals that asked the command to end: HUP, INT, QUIT and TERM.
-        let requests: Set<Int32>
-        /// Those of them that it heeded: it died of the signal, or ended right after it.
-        let heeded: Set<Int32>
-
-        /// The signal because of which the work may be incomplete. Many programs only print their threads on QUIT.
-        var interruption: Int32? { requests.subtracting([SIGQUIT]).union(heeded).max() }
-        var wasEndedByUser: Bool { terminalSignal != nil || !heeded.isDisjoint(with: [SIGINT, SIGQUIT]) }
+        /// The signal because of which the work may be incomplete.
+        let interruption: Int32?
+        /// Whether INT or QUIT ended the command: it died of the signal, or ended right after it.
+        let wasEndedByUser: Bool
     }
 
     struct TerminalSignal: Sendable {
@@ -100,16 +96,18 @@ final class Job {
     private static let groupPatience = Duration.seconds(3)
     /// If the command ends within this time after a signal, it counts as ended by the signal.
     private static let reactionTime = Duration.seconds(1)
+    /// The time from SIGTSTP to SIGSTOP, for processes that do not stop by themselves.
+    private static let stopTime = Duration.milliseconds(500)
     private static let requestsToEnd = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
 
     private let settings: Settings
     private let log: EventLog
-    private let terminal = ControllingTerminal()
+    private let terminal: ControllingTerminal
     private var state = State.waiting
     private var ending: Ending?
     /// When the rest of the group gets SIGKILL; nil if it may run on.
     private var killTime: ContinuousClock.Instant?
-    /// When each of ``requestsToEnd`` was last passed on.
+    /// When each signal last came that may have cut the work short.
     private var requests: [Int32: ContinuousClock.Instant] = [:]
     /// The caller that is resumed when the command has ended.
     private var waiting: CheckedContinuation<Void, Never>?
@@ -120,7 +118,8 @@ final class Job {
     /// A signal that came before the command was started.
     private(set) var signalBeforeStart: ReceivedSignal?
 
-    init(_ settings: Settings, log: EventLog) {
+    init(_ settings: Settings, _ terminal: ControllingTerminal, log: EventLog) {
+        self.terminal = terminal
         self.settings = settings
         self.log = log
     }
@@ -138,6 +137,7 @@ final class Job {
         }
     }
 
+    var isAskedToEnd: Bool { requests[SIGTERM] != nil || requests[SIGINT] != nil }
     var hasStarted: Bool { if case .waiting = state { false } else { true } }
     var isOver: Bool { if case .over = state { true } else { false } }
 }
@@ -178,7 +178,6 @@ extension Job {
         conditions.withoutVariables = [Self.fencingVariable] + (settings.hidesNodes ? [Nodes.variable] : [])
         conditions.signals = RedlockCommand.start.inherited
         conditions.deathSignal = settings.diesWithParent ? SIGKILL : nil
-        if settings.hidesNodes { cprocess_hide_memory() }
         // Process 1 of a container may never collect the status of an orphan, which then stays in the group.
         cprocess_adopt_orphans()
         do throws(ChildProcess.SpawnError) {
@@ -207,22 +206,21 @@ extension Job {
         }
         log.commandEnded(exitCode: code)
         let end = ContinuousClock.now
-        var heeded: Set<Int32> {
-            Set(requests.filter { code == ExitCode.signal($0.key) || end - $0.value < Self.reactionTime }.keys)
+        func wasEnded(by number: Int32) -> Bool {
+            requests[number].map { code == ExitCode.signal(number) || end - $0 < Self.reactionTime } ?? false
         }
-        if settings.rest == .ended, ending == nil { killTime = end + settings.grace }
+        var wasEndedByUser: Bool { terminalSignal != nil || wasEnded(by: SIGINT) || wasEnded(by: SIGQUIT) }
         // A shell starts its background processes with INT and QUIT ignored.
-        let isInterrupted = terminalSignal != nil || !heeded.isDisjoint(with: [SIGINT, SIGQUIT])
-        if ending == nil, settings.rest == .ended || settings.rest == .awaited && isInterrupted,
-            !heeded.contains(SIGTERM)
-        {
-            terminateRest(of: child)
-        }
+        let endsRest =
+            settings.rest == .ended || settings.rest == .awaited && (wasEndedByUser || requests[SIGINT] != nil)
+        if endsRest, ending == nil, !wasEnded(by: SIGTERM) { terminateRest(of: child) }
+        if settings.rest == .ended { killTime = killTime ?? end + settings.grace }
         if settings.rest != .left || ending != nil { await waitForRest(of: child) }
         MainLoop.shared.takePendingSignals()
         state = .over
         return Outcome(
-            exitCode: code, terminalSignal: terminalSignal, ending: ending, requests: Set(requests.keys), heeded: heeded
+            exitCode: code, terminalSignal: terminalSignal, ending: ending, interruption: requests.keys.max(),
+            wasEndedByUser: wasEndedByUser
         )
     }
 
@@ -336,9 +334,13 @@ extension Job {
             signalBeforeStart = signal
             return false
         case .over:
+            requests[signal.number] = .now
             return true
         case .running(let child), .ended(let child, _):
-            if Self.requestsToEnd.contains(signal.number) { requests[signal.number] = .now }
+            // After the end of the command, no exit code shows whether another signal has killed a worker.
+            let mayInterrupt =
+                runningChild == nil ? signal.number != SIGWINCH : Self.requestsToEnd.contains(signal.number)
+            if mayInterrupt { requests[signal.number] = .now }
             if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateRest(of: child) }
             if signal.isFromTerminal, signal.number != SIGWINCH { terminalSignal = signal.number }
             do throws(ChildProcess.SignalFailure) {
@@ -381,13 +383,7 @@ extension Job {
         let isJobControl = wantsTerminal || signal == SIGTSTP || hasTerminal
         guard terminal.isThere || isStopWanted, isJobControl else { return }
         isStopWanted = false
-        // This also stops processes that ignore SIGTSTP: no process may continue its work while the lock is not
-        // extended.
-        do throws(ChildProcess.SignalFailure) {
-            try child.signalGroup(SIGSTOP)
-        } catch .notPermitted {
-            return
-        } catch {}
+        guard stopGroup(of: child) else { return }
         terminal.takeBack(from: child.id)
         let hasStopped = ProcessStart.stop(withGroup: hasTerminal)
         if hasTerminal { terminal.give(to: child.id) }
@@ -396,12 +392,25 @@ extension Job {
         if hasStopped || !wantsTerminal { try? child.signalGroup(SIGCONT) }
     }
 
+    /// Stops the whole group, because no process may work while the lock is not extended. False if that is not permitted.
+    private func stopGroup(of child: ChildProcess) -> Bool {
+        do throws(ChildProcess.SignalFailure) {
+            // A member may have to stop processes of another group first, as an inner `redlock run` does.
+            try child.signalGroup(SIGTSTP)
+            let deadline = ContinuousClock.now + Self.stopTime
+            while .now < deadline, child.members.contains(where: { !$0.isStopped && !$0.hasEnded }) { usleep(5_000) }
+            try child.signalGroup(SIGSTOP)
+            return true
+        } catch {
+            return error != .notPermitted
+        }
+    }
+
     /// Handles Ctrl-Z, or a SIGTSTP from elsewhere: the command decides whether to stop. If it stops, this program
     /// stops too.
     private func takeStop() {
         guard let child = runningChild else {
-            // No process may continue its work while the lock is not extended.
-            try? leader?.signalGroup(SIGSTOP)
+            if let leader, !stopGroup(of: leader) { return }
             _ = ProcessStart.stop(withGroup: false)
             try? leader?.signalGroup(SIGCONT)
             return

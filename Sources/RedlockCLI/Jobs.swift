@@ -9,17 +9,16 @@ final class Jobs {
     private(set) var current: Job
     /// Whether a signal asked this program to end. The command is not started again then.
     private(set) var isToEnd = false
-    /// How long the nodes still get to confirm the end of the work after such a signal.
-    private static let lastChance = Duration.seconds(3)
+    private let terminal = ControllingTerminal()
 
     init(_ settings: Job.Settings, log: EventLog) {
         self.settings = settings
         self.log = log
-        current = Job(settings, log: log)
+        current = Job(settings, terminal, log: log)
     }
 
     /// Prepares the next run.
-    func renew() { current = Job(settings, log: log) }
+    func renew() { current = Job(settings, terminal, log: log) }
 
     /// Handles a signal that this program received.
     ///
@@ -27,7 +26,6 @@ final class Jobs {
     func take(_ signal: ReceivedSignal) -> Bool {
         let endsProgram = endsProgram(signal)
         isToEnd = isToEnd || endsProgram
-        if endsProgram, current.isOver { endSoon(by: signal) }
         // A service that stands by is asked to reload, or to reopen its log.
         let isForCommand = [SIGHUP, SIGUSR1, SIGUSR2, SIGALRM].contains(signal.number) && !endsProgram
         if settings.rest == .ended, isForCommand, !current.hasStarted { return true }
@@ -41,18 +39,8 @@ final class Jobs {
         case SIGTERM: true
         case SIGINT: isIdle || signal.isFromTerminal
         case SIGQUIT: isIdle
-        case SIGHUP: signal.isFromTerminal
+        case SIGHUP: signal.isFromTerminal || terminal.hasHungUp
         default: false
-        }
-    }
-
-    private func endSoon(by signal: ReceivedSignal) {
-        MainThread.start {
-            await MainThread.sleep(until: .now + Self.lastChance)
-            self.log.failure(
-                "the command has ended, but no quorum of nodes has confirmed that: another process may run it again",
-                code: RedlockError.Code.notRemembered.rawValue)
-            Ending.end(by: signal)
         }
     }
 }

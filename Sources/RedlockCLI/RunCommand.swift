@@ -1,3 +1,4 @@
+import CProcess
 import CommandSupport
 import Glibc
 import PosixLock
@@ -22,6 +23,7 @@ enum RunCommand {
 
     @MainThread
     private static func run(_ options: RunOptions) async -> Int32 {
+        if options.job.hidesNodes { cprocess_hide_memory() }
         let log = EventLog(format: options.format, options.configuration, isEndless: options.isForever)
         let redlock: Redlock
         do {
@@ -67,13 +69,11 @@ enum RunCommand {
     ) async -> Outcome {
         log.beginWait(
             for: options.resource, heldByParent: HeldLocks.inherited.holder(of: options.keys, on: redlock.databases))
-        defer { log.endWait() }
         do {
             var wait = try redlock.wait(upTo: options.wait, for: options.resource)
             while true {
                 let lease = try await redlock.acquire(
                     options.lock, ttl: options.ttl, &wait, extendingItself: true, options.terms)
-                log.endWait()
                 if let outcome = await run(job, under: lease, options, redlock, log) { return outcome }
                 try await redlock.giveUp(lease, &wait)
             }
@@ -99,7 +99,7 @@ enum RunCommand {
             if let permit = lease.permit { environment.append([UInt8]("\(permitVariable)=\(permit)".utf8)) }
             if let token = lease.fencingToken { environment.append([UInt8]("\(Job.fencingVariable)=\(token)".utf8)) }
             let outcome = try await job.run(environment: environment, ifHeld: { lease.isValid })
-            return await finish(lease, after: outcome, options, log)
+            return await finish(lease, after: job, outcome, options, log)
         } catch is Job.LockIsOver {
             return nil
         } catch {
@@ -110,25 +110,51 @@ enum RunCommand {
 
     /// Releases the lease after the command has run.
     @MainThread
-    private static func finish(_ lease: Lease, after job: Job.Outcome, _ options: RunOptions, _ log: EventLog) async
-        -> Outcome
-    {
-        let end: WorkEnd =
-            job.ending != nil || job.interruption != nil ? .interrupted : job.exitCode == 0 ? .succeeded : .failed
+    private static func finish(
+        _ lease: Lease, after job: Job, _ outcome: Job.Outcome, _ options: RunOptions, _ log: EventLog
+    ) async -> Outcome {
+        let isInterrupted = outcome.ending != nil || outcome.interruption != nil
+        let end: WorkEnd = isInterrupted ? .interrupted : outcome.exitCode == 0 ? .succeeded : .failed
         // It has begun long ago, but only the release depends on that.
         lease.beginWork(options.terms)
-        if options.once != nil || options.minimumHold != nil { log.beginWaitForRelease(upTo: options.ttl) }
+        let isMarking = options.once != nil && end == .succeeded
+        let code = isMarking || outcome.ending != nil ? ExitCode.lost : outcome.exitCode
+        let watch =
+            isMarking || options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log) : nil
+        defer { watch?.cancel() }
         do {
             try await lease.finish(end, rememberedFor: options.once?.memory)
         } catch {
-            return .lost(error, job)
+            return .lost(error, outcome)
         }
-        if let count = lease.tooFewRemembering {
+        if lease.tooFewRemembering != nil {
             log.warning(
-                "no quorum of nodes, but \(count), is known to keep the lock for --at-least: another process may get it earlier",
+                "no quorum of nodes is known to keep the lock for --at-least: another process may get it earlier",
                 RedlockError.Code.notRemembered.rawValue)
         }
-        return .done(job)
+        return .done(outcome)
+    }
+
+    /// Prints a line if the nodes take long to keep what the release leaves, and ends the program if it is asked to end.
+    @MainThread
+    private static func watchRelease(_ job: Job, upTo limit: Duration, exitCode: Int32, _ log: EventLog) -> Task<
+        Void, any Error
+    > {
+        MainThread.start {
+            for look in 0... {
+                await MainThread.sleep(until: .now + EventLog.patience)
+                try Task.checkCancellation()
+                if job.isAskedToEnd { break }
+                guard look == 0 else { continue }
+                log.warning(
+                    "the command has ended; waiting up to \(limit.argument) for a quorum of nodes to note that",
+                    "waiting")
+            }
+            log.failure(
+                "the command has ended, but no quorum of nodes has noted that: another process may run it again",
+                code: RedlockError.Code.notRemembered.rawValue)
+            Ending.end(exitCode)
+        }
     }
 }
 

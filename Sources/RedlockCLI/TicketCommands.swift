@@ -125,7 +125,9 @@ enum TicketCommands {
             return try await redlock.shuttingDown { try await body(redlock, log) }
         } catch let error as RedlockError {
             guard error.code != .invalidArgument else { throw UsageError(EventLog.words(error.message)) }
-            log.failure(EventLog.words(error.description), code: error.code.rawValue)
+            log.failure(
+                EventLog.words(error.description), code: error.code.rawValue,
+                hint: error.code == .unavailable ? log.hint(for: error.code) : "")
             return switch error.code {
             case .heldByAnother: conflict
             case .unavailable, .expired: ExitCode.unavailable

@@ -65,14 +65,12 @@ extension Attempt {
 
     /// Why the attempt is lost; nil if missing votes can still confirm an objection.
     private func refusal(_ quorum: Quorum) -> Step? {
-        var useless = tally.failed
         if let objections = objections?.value {
-            if quorum.isOutOfReach(without: objections.nodes) { return .objected(objections.reason) }
-            if quorum.isOutOfReach(without: objections.nodes.union(tally.pending)) { return nil }
-            useless = useless.union(objections.nodes)
+            guard objections.areConfirmed(quorum) || tally.isComplete else { return nil }
+            if let reason = objections.verdict(failed: tally.failed, quorum) { return .objected(reason) }
         }
         // An outage, and not contention, if a quorum is out of reach whatever the others say.
-        return .refused(quorum.isOutOfReach(without: useless) ? .unavailable : .heldByAnother)
+        return .refused(quorum.isOutOfReach(without: tally.failed) ? .unavailable : .heldByAnother)
     }
 
     /// Whether a quorum granted and, with fencing, accepted the number.

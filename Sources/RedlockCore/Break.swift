@@ -23,11 +23,12 @@ package struct Break: Sendable {
         let entries = values.compactMap { value in (value.holders + value.writers).first { $0.owner?.token == token } }
         let entry = entries.mostCommon { $0 }
         label = entry?.owner?.label ?? ""
-        let isMarker = if case .done = entry { true } else { false }
+        // Copies of the slot's marker have other tokens. An old marker that one node has kept stands only for itself.
+        let isSlot = entry?.isMarker == true && !held.isEmpty
         for value in values {
             switch value {
-            case .done(let marker, _) where isMarker:
-                add(Command(.leave(.marker, milliseconds: 0), key: key, token: marker, notice: .nothing))
+            case .done(let marker, _) where isSlot || marker == token:
+                add(.marker(marker, key: key, milliseconds: 0))
             case .lock(token, _):
                 add(Command(.release, key: key, token: token))
             case .rows(let permits, _):

@@ -93,7 +93,8 @@ extension CronSchedule {
                     throw ParseError(
                         message:
                             "the \(name) of the schedule must be from \(limits.lowerBound) to \(limits.upperBound), "
-                            + "written as *, 5, 1-5, 1,3 or */2")
+                            + "written as *, 5, 1-5, 1,3 or */2"
+                            + (names.isEmpty ? "" : ", or by the names \(names); a range goes upwards"))
                 }
                 for value in values { bits |= 1 << value }
             }

@@ -141,7 +141,8 @@ extension Engine {
         let waited = batch.now - locks[slot].requestedAt
         report(.refused(lock, refusal, retryAt: nil, waited: waited), &batch)
         batch.directives.append(.answer(.refused(lock, refusal)))
-        if case .alreadyDone = refusal.reason { spreadMarker(slot, &batch) } else { releaseAttempt(slot, &batch) }
+        if case .alreadyDone = refusal.reason, spreadMarker(slot, &batch) { return }
+        releaseAttempt(slot, &batch)
     }
 
     /// Releases every key that the attempt set or may still set.

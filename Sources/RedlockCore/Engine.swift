@@ -300,7 +300,8 @@ extension Engine {
     }
 
     /// Ends the shutdown when no request and no release is left. That moment comes: a lease lasts until its holder
-    /// releases it or its validity is over, and no release is awaited for longer than the node timeout.
+    /// releases it or its validity is over, and no release is awaited for longer than the node timeout, or than a
+    /// ttl if it leaves something.
     private mutating func finishShutdownWhenDrained(_ batch: inout Batch) {
         guard locks.count == 0, !sessions.contains(where: { $0.awaitsReleases }) else { return }
         for node in sessions.indices { close(node, &batch) }

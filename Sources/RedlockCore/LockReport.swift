@@ -33,7 +33,8 @@ package struct KeyReport: Hashable, Sendable {
         self.init()
         switch replies.next()! {
         case .text(let text): value = StoredValue([UInt8](text.utf8))
-        case .tooLong: value = .other([UInt8]("a value that is too long to read".utf8))
+        case .error(let text) where text.utf8.starts(with: "WRONGTYPE".utf8):
+            value = .other([UInt8]("a key that is no string".utf8))
         case .null: break
         case let other: throw Failure(other)
         }
@@ -56,6 +57,8 @@ package struct KeyReport: Hashable, Sendable {
 
     /// A node that answers, and does not say who holds the lock.
     package struct Failure: Error, Hashable {
+        package static let tooLong = Failure(Reply.tooLong)
+
         package let vote: Vote.Failure
 
         package init(_ vote: Vote.Failure) {
@@ -111,7 +114,11 @@ package struct LockReport: Hashable, Sendable {
         var values: [StoredValue] = []
         var nodes = NodeSet()
 
-        var value: StoredValue? { values.mostCommon { $0 } }
+        /// The most common label of the most common token.
+        var value: StoredValue? {
+            let token = values.mostCommon { $0.owner?.token }?.owner?.token
+            return values.filter { $0.owner?.token == token }.mostCommon { $0 }
+        }
     }
 
     /// - Parameters:
@@ -126,7 +133,9 @@ package struct LockReport: Hashable, Sendable {
         let taken = owners.reduce(NodeSet()) { $0.union($1.nodes) }
         let reserving = all.filter { keys[$0]?.value?.writers.isEmpty == false }
         // A holder may have a quorum of the old list, and an attempt that is under way more nodes of a new one.
-        let holders = owners.filter { quorum.isMetInOneList(by: $0.nodes) }
+        let holders = owners.filter {
+            quorum.isMetInOneList(by: $0.nodes) || $0.values[0].isMarker && quorum.isOutOfReach(without: $0.nodes)
+        }
         self.holders = holders.compactMap(\.value)
         hasWaitingWriter = !reserving.isEmpty && !quorum.isMet(by: answering.subtracting(reserving))
         state = .free
@@ -148,7 +157,7 @@ package struct LockReport: Hashable, Sendable {
         } else if hasWaitingWriter {
             name(Self.owners(keys, \.writers), keys)
             (state, remaining) = (.reserved, time(until: leavesQuorum, of: reserving))
-        } else if key?.isShared != true, !leavesQuorum(taken) {
+        } else if !leavesQuorum(taken) {
             (state, remaining) = (.split, time(until: leavesQuorum, of: taken))
         } else if !taken.isEmpty {
             (state, remaining) = (.leftover, time(until: \.isEmpty, of: nodes))
@@ -181,9 +190,6 @@ package struct LockReport: Hashable, Sendable {
 }
 
 extension StoredValue {
-    /// Whether others can join the holders.
-    fileprivate var isShared: Bool { if case .rows = self { true } else { false } }
-
     fileprivate var withoutRows: StoredValue {
         if case .rows(let permits, _) = self { .rows(permits: permits, []) } else { self }
     }

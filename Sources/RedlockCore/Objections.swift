@@ -1,20 +1,28 @@
 /// Answers to an attempt that say that waiting is useless: the work is done, or the resource has another number of permits.
 ///
-/// They end a request only if they come from more nodes than may fail. Otherwise one broken node could cancel a job on all
-/// machines.
+/// One broken node must not cancel a job on all machines. So they end a request only if the other nodes cannot grant it.
 struct Objections: Sendable {
     private(set) var nodes = NodeSet()
-    private(set) var reason: Refusal.Reason
+    private var reasons: [Refusal.Reason] = []
     /// The shortest time for which one of the nodes still remembers that the work is done.
     private(set) var doneFor = Nanoseconds.forever
 
-    init(_ reason: Refusal.Reason) {
-        self.reason = reason
+    mutating func add(_ reason: Refusal.Reason, of node: Int, doneFor time: Nanoseconds?) {
+        nodes.insert(node)
+        reasons.append(reason)
+        doneFor = min(doneFor, time ?? .forever)
     }
 
-    mutating func add(_ node: Int, doneFor time: Nanoseconds?) {
-        nodes.insert(node)
-        doneFor = min(doneFor, time ?? .forever)
+    /// Whether more nodes than may fail say the same.
+    func areConfirmed(_ quorum: Quorum) -> Bool {
+        quorum.isOutOfReach(without: nodes) && reasons.allSatisfy { $0 == reasons[0] }
+    }
+
+    /// The reason to end the request with, when all votes are in; nil to go on. Nodes that failed count as witnesses if a quorum
+    /// answered: a marker that is on a quorum may be on only one of the nodes that are left.
+    func verdict(failed: NodeSet, _ quorum: Quorum) -> Refusal.Reason? {
+        let witnesses = quorum.isOutOfReach(without: failed) ? nodes : nodes.union(failed)
+        return quorum.isOutOfReach(without: witnesses) ? reasons.mostCommon { $0 } : nil
     }
 }
 
@@ -32,8 +40,8 @@ extension Attempt {
     }
 
     private mutating func object(_ reason: Refusal.Reason, by node: Int, doneFor time: Nanoseconds? = nil) {
-        if objections == nil { objections = OnHeap(Objections(reason)) }
-        objections?.value.add(node, doneFor: time)
+        if objections == nil { objections = OnHeap(Objections()) }
+        objections?.value.add(reason, of: node, doneFor: time)
     }
 }
 
@@ -48,11 +56,15 @@ extension Engine {
     }
 
     /// Gives the marker to the nodes that an attempt asked, in place of its release: some may have lost it, or be new.
-    mutating func spreadMarker(_ slot: Int, _ batch: inout Batch) {
-        guard let attempt = locks[slot].attempt, let left = attempt.objections?.value.doneFor else { return }
+    /// Returns false if too few nodes have confirmed it.
+    mutating func spreadMarker(_ slot: Int, _ batch: inout Batch) -> Bool {
+        guard let attempt = locks[slot].attempt, let objections = attempt.objections?.value,
+            objections.areConfirmed(policy.quorum)
+        else { return false }
         let command = Command(
-            .leave(.marker, milliseconds: left.millisecondsRoundedUp), key: locks[slot].request.key,
+            .leave(.marker, milliseconds: objections.doneFor.millisecondsRoundedUp), key: locks[slot].request.key,
             token: attempt.token, notice: .nothing)
         _ = broadcast(command, to: attempt.asked, purpose: .none, &batch)
+        return true
     }
 }

@@ -116,7 +116,7 @@ package struct Quorum: Hashable, Sendable {
     }
 
     /// Whether these nodes make a quorum for a client that knows only one of the lists.
-    func isMetInOneList(by nodes: NodeSet) -> Bool {
+    package func isMetInOneList(by nodes: NodeSet) -> Bool {
         share.count(nodes) >= share.needed || other.needed > 0 && other.count(nodes) >= other.needed
     }
 

@@ -18,8 +18,14 @@ package enum WorkEnd: Hashable, Sendable {
 }
 
 extension Command {
-    /// How the value of a key begins that is a marker. The token of the client that set it follows.
+    /// How the value of a key begins that is a marker. The token of the client that set it follows, reversed. So an operator who
+    /// breaks a lease a moment too late does not delete its marker.
     package static let markerPrefix = "redlock:done "
+
+    /// Sets or deletes the marker that has this token in its value.
+    static func marker(_ token: Token, key: [UInt8], milliseconds: Int64) -> Command {
+        Command(.leave(.marker, milliseconds: milliseconds), key: key, token: token.reversed, notice: .nothing)
+    }
 
     /// A release as it is sent after this time: what it leaves must not stay for longer because of the delay.
     func delayed(by time: Nanoseconds) -> Command {

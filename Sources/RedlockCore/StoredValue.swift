@@ -68,7 +68,7 @@ package enum StoredValue: Hashable, Sendable {
             let label = words.count > 3 ? cut(words[3].utf8) : ""
             rows.append(Row(token: token, label: label, end: end, isWaiting: words[2] == "w"))
         }
-        return .rows(permits: permits, rows)
+        return rows.isEmpty ? nil : .rows(permits: permits, rows)
     }
 
     /// The value without rows whose time is over. The key lasts as long as the last of them.
@@ -90,6 +90,8 @@ package enum StoredValue: Hashable, Sendable {
         guard case .rows(_, let rows) = self else { return [] }
         return rows.filter { $0.isWaiting == waiting }.map { .lock($0.token, label: $0.label) }
     }
+
+    package var isMarker: Bool { if case .done = self { true } else { false } }
 
     /// The token and the label of one holder; nil for rows, and for the value of another client.
     package var owner: (token: Token, label: String)? {

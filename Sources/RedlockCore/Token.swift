@@ -38,6 +38,9 @@ package struct Token: Hashable, Sendable {
 
     package static let digits = 40
 
+    /// The token with its digits in reverse order.
+    package var reversed: Token { Token([UInt8](description.utf8.reversed())) ?? self }
+
     /// Appends the 40 lower-case hexadecimal digits.
     package func write(to buffer: inout [UInt8]) {
         forEachEightDigits { digits in

@@ -123,7 +123,7 @@ package struct KeySearch: Sendable {
         var pattern: [UInt8] = []
         for byte in prefix { pattern += special.contains(byte) ? [0x5c, byte] : [byte] }
         let head = ["SCAN", cursor, "MATCH"].map { [UInt8]($0.utf8) }
-        let tail = ["COUNT", String(Self.keysPerStep), "TYPE", "string"].map { [UInt8]($0.utf8) }
+        let tail = ["COUNT", String(Self.keysPerStep)].map { [UInt8]($0.utf8) }
         return head + [pattern + [0x2a]] + tail
     }
 }

@@ -27,7 +27,7 @@ extension SetFindings {
         }
         let time = report.remaining.secondsText
         switch report.state {
-        case .held where report.isDone:
+        case .held where value.isMarker:
             return Finding(
                 .note, .lockHeld,
                 seen: "the work of '\(resource)' is done, by \(holder); it is remembered for another \(time)",
@@ -65,8 +65,4 @@ extension SetFindings {
         return
             "read in docs/holders.md what this breaks, and run:\nredlock break --token \(token.description.prefix(12)) \(name)"
     }
-}
-
-extension LockReport {
-    fileprivate var isDone: Bool { if case .done = key { true } else { false } }
 }

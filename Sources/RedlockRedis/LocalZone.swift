@@ -9,11 +9,7 @@ package enum LocalZone {
         guard let name = variable("TZ")?.trimmingPrefix(":"), !["", "UTC", "Etc/UTC"].contains(name) else { return nil }
         let folder = variable("TZDIR") ?? "/usr/share/zoneinfo"
         let path = name.hasPrefix("/") ? String(name) : "\(folder)/\(name)"
-        let isFile = unsafe access(path, R_OK) == 0 && access(path + "/.", F_OK) != 0
-        // POSIX also allows the rule itself, such as CET-1CEST,M3.5.0,M10.5.0/3.
-        let head = name.prefix { $0 != "," }
-        let isRule = head.contains(where: \.isNumber) && !head.contains("/") && head.prefix { !$0.isNumber }.count >= 3
-        return isFile || isRule
+        return isZoneFile(path) || isRule(name)
             ? nil
             : "TZ is '\(name.excerpt())', and \(folder.excerpt()) has no such time zone; write a name such as Europe/Berlin, "
                 + "and install tzdata"
@@ -25,6 +21,18 @@ package enum LocalZone {
         var parts = unsafe tm()
         unsafe localtime_r(&time, &parts)
         return unsafe Int64(parts.tm_gmtoff / 60)
+    }
+
+    private static func isZoneFile(_ path: String) -> Bool {
+        guard let file = unsafe fopen(path, "re") else { return false }
+        defer { unsafe fclose(file) }
+        return "TZif".utf8.allSatisfy { unsafe fgetc(file) == $0 }
+    }
+
+    /// POSIX also allows the rule itself: a name and an offset, as in `CET-1CEST,M3.5.0,M10.5.0/3` or `<+04>-4`.
+    private static func isRule(_ text: Substring) -> Bool {
+        let rest = text.first == "<" ? text.drop { $0 != ">" }.dropFirst() : text.drop(while: \.isLetter)
+        return text.count - rest.count >= 3 && rest.drop { "+-".contains($0) }.first?.isNumber == true
     }
 
     private static func variable(_ name: String) -> String? { unsafe getenv(name).map { unsafe String(cString: $0) } }

@@ -24,20 +24,16 @@ extension Script {
     ///
     /// Returns 1 if the key now is what is left of our lock, 0 if there is no key, and -1 if it is another client's.
     package static let leave = """
-        local prefix=ARGV[3] and '\(Command.markerPrefix)' or '' \
+        local marker=ARGV[3] and '\(Command.markerPrefix)'..string.reverse(ARGV[1]) \
         local held=redis.call('get',KEYS[1]) \
-        local marked=held and prefix~='' and string.sub(held,1,#prefix+\(Token.digits))==prefix..ARGV[1] \
+        local marked=held and marker and string.sub(held,1,#marker)==marker \
         if ARGV[2]=='0' then return marked and redis.call('del',KEYS[1]) or 0 end \
-        if not held then \
-        if prefix=='' then return 0 end \
-        redis.call('set',KEYS[1],prefix..ARGV[1],'PX',ARGV[2]) return 1 end \
-        if string.sub(held,1,\(Token.digits))==ARGV[1] then \
-        if prefix=='' then redis.call('pexpire',KEYS[1],ARGV[2]) \
-        else redis.call('set',KEYS[1],prefix..held,'PX',ARGV[2]) end \
-        return 1 end \
-        return marked and 1 or -1
+        if held and string.sub(held,1,\(Token.digits))~=ARGV[1] then return marked and 1 or -1 end \
+        if not marker then return redis.call('pexpire',KEYS[1],ARGV[2]) end \
+        redis.call('set',KEYS[1],marker..string.sub(held or '',\(Token.digits + 1)),'PX',ARGV[2]) \
+        return 1
         """
-    package static let leaveDigest = "46fde9bb9281d283a1f2633785c42d71a264a795"
+    package static let leaveDigest = "6fda1bfcbd649157fe5458f4503aced098062547"
 
     /// Acquires, extends, repairs or releases a lock whose key has a row for each holder; see ``Mode/heading``. It drops the
     /// rows whose time is over. ARGV: the token, with the label if the key may be set; the heading; the name of the operation;

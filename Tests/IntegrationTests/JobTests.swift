@@ -9,11 +9,12 @@ import Testing
 @Suite("Jobs: what counts as done, and what the nodes remember")
 struct JobTests {
     @Test(
-        "A command that is asked to end and exits with 0 has not done its slot", arguments: [SIGTERM, SIGINT, SIGHUP])
+        "A command that is asked to end and exits with 0 has not done its slot",
+        arguments: [SIGTERM, SIGINT, SIGQUIT, SIGHUP])
     func interrupted(by signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start(
-            #"exec $RUN --once 2026-12-01 r -- sh -c 'trap "exit 0" TERM INT HUP; echo begins; read x; exit 0'"#)
+            #"exec $RUN --once 2026-12-01 r -- sh -c 'trap "exit 0" TERM INT QUIT HUP; echo begins; read x; exit 0'"#)
         await job.skip(to: "begins")
         job.process.signal(signal)
         await job.expect(exit: 128 + signal, ["'r@2026-12-01' is not done"])
@@ -70,6 +71,34 @@ struct JobTests {
         try await cluster.expect("\(job) b -- true", exits: 77)
     }
 
+    @Test("A slot is not done if a signal that was passed on kills a worker that outlived the command")
+    func worker() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN -v --once 2026-12-01 r -- sh -c 'sleep 600 &'")
+        await job.skip(to: "command ended")
+        job.process.signal(SIGUSR1)
+        await job.expect(exit: 128 + SIGUSR1, ["is not done"])
+    }
+
+    @Test("The token of a lease does not break the marker that it has left meanwhile")
+    func lateBreak() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let value = try await cluster.expect(
+            "$RUN --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES GET r@2026-12-01")[0]
+        try await cluster.expect("$R break $LOOK --token \(value.prefix(40)) r@2026-12-01", exits: 1, saying: "is done")
+        let marker = try #require(TestNodes(cluster)[0].value(of: "r@2026-12-01")).split(separator: " ")[1]
+        try await cluster.expect("$R break $LOOK --token \(marker) r@2026-12-01", saying: "is free")
+    }
+
+    @Test("TERM ends the wait for nodes that are to take the marker", .slow("the line and the end take 3 s each"))
+    func impatient() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN --ttl 60s --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES SHUTDOWN")
+        await job.skip(to: "waiting up to")
+        job.process.signal(SIGTERM)
+        await job.expect(exit: 76, ["no quorum of nodes has noted"])
+    }
+
     @Test("A minimum hold needs a command that was started, but not one that succeeded")
     func minimumHold() async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -88,6 +117,7 @@ struct JobTests {
         TestNodes(new)[0].refuse(.outOfMemory)
         try await old.expect(carry, exits: 69, saying: "2 could not be copied")
         TestNodes(new)[0].accept()
+        try await old.expect("\(carry) a", saying: "both lists: 1")
         try await old.expect(carry, saying: "both lists: 2")
         #expect(TestNodes(new)[0].keyCount == 2)
         try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
@@ -101,14 +131,16 @@ struct JobTests {
     func crontab() async throws {
         let cluster = try await startCluster(nodes: 1)
         let folder = try TemporaryFolder()
-        try folder.write("# The nodes\n\(cluster.urls[0])\n", to: "nodes")
+        try folder.write("# The nodes\r\(cluster.urls[0])\n", to: "nodes")
         let line = try #require(TextFile.lines(of: "docs/command.md").first { $0.hasPrefix("    0 3 * * *") })
         #expect(TextFile.lines(of: "docs/recipes.md").contains(line))
         let job = line.dropFirst(14).replacing("/etc/redlock", with: folder.path).replacing("redlock run", with: "$RUN")
             .replacing("/usr/local/bin/report", with: "env")
         let lines = try await cluster.expect("env -i TZ=AEST-10 \(job)", saying: "T17:00Z")
         #expect(!lines.contains { $0.hasPrefix("REDLOCK_NODES") })
-        try await cluster.expect("env -i TZ=Australia/Sidney \(job)", exits: 64, saying: "no such time zone")
+        for zone in ["Australia/Sidney", "'CET 1'", "/etc/passwd"] {
+            try await cluster.expect("env -i TZ=\(zone) \(job)", exits: 64, saying: "no such time zone")
+        }
         try folder.write("redis://:secret@127.0.0.1:1", to: "nodes")
         try await cluster.expect(
             "cd \(folder.path); chmod 644 nodes; $R status --nodes-file nodes r", exits: 69, saying: "chmod 600")

@@ -18,8 +18,11 @@ struct OperatorTests {
             String(repeating: "x", count: 300_000), token,
         ]
         for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
-        let lines = try await cluster.expect("$R status $LOOK --prefix k && $R status $LOOK k3")
-        #expect(lines.count == values.count + 5 && lines.allSatisfy { $0.utf8.count < 300 && !$0.contains("\u{1b}") })
+        cluster.onAll("HSET", "k7", "a", "b")
+        let lines = try await cluster.expect(
+            "$R status $LOOK --prefix k; $R status $LOOK k3", saying: "k5        unclear", "k6        held", "no string"
+        )
+        #expect(lines.count == values.count + 6 && lines.allSatisfy { $0.utf8.count < 300 && !$0.contains("\u{1b}") })
         try await cluster.expect("$R status $LOOK --json k3", saying: #""holder":"x\nforged\t\u202e""#)
         try await cluster.expect("$R break $LOOK --token \(token) k0 k1 k2", exits: 1)
     }
@@ -98,6 +101,16 @@ struct OperatorTests {
         try await cluster.expect(release, saying: "--key-prefix 'p:'", "--max-ttl")
         #expect(!cluster.hasKey("p:r"))
         try await cluster.expect(release, saying: "was over already")
+    }
+
+    @Test("extend does not call a lease over that a node which is away may still guard")
+    func extend() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let extend = "$R extend --trust-durable --node-timeout 10s redlock1.\(token).60000.-.72"
+        cluster.nodes[0].kill()
+        try await cluster.expect(extend, exits: 76)
+        cluster.nodes[1].command("SET", "r", token, "PX", "60000")
+        try await cluster.expect(extend, exits: 69, saying: "may still be held")
     }
 
     @Test("acquire leaves no lock if nobody gets its ticket")

@@ -45,6 +45,18 @@ struct ProcessGroupTests {
         if signal == 0 { await program.expect(exit: 76) }
     }
 
+    @Test("Before redlock stops its group, the members get SIGTSTP, so that an inner redlock can stop its command")
+    func stop() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start(
+            #"exec $RUN -v r -- sh -c 'exec 3<&0; (read x; trap "echo stops" TSTP; echo ready; read x) <&3 &'"#)
+        await program.skip(to: "command ended")
+        program.write("go")
+        await program.skip(to: "ready")
+        program.process.signal(SIGTSTP)
+        await program.skip(to: "stops")
+    }
+
     @Test("--forever kills the rest of the group before the next start, and at its own end")
     func forever() async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -17,6 +17,18 @@ struct TLSCommandTests {
         case anyCertificate
     }
 
+    @Test("If a key is not that of its certificate, the message names both")
+    func otherKey() async throws {
+        let scene = try await TLSScene.start()
+        let (one, other) = try await onOwnThread {
+            (try scene.certificates.make("one"), try scene.certificates.make("other"))
+        }
+        try await scene.cluster.expect(
+            "$RUN --node rediss://localhost:1 --tls-cert \(one.certificate) --tls-key \(other.key) r -- true",
+            exits: 64,
+            saying: one.certificate, other.key)
+    }
+
     @Test("redlock run holds a lock, wherever its settings for TLS are", arguments: Place.allCases)
     func run(_ place: Place) async throws {
         let scene = try await TLSScene.start(nodes: 3, for: "DNS:redis.example.com") { $0.clients = .certified }

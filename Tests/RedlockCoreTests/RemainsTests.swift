@@ -107,15 +107,64 @@ import Testing
         }
     }
 
-    @Test("If the nodes that could confirm a marker are away, that is an outage")
+    @Test("If the node that could confirm a marker is away, the slot counts as done, and no node gets the marker")
     func unconfirmed() {
         play { script in
             script.disconnect(0)
             script.acquire(mode: .once)
             script.reply(1, .pair(Reply.done, 5_000))
             script.reply(2, .ok)
-            #expect(refusal(script) == .unavailable)
+            #expect(refusal(script) == .alreadyDone)
             #expect(script.operations(2).last == .release)
+        }
+    }
+
+    @Test("One marker is not believed while no quorum answers")
+    func outage() {
+        play { script in
+            script.acquire(mode: .once)
+            script.reply(0, .pair(Reply.done, 5_000))
+            script.reply(1...2, .error("BUSY"))
+            #expect(refusal(script) == .unavailable)
+        }
+    }
+
+    @Test("The number of permits in an error is that of most nodes")
+    func otherPermits() {
+        play { script in
+            script.acquire(mode: .permit(slot: 0, of: 3))
+            script.reply(0, .error("PERMITS 77"))
+            script.reply(1...2, .error("PERMITS 2"))
+            #expect(refusal(script) == .otherPermits(2))
+        }
+    }
+
+    /// A letter for each node: a marker with one of two tokens, a long lock, a foreign key, no key, or `-` for no answer.
+    private func keys(_ letters: String) -> [KeyReport?] {
+        let values: [Character: StoredValue] = [
+            "1": .done(Token(number: 1), label: ""), "2": .done(Token(number: 2), label: ""),
+            "l": .lock(Token(number: 1), label: ""), "f": .other([1]),
+        ]
+        return letters.map { $0 == "-" ? nil : KeyReport(value: values[$0], remaining: Self.hour) }
+    }
+
+    @Test("What keeps clients of the old list out is carried over, and nothing else")
+    func carryOver() {
+        for (letters, state) in [
+            ("11...", "needed"), ("ll...", "needed"), ("1-...", "needed"), ("121.2", "complete"), ("1....", "nothing"),
+            ("ff-..", "nothing"), ("--...", "unknown"),
+        ] {
+            let found = CarryOver([1], keys(letters), lists: [NodeSet(first: 4), NodeSet(4)], longestTTL: .seconds(60))
+            #expect("\(found)".hasPrefix(state), "\(letters)")
+        }
+        #expect(LockReport(keys("11..")).state == .held)
+    }
+
+    @Test("The token of a slot deletes all of its markers, and an old token only its own")
+    func oldMarker() throws {
+        for (number, count) in [(1, 1), (2, 2)] {
+            let digits = Token(number: UInt64(number)).description
+            #expect(try Break([1], keys("122"), lists: [], digits: digits)?.commands.count == count)
         }
     }
 

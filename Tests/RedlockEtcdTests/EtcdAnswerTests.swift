@@ -8,6 +8,9 @@ import Testing
 /// What comes over the network may come from any program.
 @Suite("Answers of etcd")
 struct EtcdAnswerTests {
+    @Test("The range of a prefix that ends with the highest byte ends after the byte before")
+    func endOfRange() { #expect(EtcdKeys.end(of: [1, 2, 0xff]) == [1, 3]) }
+
     @Test("Base64 has the examples of RFC 4648, and gives back all bytes")
     func base64() {
         for (text, encoded) in [
