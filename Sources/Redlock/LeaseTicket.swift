@@ -208,6 +208,7 @@ extension Redlock {
 
     /// Whether so many nodes are known to lack the ticket's key that no list has it on a quorum.
     private func isOver(_ ticket: LeaseTicket, _ key: [UInt8]) async -> Bool {
+        guard ticket.origin?.sharesList(with: self) != false else { return false }
         let keys = await look(at: [key])[0].map { try? $0.get() }
         let possible = NodeSet(first: keys.count).filter {
             keys[$0] == nil || keys[$0]?.value?.owner?.token == ticket.token
@@ -223,7 +224,7 @@ extension Redlock {
                 "the ticket was made with the key prefix '\(origin.keyPrefix.printable)'; use the same",
                 resource: ticket.resource)
         }
-        guard quorum >= origin.quorum || TicketOrigin(self).lists.contains(where: origin.lists.contains) else {
+        guard quorum >= origin.quorum || origin.sharesList(with: self) else {
             throw RedlockError(
                 .invalidArgument,
                 "the ticket needs a quorum of \(origin.quorum) nodes, and these have one of \(quorum); use the same nodes",

@@ -46,8 +46,10 @@ extension Redlock {
     /// Copies the markers and minimum holds of resources to the nodes that lack them.
     ///
     /// - Parameter resources: At most ``resourcesPerStatus``.
-    /// - Returns: The state of each resource afterwards.
-    package func carryOver(_ resources: [Resource], longestTTL: Duration) async throws(RedlockError) -> [CarryOver] {
+    /// - Returns: The state of each resource before and after.
+    package func carryOver(_ resources: [Resource], longestTTL: Duration) async throws(RedlockError) -> [(
+        before: CarryOver, after: CarryOver
+    )] {
         let keys = try resources.map(configuration.key)
         func states() async -> [CarryOver] {
             zip(keys, await look(at: keys)).map { key, reports in
@@ -58,9 +60,9 @@ extension Redlock {
         }
         let before = await states()
         let commands = before.compactMap(\.command)
-        guard !commands.isEmpty else { return before }
+        guard !commands.isEmpty else { return before.map { ($0, $0) } }
         _ = await survey(.send(commands))
-        return await states()
+        return zip(before, await states()).map { ($0, $1) }
     }
 
     /// The databases of each list.

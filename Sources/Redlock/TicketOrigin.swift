@@ -9,6 +9,8 @@ struct TicketOrigin: Hashable, Sendable {
     /// The quorum of the longer list.
     var quorum: Int { lists.map { Rules().quorum(of: $0.count) }.max() ?? 1 }
 
+    func sharesList(with redlock: Redlock) -> Bool { TicketOrigin(redlock).lists.contains(where: lists.contains) }
+
     /// Whether the lock is free again.
     ///
     /// - Parameters:

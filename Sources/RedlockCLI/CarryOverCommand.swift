@@ -61,10 +61,15 @@ enum CarryOverCommand {
         for start in stride(from: 0, to: names.count, by: keysPerStep) {
             let resources = names.dropFirst(start).prefix(keysPerStep).map { Resource(bytes: $0) }
             for (resource, state) in zip(resources, try await redlock.carryOver(resources, longestTTL: longestTTL)) {
-                switch state {
+                if case .unconfirmed = state.before {
+                    Console.complain(
+                        "redlock carry-over: '\(resource)' is copied from a minority, because nodes are away; if it is stale, use `redlock break`"
+                    )
+                }
+                switch state.after {
                 case .nothing: break
                 case .complete: complete += 1
-                case .needed, .unknown: missing.append(resource)
+                case .needed, .unconfirmed, .unknown: missing.append(resource)
                 }
             }
         }

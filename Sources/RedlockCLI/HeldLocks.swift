@@ -23,6 +23,9 @@ struct HeldLocks: Sendable {
         entries = text.split(separator: ";")
     }
 
+    /// The number of outer processes.
+    var depth: Int { Set(entries.map { $0.prefix { $0 != " " } }).count }
+
     /// The environment variable for the command, as `NAME=value`.
     var variable: [UInt8] { [UInt8]("\(Self.name)=\(entries.joined(separator: ";"))".utf8) }
 

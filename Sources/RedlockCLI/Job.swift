@@ -23,6 +23,8 @@ final class Job {
         let command: [[UInt8]]
         /// The time from SIGTERM to SIGKILL, if the lock is lost.
         let grace: Duration
+        /// Whether the grace period lasts beyond the lock.
+        let mayOutlastLock: Bool
         /// Whether the kernel kills the command's group when this program is killed.
         let diesWithParent: Bool
         let rest: Rest
@@ -96,14 +98,16 @@ final class Job {
     private static let groupPatience = Duration.seconds(3)
     /// If the command ends within this time after a signal, it counts as ended by the signal.
     private static let reactionTime = Duration.seconds(1)
-    /// The time from SIGTSTP to SIGSTOP, for processes that do not stop by themselves.
-    private static let stopTime = Duration.milliseconds(500)
+    /// The time from SIGTSTP to SIGSTOP, for processes that do not stop by themselves. An inner `redlock run` must be done
+    /// before the outer one stops it.
+    private static let stopTime = Duration.milliseconds(800 >> HeldLocks.inherited.depth)
     private static let requestsToEnd = [SIGHUP, SIGINT, SIGQUIT, SIGTERM]
 
     private let settings: Settings
     private let log: EventLog
     private let terminal: ControllingTerminal
     private var state = State.waiting
+    private var isHeld: () -> Bool = { false }
     private var ending: Ending?
     /// When the rest of the group gets SIGKILL; nil if it may run on.
     private var killTime: ContinuousClock.Instant?
@@ -149,9 +153,10 @@ extension Job {
     ///
     /// - Parameters:
     ///   - environment: Variables for the command, in addition to this program's own.
-    ///   - isHeld: Whether the lock is held. It is called right before the start.
+    ///   - isHeld: Whether the lock is held. It is called right before the start, and before the command continues after a stop.
     /// - Throws: ``StartError``; ``LockIsOver``; `CancellationError` if a signal came before the start.
-    func run(environment: [[UInt8]], ifHeld isHeld: () -> Bool) async throws -> Outcome {
+    func run(environment: [[UInt8]], ifHeld isHeld: @escaping () -> Bool) async throws -> Outcome {
+        self.isHeld = isHeld
         // A signal that came with the grant was meant for this program.
         MainLoop.shared.takePendingSignals()
         if signalBeforeStart != nil { throw CancellationError() }
@@ -386,10 +391,19 @@ extension Job {
         guard stopGroup(of: child) else { return }
         terminal.takeBack(from: child.id)
         let hasStopped = ProcessStart.stop(withGroup: hasTerminal)
+        killIfLockIsOver()
         if hasTerminal { terminal.give(to: child.id) }
         // If no shell could continue this program, the kernel has not stopped it. In that case do not continue a
         // command that waits for the terminal: it would be stopped again at once.
         if hasStopped || !wantsTerminal { try? child.signalGroup(SIGCONT) }
+    }
+
+    /// Kills the stopped group if the lock has ended meanwhile. To handle a SIGTERM, it would run beside the next holder.
+    private func killIfLockIsOver() {
+        guard let leader, !isHeld(), !settings.mayOutlastLock else { return }
+        ending = ending ?? Ending(start: .now)
+        killTime = .now
+        try? leader.signalGroup(SIGKILL)
     }
 
     /// Stops the whole group, because no process may work while the lock is not extended. False if that is not permitted.
@@ -412,6 +426,7 @@ extension Job {
         guard let child = runningChild else {
             if let leader, !stopGroup(of: leader) { return }
             _ = ProcessStart.stop(withGroup: false)
+            killIfLockIsOver()
             try? leader?.signalGroup(SIGCONT)
             return
         }

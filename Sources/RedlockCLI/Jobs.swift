@@ -10,6 +10,8 @@ final class Jobs {
     /// Whether a signal asked this program to end. The command is not started again then.
     private(set) var isToEnd = false
     private let terminal = ControllingTerminal()
+    /// The processes that pass the hang-up of the terminal on.
+    private let shells = [getppid(), getsid(0)]
 
     init(_ settings: Job.Settings, log: EventLog) {
         self.settings = settings
@@ -39,7 +41,7 @@ final class Jobs {
         case SIGTERM: true
         case SIGINT: isIdle || signal.isFromTerminal
         case SIGQUIT: isIdle
-        case SIGHUP: signal.isFromTerminal || terminal.hasHungUp
+        case SIGHUP: signal.isFromTerminal || terminal.hasHungUp && shells.contains(signal.sender)
         default: false
         }
     }

@@ -36,6 +36,7 @@ struct ReceivedSignal: Sendable {
     /// Whether the kernel sent the signal, usually because of a terminal key. The other programs of this group
     /// received it too.
     let isFromTerminal: Bool
+    let sender: pid_t
 }
 
 /// The loop of the main thread: signals, time, and the jobs of ``MainThread``.
@@ -90,6 +91,11 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         guard let handler = state.withLock({ $0.handler }) else { return }
         deliver(to: handler)
         while let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { handler(signal) }
+    }
+
+    /// Lets a signal that waits end the program. For code that blocks before there is a handler.
+    func heedPendingSignal() {
+        if let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { take(signal) }
     }
 
     /// Serves the loop for the life of the process. Call it on the main thread.
@@ -149,7 +155,8 @@ final class MainLoop: SerialExecutor, TaskExecutor {
             number = unsafe sigwaitinfo(&signals, &info)
         }
         guard number > 0 else { return nil }
-        return unsafe ReceivedSignal(number: number, isFromTerminal: cprocess_is_from_kernel(&info) != 0)
+        return unsafe ReceivedSignal(
+            number: number, isFromTerminal: cprocess_is_from_kernel(&info) != 0, sender: cprocess_child(&info))
     }
 
     @MainThread

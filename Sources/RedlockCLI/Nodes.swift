@@ -41,7 +41,8 @@ enum Nodes {
         }
         let nodes = try given.isEmpty ? ofEnvironment : given
         guard !nodes.isEmpty else {
-            throw UsageError("no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES")
+            throw UsageError(
+                "no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES, or give --nodes-file")
         }
         return nodes
     }

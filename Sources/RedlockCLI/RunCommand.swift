@@ -168,7 +168,9 @@ extension RunCommand {
         switch outcome {
         case .done(let outcome):
             if let signal = outcome.terminalSignal { end(of: signal) }
-            guard options.once != nil, outcome.exitCode == 0, let signal = outcome.interruption else {
+            // An outer `redlock run` takes the exit code 0 for its slot's success.
+            let isForSlot = unsafe options.once != nil || getenv(slotVariable) != nil
+            guard isForSlot, outcome.exitCode == 0, let signal = outcome.interruption else {
                 return outcome.exitCode
             }
             log.failure(

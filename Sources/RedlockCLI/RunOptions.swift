@@ -97,7 +97,8 @@ struct RunOptions: Sendable {
         }
         once = try OnceOptions(arguments)
         job = Job.Settings(
-            command: command, grace: grace, diesWithParent: !arguments.has("no-die-with-parent"),
+            command: command, grace: grace, mayOutlastLock: grace > ttl / 10,
+            diesWithParent: !arguments.has("no-die-with-parent"),
             rest: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,
             hidesNodes: arguments.has("hide-nodes"))
         nodes = try Nodes.urls(arguments)

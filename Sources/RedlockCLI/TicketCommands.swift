@@ -102,7 +102,7 @@ enum TicketCommands {
             Console.complain(
                 "redlock: the ticket was made with a --max-ttl of \(ticket.ttl.argument) or more; use the same")
         }
-        return try await using(arguments, configuration, conflict: ExitCode.heldByAnother) { redlock, _ in
+        return try await using(arguments, configuration) { redlock, _ in
             if redlock.hasOtherNodes(than: ticket) {
                 Console.complain("redlock: the ticket was made with another list of nodes, or other names for them")
             }
@@ -114,9 +114,10 @@ enum TicketCommands {
     /// A line of standard input, read on a thread of its own, so that signals end the program meanwhile.
     private static func line() async -> String { await Task.detached { StandardLine.read() }.value }
 
+    /// - Parameter conflict: The exit code if the lock is held; nil for a subcommand that does not wait for one.
     @MainThread
     private static func using(
-        _ arguments: Arguments, _ configuration: Redlock.Configuration, conflict: Int32,
+        _ arguments: Arguments, _ configuration: Redlock.Configuration, conflict: Int32? = nil,
         _ body: (Redlock, EventLog) async throws -> Int32
     ) async throws -> Int32 {
         let log = EventLog(format: .quiet, configuration)
@@ -127,9 +128,9 @@ enum TicketCommands {
             guard error.code != .invalidArgument else { throw UsageError(EventLog.words(error.message)) }
             log.failure(
                 EventLog.words(error.description), code: error.code.rawValue,
-                hint: error.code == .unavailable ? log.hint(for: error.code) : "")
+                hint: error.code == .unavailable && conflict != nil ? log.hint(for: error.code) : "")
             return switch error.code {
-            case .heldByAnother: conflict
+            case .heldByAnother: conflict ?? ExitCode.heldByAnother
             case .unavailable, .expired: ExitCode.unavailable
             case .lost, .released, .notExtended: ExitCode.lost
             default: ExitCode.system

@@ -67,7 +67,7 @@ extension Attempt {
     private func refusal(_ quorum: Quorum) -> Step? {
         if let objections = objections?.value {
             guard objections.areConfirmed(quorum) || tally.isComplete else { return nil }
-            if let reason = objections.verdict(failed: tally.failed, quorum) { return .objected(reason) }
+            if let reason = objections.verdict(tally, quorum) { return .objected(reason) }
         }
         // An outage, and not contention, if a quorum is out of reach whatever the others say.
         return .refused(quorum.isOutOfReach(without: tally.failed) ? .unavailable : .heldByAnother)

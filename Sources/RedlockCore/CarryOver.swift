@@ -6,6 +6,8 @@ package enum CarryOver: Hashable, Sendable {
     case complete(Command)
     /// It keeps clients out, and a list has it on fewer nodes than a quorum.
     case needed(Command)
+    /// The same, but only because nodes are away: it may also be left over on a minority.
+    case unconfirmed(Command)
     /// Too few nodes answered.
     case unknown
 
@@ -19,24 +21,32 @@ package enum CarryOver: Hashable, Sendable {
             self = .unknown
             return
         }
-        // Clients are kept out by fewer nodes than a quorum, if the others are too few or away.
-        guard let token = report.value?.owner?.token, quorum.isOutOfReach(without: report.nodes.union(silent)) else {
+        func nodes(lasting time: Nanoseconds) -> NodeSet {
+            report.nodes.filter { keys[$0]?.remaining ?? .zero >= time }
+        }
+        /// For how long clients are kept out. Fewer nodes than a quorum do that, if the others are too few.
+        func time(without others: NodeSet) -> Nanoseconds? {
+            let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedRemains) } }
+            return times.filter { quorum.isOutOfReach(without: nodes(lasting: $0).union(others)) }.max()
+        }
+        let confirmed = time(without: NodeSet())
+        guard let token = report.value?.owner?.token, let time = confirmed ?? time(without: silent) else {
             self = .nothing
             return
         }
-        let times = report.nodes.compactMap { keys[$0]?.remaining.millisecondsRoundedUp }.sorted()
-        let median = times[(times.count - 1) / 2]
         let command =
             report.value?.isMarker == true
-            ? Command.marker(token, key: key, milliseconds: median)
-            : Command(.repair(milliseconds: median), key: key, token: token)
-        self = quorum.isMet(by: report.nodes) ? .complete(command) : .needed(command)
+            ? Command.marker(token, key: key, milliseconds: time.millisecondsRoundedUp)
+            : Command(.repair(milliseconds: time.millisecondsRoundedUp), key: key, token: token)
+        // The keys were not all set in the same moment.
+        let isComplete = quorum.isMet(by: nodes(lasting: time - longestTTL))
+        self = isComplete ? .complete(command) : confirmed == nil ? .unconfirmed(command) : .needed(command)
     }
 
     /// The command that copies it. It is worth sending also if a quorum has it, because a node of that quorum may fail.
     package var command: Command? {
         switch self {
-        case .complete(let command), .needed(let command): command
+        case .complete(let command), .needed(let command), .unconfirmed(let command): command
         case .nothing, .unknown: nil
         }
     }

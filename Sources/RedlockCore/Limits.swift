@@ -13,6 +13,9 @@ package enum Limits {
     /// How long a node keeps readers out for a writer that waits: longer than the pauses between two of its attempts.
     package static let writerNotice = Nanoseconds.seconds(3)
 
+    /// The longest time of a marker or a minimum hold that is copied from another node: a leap year and a day.
+    package static let copiedRemains = Nanoseconds.seconds(367 * 86_400)
+
     /// Bytes of one resource name, including its prefix.
     package static let resourceBytes = 1_024
 

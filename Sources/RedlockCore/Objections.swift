@@ -4,13 +4,14 @@
 struct Objections: Sendable {
     private(set) var nodes = NodeSet()
     private var reasons: [Refusal.Reason] = []
-    /// The shortest time for which one of the nodes still remembers that the work is done.
-    private(set) var doneFor = Nanoseconds.forever
+    /// The longest time for which one of the nodes still remembers that the work is done. A copy that lasts too long only
+    /// takes memory.
+    private(set) var doneFor = Nanoseconds.zero
 
     mutating func add(_ reason: Refusal.Reason, of node: Int, doneFor time: Nanoseconds?) {
         nodes.insert(node)
         reasons.append(reason)
-        doneFor = min(doneFor, time ?? .forever)
+        doneFor = max(doneFor, min(time ?? .zero, Limits.copiedRemains))
     }
 
     /// Whether more nodes than may fail say the same.
@@ -18,10 +19,11 @@ struct Objections: Sendable {
         quorum.isOutOfReach(without: nodes) && reasons.allSatisfy { $0 == reasons[0] }
     }
 
-    /// The reason to end the request with, when all votes are in; nil to go on. Nodes that failed count as witnesses if a quorum
+    /// The reason to end the request with, when all votes are in; nil to go on. Nodes that are down count as witnesses if a quorum
     /// answered: a marker that is on a quorum may be on only one of the nodes that are left.
-    func verdict(failed: NodeSet, _ quorum: Quorum) -> Refusal.Reason? {
-        let witnesses = quorum.isOutOfReach(without: failed) ? nodes : nodes.union(failed)
+    func verdict(_ tally: Tally, _ quorum: Quorum) -> Refusal.Reason? {
+        let down = tally.failed.filter { if case .failed(.unreachable) = tally[$0] { true } else { false } }
+        let witnesses = quorum.isOutOfReach(without: tally.failed) ? nodes : nodes.union(down)
         return quorum.isOutOfReach(without: witnesses) ? reasons.mostCommon { $0 } : nil
     }
 }

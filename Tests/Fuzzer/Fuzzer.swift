@@ -10,6 +10,7 @@ import RedlockRedis
 // The readers of everything that comes from outside, for libFuzzer: `make fuzz`. None may trap, and none may pass a control
 // character on to people.
 
+/// Reads one input. Its first byte chooses the reader.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzz(_ start: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     let bytes = [UInt8](UnsafeBufferPointer(start: start, count: count).dropFirst())

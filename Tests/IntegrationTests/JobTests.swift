@@ -71,10 +71,12 @@ struct JobTests {
         try await cluster.expect("\(job) b -- true", exits: 77)
     }
 
-    @Test("A slot is not done if a signal that was passed on kills a worker that outlived the command")
-    func worker() async throws {
+    @Test(
+        "A slot is not done if a signal that was passed on kills a worker that outlived the command",
+        arguments: ["-v r", "r -- $RUN -v inner"])
+    func worker(rest: String) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let job = try cluster.start("exec $RUN -v --once 2026-12-01 r -- sh -c 'sleep 600 &'")
+        let job = try cluster.start("exec $RUN --once 2026-12-01 \(rest) -- sh -c 'sleep 600 &'")
         await job.skip(to: "command ended")
         job.process.signal(SIGUSR1)
         await job.expect(exit: 128 + SIGUSR1, ["is not done"])

@@ -57,6 +57,18 @@ struct ProcessGroupTests {
         await program.skip(to: "stops")
     }
 
+    @Test("A stopped command does not continue after its lock has ended")
+    func continued() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        // With job control, the kernel stops redlock, because its shell could continue it.
+        let shell = try cluster.start(
+            #"set -m; $RUN --ttl 2s r -- sh -c 'trap "" TERM; trap "echo runs" CONT; kill -TSTP $PPID; while :; do :; done' & "#
+                + "wait $!; echo stopped; read x; bg >/dev/null; wait $!")
+        await shell.skip(to: "stopped")
+        try await TestNodes(cluster).waitUntilNoneHas("r")
+        #expect(await !shell.expect(exit: 76).contains("runs"))
+    }
+
     @Test("--forever kills the rest of the group before the next start, and at its own end")
     func forever() async throws {
         let cluster = try await startCluster(nodes: 1)

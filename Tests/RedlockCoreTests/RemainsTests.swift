@@ -93,7 +93,7 @@ import Testing
         }
     }
 
-    @Test("A slot is done if more nodes than may fail say so, and the others get the shortest marker")
+    @Test("A slot is done if more nodes than may fail say so, and the others get the longest marker, within its limit")
     func done() {
         play(nodes: 5) { script in
             script.disconnect(0)
@@ -103,7 +103,7 @@ import Testing
             #expect(script.news() == [], "the quorum is out of reach, but the reason is not known")
             script.reply(3, .pair(Reply.done, 6_000))
             #expect(refusal(script) == .alreadyDone)
-            #expect(script.operations(4).last == .leave(.marker, milliseconds: 5_000))
+            #expect(script.operations(4).last == .leave(.marker, milliseconds: 367 * 86_400_000))
         }
     }
 
@@ -119,12 +119,20 @@ import Testing
         }
     }
 
-    @Test("One marker is not believed while no quorum answers")
+    @Test("One marker is not believed beside a node that fails for a moment, or while no quorum answers")
     func outage() {
         play { script in
             script.acquire(mode: .once)
             script.reply(0, .pair(Reply.done, 5_000))
-            script.reply(1...2, .error("BUSY"))
+            script.reply(1, .error("BUSY"))
+            script.reply(2, .ok)
+            #expect(refusal(script) == .heldByAnother)
+        }
+        play { script in
+            script.disconnect(1)
+            script.disconnect(2)
+            script.acquire(mode: .once)
+            script.reply(0, .pair(Reply.done, 5_000))
             #expect(refusal(script) == .unavailable)
         }
     }
@@ -139,19 +147,23 @@ import Testing
         }
     }
 
-    /// A letter for each node: a marker with one of two tokens, a long lock, a foreign key, no key, or `-` for no answer.
+    /// A letter for each node: a marker with one of two tokens, a short one, a long lock, a foreign key, no key, or `-` for no answer.
     private func keys(_ letters: String) -> [KeyReport?] {
         let values: [Character: StoredValue] = [
             "1": .done(Token(number: 1), label: ""), "2": .done(Token(number: 2), label: ""),
             "l": .lock(Token(number: 1), label: ""), "f": .other([1]),
         ]
-        return letters.map { $0 == "-" ? nil : KeyReport(value: values[$0], remaining: Self.hour) }
+        return letters.map {
+            $0 == "-"
+                ? nil : KeyReport(value: values[$0 == "s" ? "1" : $0], remaining: $0 == "s" ? .seconds(1) : Self.hour)
+        }
     }
 
     @Test("What keeps clients of the old list out is carried over, and nothing else")
     func carryOver() {
         for (letters, state) in [
-            ("11...", "needed"), ("ll...", "needed"), ("1-...", "needed"), ("121.2", "complete"), ("1....", "nothing"),
+            ("11...", "needed"), ("ll...", "needed"), ("1-...", "unconfirmed"), ("111ss", "needed"),
+            ("121.2", "complete"), ("1....", "nothing"),
             ("ff-..", "nothing"), ("--...", "unknown"),
         ] {
             let found = CarryOver([1], keys(letters), lists: [NodeSet(first: 4), NodeSet(4)], longestTTL: .seconds(60))

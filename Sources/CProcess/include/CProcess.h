@@ -52,7 +52,7 @@ void cprocess_untether(struct cprocess_tether tether);
 void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults);
 
 // Members of siginfo_t that are macros: whether the kernel sent a signal, as it does for the keys of a terminal, and
-// the child that waitid reported, 0 for none.
+// the process that sent it or that waitid reported, 0 for none.
 int cprocess_is_from_kernel(const siginfo_t *signal);
 pid_t cprocess_child(const siginfo_t *report);
 
