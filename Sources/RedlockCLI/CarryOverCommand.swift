@@ -76,8 +76,8 @@ enum CarryOverCommand {
         Console.say("done slots and minimum holds on a quorum of both lists: \(complete)")
         guard let first = missing.first else { return 0 }
         return fail(
-            "\(missing.count) could not be copied or read, such as '\(first)'; `redlock doctor` checks the nodes. "
-                + "Only Redis nodes can remember slots")
+            "\(missing.count) could not be copied or read, such as '\(first)'; `redlock status` shows its keys. "
+                + "A key that is in the way must expire first, and only Redis nodes can remember slots")
     }
 
     private static func fail(_ message: String) -> Int32 {

@@ -107,7 +107,7 @@ final class Job {
     private let log: EventLog
     private let terminal: ControllingTerminal
     private var state = State.waiting
-    private var isHeld: () -> Bool = { false }
+    private var validity: () -> Duration = { .zero }
     private var ending: Ending?
     /// When the rest of the group gets SIGKILL; nil if it may run on.
     private var killTime: ContinuousClock.Instant?
@@ -153,14 +153,14 @@ extension Job {
     ///
     /// - Parameters:
     ///   - environment: Variables for the command, in addition to this program's own.
-    ///   - isHeld: Whether the lock is held. It is called right before the start, and before the command continues after a stop.
+    ///   - validity: How long the lock is still held. It is called right before the start, and before the command continues after a stop.
     /// - Throws: ``StartError``; ``LockIsOver``; `CancellationError` if a signal came before the start.
-    func run(environment: [[UInt8]], ifHeld isHeld: @escaping () -> Bool) async throws -> Outcome {
-        self.isHeld = isHeld
+    func run(environment: [[UInt8]], validity: @escaping () -> Duration) async throws -> Outcome {
+        self.validity = validity
         // A signal that came with the grant was meant for this program.
         MainLoop.shared.takePendingSignals()
         if signalBeforeStart != nil { throw CancellationError() }
-        guard isHeld() else { throw LockIsOver() }
+        guard validity() > .zero else { throw LockIsOver() }
         let child = try start(environment)
         let tether = settings.diesWithParent ? cprocess_tether(child.id) : nil
         defer { if let tether { cprocess_untether(tether) } }
@@ -398,9 +398,10 @@ extension Job {
         if hasStopped || !wantsTerminal { try? child.signalGroup(SIGCONT) }
     }
 
-    /// Kills the stopped group if the lock has ended meanwhile. To handle a SIGTERM, it would run beside the next holder.
+    /// Kills the stopped group if less than the grace period is left of the lock. To handle a SIGTERM, it would
+    /// run beside the next holder.
     private func killIfLockIsOver() {
-        guard let leader, !isHeld(), !settings.mayOutlastLock else { return }
+        guard let leader, validity() <= settings.grace, !settings.mayOutlastLock else { return }
         ending = ending ?? Ending(start: .now)
         killTime = .now
         try? leader.signalGroup(SIGKILL)

@@ -98,7 +98,8 @@ enum RunCommand {
             if let slot = options.once?.slot { environment.append([UInt8]("\(slotVariable)=\(slot)".utf8)) }
             if let permit = lease.permit { environment.append([UInt8]("\(permitVariable)=\(permit)".utf8)) }
             if let token = lease.fencingToken { environment.append([UInt8]("\(Job.fencingVariable)=\(token)".utf8)) }
-            let outcome = try await job.run(environment: environment, ifHeld: { lease.isValid })
+            let outcome = try await job.run(
+                environment: environment, validity: { lease.isValid ? lease.remaining : .zero })
             return await finish(lease, after: job, outcome, options, log)
         } catch is Job.LockIsOver {
             return nil
@@ -132,7 +133,10 @@ enum RunCommand {
                 "no quorum of nodes is known to keep the lock for --at-least: another process may get it earlier",
                 RedlockError.Code.notRemembered.rawValue)
         }
-        return .done(outcome)
+        guard outcome.ending != nil else { return .done(outcome) }
+        // The coordinator had not noted the loss yet.
+        return .lost(
+            RedlockError(.lost, "the lock ran out while the command was stopped", resource: lease.resource), outcome)
     }
 
     /// Prints a line if the nodes take long to keep what the release leaves, and ends the program if it is asked to end.
@@ -175,7 +179,8 @@ extension RunCommand {
             }
             log.failure(
                 "'\(options.lock)' is not done: the command exited with 0, but signal \(signal) had asked it to end",
-                code: "interrupted", hint: "the next process that asks for the slot runs it again")
+                code: "interrupted",
+                hint: options.once == nil ? "" : "the next process that asks for the slot runs it again")
             return ExitCode.signal(signal)
         case .lost(let error, let outcome):
             log.failure(

@@ -12,7 +12,16 @@ struct WaitNotice: Sendable {
         case holder
         /// Enough nodes answer, but they are barred from voting.
         case quarantine
-        case outage
+        /// With the reasons of the failures, such as a wrong password.
+        case outage(Set<String>)
+
+        func isNews(after other: Cause) -> Bool {
+            if case (.outage(let now), .outage(let before)) = (self, other) {
+                !now.isSubset(of: before)
+            } else {
+                self != other
+            }
+        }
     }
 
     let trustsDurableNodes: Bool
@@ -70,16 +79,18 @@ struct WaitNotice: Sendable {
     private var barredVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
 
     private var cause: Cause {
-        guard let refusal else { return .outage }
+        guard let refusal else { return .outage([]) }
         guard refusal.code != .heldByAnother else { return .holder }
         let answering = refusal.votes.count { [.granted, .heldByAnother, .pending, .quarantined].contains($0.kind) }
-        return !barredVotes.isEmpty && answering * 2 > refusal.votes.count ? .quarantine : .outage
+        guard barredVotes.isEmpty || answering * 2 <= refusal.votes.count else { return .quarantine }
+        return .outage(Set(refusal.votes.filter { [.unreachable, .errorReply].contains($0.kind) }.map(\.detail)))
     }
 
     private func isDue(at now: ContinuousClock.Instant) -> Bool {
         guard let since = noQuorumSince else { return printed.map { $0.cause != .holder } ?? false }
         guard now - since >= Self.outagePatience else { return false }
-        return printed.map { now - $0.at >= ($0.cause == cause ? Self.repetition : Self.shortestPause) } ?? true
+        return printed.map { now - $0.at >= (cause.isNews(after: $0.cause) ? Self.shortestPause : Self.repetition) }
+            ?? true
     }
 
     private mutating func text(at now: ContinuousClock.Instant) -> String {

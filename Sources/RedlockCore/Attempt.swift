@@ -70,7 +70,8 @@ extension Attempt {
             if let reason = objections.verdict(tally, quorum) { return .objected(reason) }
         }
         // An outage, and not contention, if a quorum is out of reach whatever the others say.
-        return .refused(quorum.isOutOfReach(without: tally.failed) ? .unavailable : .heldByAnother)
+        let useless = tally.failed.union(objections?.value.nodes ?? NodeSet())
+        return .refused(quorum.isOutOfReach(without: useless) ? .unavailable : .heldByAnother)
     }
 
     /// Whether a quorum granted and, with fencing, accepted the number.

@@ -24,13 +24,10 @@ package enum CarryOver: Hashable, Sendable {
         func nodes(lasting time: Nanoseconds) -> NodeSet {
             report.nodes.filter { keys[$0]?.remaining ?? .zero >= time }
         }
-        /// For how long clients are kept out. Fewer nodes than a quorum do that, if the others are too few.
-        func time(without others: NodeSet) -> Nanoseconds? {
-            let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedRemains) } }
-            return times.filter { quorum.isOutOfReach(without: nodes(lasting: $0).union(others)) }.max()
-        }
-        let confirmed = time(without: NodeSet())
-        guard let token = report.value?.owner?.token, let time = confirmed ?? time(without: silent) else {
+        // For how long clients are kept out. Fewer nodes than a quorum do that, if the others are too few or away.
+        let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedRemains) } }
+        let longest = times.filter { quorum.isOutOfReach(without: nodes(lasting: $0).union(silent)) }.max()
+        guard let token = report.value?.owner?.token, let time = longest else {
             self = .nothing
             return
         }
@@ -39,8 +36,9 @@ package enum CarryOver: Hashable, Sendable {
             ? Command.marker(token, key: key, milliseconds: time.millisecondsRoundedUp)
             : Command(.repair(milliseconds: time.millisecondsRoundedUp), key: key, token: token)
         // The keys were not all set in the same moment.
-        let isComplete = quorum.isMet(by: nodes(lasting: time - longestTTL))
-        self = isComplete ? .complete(command) : confirmed == nil ? .unconfirmed(command) : .needed(command)
+        let having = nodes(lasting: time - longestTTL)
+        let isConfirmed = quorum.isOutOfReach(without: having)
+        self = quorum.isMet(by: having) ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
     }
 
     /// The command that copies it. It is worth sending also if a quorum has it, because a node of that quorum may fail.

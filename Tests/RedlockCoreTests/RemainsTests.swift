@@ -71,6 +71,38 @@ import Testing
         }
     }
 
+    @Test(
+        "While a marker is repeated, a lost lease is not extended, and no lease beyond its maximum hold",
+        arguments: [true, false])
+    func notExtended(isLost: Bool) {
+        play { script in
+            let lock = script.acquire(maximumHold: .seconds(5), mode: .once)
+            script.reply(0..<3, .ok)
+            if isLost { script.shutdown() }
+            script.finish(lock, .succeeded, remembered: Self.hour)
+            script.reply(0..<3, .error("OOM"))
+            script.advance(by: .milliseconds(100))
+            #expect(
+                script.unanswered(0).filter(\.isExtension).map(\.operation)
+                    == (isLost ? [] : [.extend(milliseconds: 4_900)]))
+            script.advance(by: .seconds(10))
+        }
+    }
+
+    @Test("What a release leaves does not last longer because it is late, and is not missed when it is over")
+    func late() {
+        let command = Command(.leave(.lock, milliseconds: 1_500), key: [1], token: Token(number: 1))
+        #expect(
+            [1, 2].map { command.delayed(by: .seconds($0)).operation } == [.leave(.lock, milliseconds: 500), .release])
+        play { script in
+            let lock = hold(script, .exclusive, atLeast: .seconds(1))
+            script.beginWork(lock)
+            script.release(lock)
+            script.advance(by: .seconds(1))
+            #expect(script.news() == [.released(lock)] && script.remembered == [])
+        }
+    }
+
     @Test("A marker is given up at once if another client has a quorum")
     func taken() {
         play { script in
@@ -126,13 +158,14 @@ import Testing
             script.reply(0, .pair(Reply.done, 5_000))
             script.reply(1, .error("BUSY"))
             script.reply(2, .ok)
-            #expect(refusal(script) == .heldByAnother)
+            #expect(refusal(script) == .unavailable)
         }
-        play { script in
-            script.disconnect(1)
-            script.disconnect(2)
+        play(connected: false) { script in
+            script.connected(0)
             script.acquire(mode: .once)
             script.reply(0, .pair(Reply.done, 5_000))
+            script.disconnect(1)
+            script.disconnect(2)
             #expect(refusal(script) == .unavailable)
         }
     }
@@ -163,6 +196,7 @@ import Testing
     func carryOver() {
         for (letters, state) in [
             ("11...", "needed"), ("ll...", "needed"), ("1-...", "unconfirmed"), ("111ss", "needed"),
+            ("s1-..", "unconfirmed"),
             ("121.2", "complete"), ("1....", "nothing"),
             ("ff-..", "nothing"), ("--...", "unknown"),
         ] {
@@ -170,10 +204,19 @@ import Testing
             #expect("\(found)".hasPrefix(state), "\(letters)")
         }
         #expect(LockReport(keys("11..")).state == .held)
+        let endless = KeyReport(value: keys("l")[0]?.value, remaining: .forever)
+        #expect(CarryOver([1], [endless], lists: [], longestTTL: .seconds(60)) == .nothing)
+    }
+
+    @Test("The note of a writer on one node does not reserve a lock")
+    func oneNote() {
+        let note = KeyReport(value: StoredValue([UInt8]("redlock:shared\n1 \(Token(number: 1)) w".utf8)))
+        #expect(LockReport([note] + keys("..")).state == .free)
     }
 
     @Test("The token of a slot deletes all of its markers, and an old token only its own")
     func oldMarker() throws {
+        #expect(throws: Break.AmbiguousToken.self) { try Break([1], keys("l2."), lists: [], digits: "00") }
         for (number, count) in [(1, 1), (2, 2)] {
             let digits = Token(number: UInt64(number)).description
             #expect(try Break([1], keys("122"), lists: [], digits: digits)?.commands.count == count)
