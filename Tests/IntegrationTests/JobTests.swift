@@ -101,6 +101,27 @@ struct JobTests {
         await job.expect(exit: 76, ["no quorum of nodes has noted"])
     }
 
+    @Test("Work is done only under a valid lease, and is remembered until the next slot is due")
+    func memory() async throws {
+        let nodes = try await startNodes(1, on: .memory)
+        let (redlock, slot) = (try nodes.patient(), try Slot.due(every: .seconds(86_400)))
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.once("job", slot: slot, ttl: .seconds(60)) { await $0.release() }
+        }
+        #expect(error?.message.contains("the lease was not valid") == true)
+        try await redlock.once("job", slot: slot, ttl: .seconds(60), rememberedFor: .seconds(1)) { _ in }
+        #expect(nodes[0].lifetime(of: "job@\(slot)") > .seconds(1_800))
+    }
+
+    @Test("A window that changes its size interrupts no slot")
+    func window() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN -v --once 2026-12-01 r -- sh -c 'exec 3<&0; cat <&3 &'")
+        await job.skip(to: "command ended")
+        job.process.signal(SIGWINCH)
+        await job.expect(exit: 0)
+    }
+
     @Test("A minimum hold needs a command that was started, but not one that succeeded")
     func minimumHold() async throws {
         let cluster = try await startCluster(nodes: 1)

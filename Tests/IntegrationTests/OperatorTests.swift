@@ -1,6 +1,7 @@
 import ChildProcesses
 import Glibc
 import LocalCluster
+import Redlock
 import TestSupport
 import Testing
 
@@ -42,7 +43,10 @@ struct OperatorTests {
     func prefix() async throws {
         let cluster = try await startCluster(nodes: 1)
         let status = "$R status --timeout 60s --prefix k"
-        try await cluster.expect(status, exits: 1)
+        cluster.onAll("SET", "{k}:fencing", "7")
+        try await cluster.expect("$R status $LOOK --prefix ''", exits: 1)
+        cluster.onAll("SET", "a[1]", token)
+        try await cluster.expect("$R status $LOOK --prefix 'a[1]'")
         let watch = try cluster.start("exec \(status) --watch --interval 100ms")
         for key in ["ka", "kb"] {
             cluster.onAll("SET", key, token)
@@ -101,6 +105,13 @@ struct OperatorTests {
         try await cluster.expect(release, saying: "--key-prefix 'p:'", "--max-ttl")
         #expect(!cluster.hasKey("p:r"))
         try await cluster.expect(release, saying: "was over already")
+        try await cluster.expect(
+            "t=$($ACQUIRE --ttl 60s r); REDLOCK_NODES=${REDLOCK_NODES//127.0.0.1/localhost} $R release --node-timeout 10s $t"
+        )
+        let error = await #expect(throws: RedlockError.self) {
+            try await Redlock.patient(cluster.urls).adopt(LeaseTicket(ticket)!)
+        }
+        #expect(error?.message.contains("key prefix 'p:'") == true)
     }
 
     @Test("extend does not call a lease over that a node which is away may still guard")
@@ -120,10 +131,11 @@ struct OperatorTests {
             try await cluster.expect("exec 3> >(:); wait $!; $ACQUIRE --ttl 60s r \(output)", exits: 74)
             #expect(!cluster.hasKey("r"))
         }
-        // The pipe is full, so the signal comes between the grant and the ticket.
-        let program = try cluster.start(
-            "exec 3< <(:) 4<>/dev/fd/3; dd if=/dev/zero of=/dev/fd/4 oflag=nonblock 2>/dev/null; exec $ACQUIRE --ttl 60s r >&4"
-        )
+        // With a full pipe, the lease ends, or a signal comes, between the grant and the ticket.
+        let full =
+            "exec 3< <(:) 4<>/dev/fd/3; dd if=/dev/zero of=/dev/fd/4 oflag=nonblock 2>/dev/null; exec $ACQUIRE >&4"
+        try await cluster.expect("\(full) --ttl 500ms other", exits: 74)
+        let program = try cluster.start("\(full) --ttl 60s r")
         try await TestNodes(cluster).waitUntilAllHave("r")
         program.process.signal(SIGTERM)
         await program.expect(exit: 128 + SIGTERM)

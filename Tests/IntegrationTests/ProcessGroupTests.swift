@@ -49,7 +49,8 @@ struct ProcessGroupTests {
     func stop() async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try cluster.start(
-            #"exec $RUN -v r -- sh -c 'exec 3<&0; (read x; trap "echo stops" TSTP; echo ready; read x) <&3 &'"#)
+            #"exec $RUN -v r -- sh -c 'exec 3<&0; (read x; trap "echo stops" TSTP; echo ready; while :; do :; done) <&3 &'"#
+        )
         await program.skip(to: "command ended")
         program.write("go")
         await program.skip(to: "ready")
@@ -57,16 +58,40 @@ struct ProcessGroupTests {
         await program.skip(to: "stops")
     }
 
-    @Test("A stopped command does not continue after its lock has ended")
-    func continued() async throws {
+    @Test(
+        "A stopped command does not continue after its lock has ended, unless it has a long grace",
+        arguments: ["", "--grace 60s"])
+    func continued(grace: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         // With job control, the kernel stops redlock, because its shell could continue it.
         let shell = try cluster.start(
-            #"set -m; $RUN --ttl 2s r -- sh -c 'trap "" TERM; trap "echo runs" CONT; kill -TSTP $PPID; while :; do :; done' & "#
+            #"set -m; $RUN \#(grace) --ttl 2s r -- sh -c 'trap "" TERM; trap "echo runs; exit" CONT; kill -TSTP $PPID; while :; do :; done' & "#
                 + "wait $!; echo stopped; read x; bg >/dev/null; wait $!")
         await shell.skip(to: "stopped")
         try await TestNodes(cluster).waitUntilNoneHas("r")
-        #expect(await !shell.expect(exit: 76).contains("runs"))
+        #expect(await shell.expect(exit: 76).contains("runs") == !grace.isEmpty)
+    }
+
+    @Test("If SIGINT ends a shell, its background processes end too")
+    func background() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try cluster.start("exec $RUN r -- sh -c '(echo begins; exec sleep 600) & wait'")
+        await program.skip(to: "begins")
+        program.process.signal(SIGINT)
+        try await eventually("it ends") { hasEnded(program.process.id) }
+    }
+
+    @Test("--forever ends with the shell of its terminal")
+    func hangUp() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let run = "\(Programs.redlock) run --trust-durable --node-timeout 10s --node \(cluster.urls[0])"
+        let terminal = try Terminal(running: "\(run) --forever r -- sh -c 'echo $PPID begins; exec sleep 600' & read x")
+        let line = await terminal.read { $0.contains("begins") }
+        let process = try #require(line.split(whereSeparator: \.isWhitespace).dropLast().last.flatMap { pid_t($0) })
+        defer { if !hasEnded(process) { kill(process, SIGKILL) } }
+        terminal.type("\n")
+        _ = await terminal.status()
+        try await eventually("it ends") { hasEnded(process) }
     }
 
     @Test("--forever kills the rest of the group before the next start, and at its own end")
@@ -93,14 +118,13 @@ struct ProcessGroupTests {
         let app = "\(folder.path)/app"
         let service = try cluster.start(
             #"ln -s /bin/sh \#(app); exec $RUN --forever r -- \#(app) -c 'trap "echo handled" INT QUIT; echo begins; "#
-                + "until read x; do :; done; sleep 1.1; exit 1'")
+                + "while test -e \(app); do sleep 0.05 & wait; done; sleep 1.1; exit 1'")
         await service.skip(to: "begins")
         for signal in [SIGQUIT, SIGINT] {
             service.process.signal(signal)
             await service.skip(to: "handled")
         }
         unsafe unlink(app)
-        service.write("crash")
         await service.skip(to: "it is tried again")
         service.process.signal(SIGHUP)
         await service.skip(to: "it is tried again")
