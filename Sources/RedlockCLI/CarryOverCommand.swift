@@ -13,7 +13,7 @@ enum CarryOverCommand {
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
             It searches the nodes by SCAN; RESOURCE limits it. It can be run again.
             The steps: docs/operations.md, Changing the list of nodes.
-            exit: 0 both lists have everything, 64 wrong arguments, 69 incomplete
+            exit: 0 the new list has everything, 64 wrong arguments, 69 incomplete
             """,
         run: { try await run($0) })
 
@@ -73,7 +73,7 @@ enum CarryOverCommand {
                 }
             }
         }
-        Console.say("done slots and minimum holds on a quorum of both lists: \(complete)")
+        Console.say("done slots and minimum holds on a quorum of the new list: \(complete)")
         guard let first = missing.first else { return 0 }
         return fail(
             "\(missing.count) could not be copied or read, such as '\(first)'; `redlock status` shows its keys. "

@@ -412,8 +412,11 @@ extension Job {
         do throws(ChildProcess.SignalFailure) {
             // A member may have to stop processes of another group first, as an inner `redlock run` does.
             try child.signalGroup(SIGTSTP)
+            // Nothing else runs on this thread meanwhile, so the wait ends when the lock is about to.
             let deadline = ContinuousClock.now + Self.stopTime
-            while .now < deadline, child.members.contains(where: { !$0.isStopped && !$0.hasEnded }) { usleep(5_000) }
+            while .now < deadline, validity() > settings.grace || settings.mayOutlastLock,
+                child.members.contains(where: { !$0.isStopped && !$0.hasEnded })
+            { usleep(5_000) }
             try child.signalGroup(SIGSTOP)
             return true
         } catch {

@@ -136,7 +136,8 @@ enum RunCommand {
         guard outcome.ending != nil else { return .done(outcome) }
         // The coordinator had not noted the loss yet.
         return .lost(
-            RedlockError(.lost, "the lock ran out while the command was stopped", resource: lease.resource), outcome)
+            RedlockError(.lost, "the lock ran out, or nearly, while the command was stopped", resource: lease.resource),
+            outcome)
     }
 
     /// Prints a line if the nodes take long to keep what the release leaves, and ends the program if it is asked to end.

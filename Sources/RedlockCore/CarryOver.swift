@@ -2,9 +2,9 @@
 package enum CarryOver: Hashable, Sendable {
     /// The key has nothing that outlives the longest ttl.
     case nothing
-    /// A quorum of each list has it.
+    /// A quorum of the new list has it, for all of its time.
     case complete(Command)
-    /// It keeps clients out, and a list has it on fewer nodes than a quorum.
+    /// It keeps clients out, and the new list has it on fewer nodes than a quorum.
     case needed(Command)
     /// The same, but only because nodes are away: it may also be left over on a minority.
     case unconfirmed(Command)
@@ -38,7 +38,8 @@ package enum CarryOver: Hashable, Sendable {
         // The keys were not all set in the same moment.
         let having = nodes(lasting: time - longestTTL)
         let isConfirmed = quorum.isOutOfReach(without: having)
-        self = quorum.isMet(by: having) ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
+        let isComplete = Quorum(nodes: keys.count, lists: lists.suffix(1)).isMet(by: having)
+        self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
     }
 
     /// The command that copies it. It is worth sending also if a quorum has it, because a node of that quorum may fail.

@@ -196,6 +196,7 @@ import Testing
     func carryOver() {
         for (letters, state) in [
             ("11...", "needed"), ("ll...", "needed"), ("1-...", "unconfirmed"), ("111ss", "needed"),
+            ("s1-11", "complete"),
             ("s1-..", "unconfirmed"),
             ("121.2", "complete"), ("1....", "nothing"),
             ("ff-..", "nothing"), ("--...", "unknown"),
