@@ -391,32 +391,38 @@ extension Job {
         guard stopGroup(of: child) else { return }
         terminal.takeBack(from: child.id)
         let hasStopped = ProcessStart.stop(withGroup: hasTerminal)
-        killIfLockIsOver()
+        if isOutOfTime { killGroup() }
         if hasTerminal { terminal.give(to: child.id) }
         // If no shell could continue this program, the kernel has not stopped it. In that case do not continue a
         // command that waits for the terminal: it would be stopped again at once.
         if hasStopped || !wantsTerminal { try? child.signalGroup(SIGCONT) }
     }
 
-    /// Kills the stopped group if less than the grace period is left of the lock. To handle a SIGTERM, it would
-    /// run beside the next holder.
-    private func killIfLockIsOver() {
-        guard let leader, validity() <= settings.grace, !settings.mayOutlastLock else { return }
+    /// Whether less than the grace period is left of the lock, so that the group could not handle a SIGTERM under it.
+    private var isOutOfTime: Bool { validity() <= settings.grace && !settings.mayOutlastLock }
+
+    /// Kills a group that stops or is stopped, in place of ending it in order.
+    private func killGroup() {
         ending = ending ?? Ending(start: .now)
         killTime = .now
-        try? leader.signalGroup(SIGKILL)
+        try? leader?.signalGroup(SIGKILL)
     }
 
-    /// Stops the whole group, because no process may work while the lock is not extended. False if that is not permitted.
+    /// Stops the whole group, because no process may work while the lock is not extended. False if that is not
+    /// permitted, or if the group was killed because there was no time for it.
     private func stopGroup(of child: ChildProcess) -> Bool {
         do throws(ChildProcess.SignalFailure) {
             // A member may have to stop processes of another group first, as an inner `redlock run` does.
             try child.signalGroup(SIGTSTP)
             // Nothing else runs on this thread meanwhile, so the wait ends when the lock is about to.
             let deadline = ContinuousClock.now + Self.stopTime
-            while .now < deadline, validity() > settings.grace || settings.mayOutlastLock,
+            while .now < deadline, !isOutOfTime,
                 child.members.contains(where: { !$0.isStopped && !$0.hasEnded })
             { usleep(5_000) }
+            guard !isOutOfTime else {
+                killGroup()
+                return false
+            }
             try child.signalGroup(SIGSTOP)
             return true
         } catch {
@@ -430,7 +436,7 @@ extension Job {
         guard let child = runningChild else {
             if let leader, !stopGroup(of: leader) { return }
             _ = ProcessStart.stop(withGroup: false)
-            killIfLockIsOver()
+            if leader != nil, isOutOfTime { killGroup() }
             try? leader?.signalGroup(SIGCONT)
             return
         }

@@ -72,6 +72,14 @@ struct ProcessGroupTests {
         #expect(await shell.expect(exit: 76).contains("runs") == !grace.isEmpty)
     }
 
+    @Test("A command that stops with less than its grace left is killed, and redlock does not stop")
+    func stopsLate() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            "set -m; $RUN --ttl 60s --max-hold 5s r -- sh -c 'kill -TSTP $PPID; while :; do :; done' & wait $!",
+            exits: 76)
+    }
+
     @Test("If SIGINT ends a shell, its background processes end too")
     func background() async throws {
         let cluster = try await startCluster(nodes: 1)
