@@ -390,7 +390,9 @@ extension Job {
         isStopWanted = false
         guard stopGroup(of: child) else { return }
         terminal.takeBack(from: child.id)
-        let hasStopped = ProcessStart.stop(withGroup: hasTerminal)
+        // An outer `redlock run` may have the terminal, and hands it to a group that is stopped for it.
+        let asksOuter = wantsTerminal && HeldLocks.inherited.depth > 0
+        let hasStopped = ProcessStart.stop(withGroup: hasTerminal || asksOuter, by: asksOuter ? signal : SIGTSTP)
         if isOutOfTime { killGroup() }
         if hasTerminal { terminal.give(to: child.id) }
         // If no shell could continue this program, the kernel has not stopped it. In that case do not continue a
@@ -398,18 +400,25 @@ extension Job {
         if hasStopped || !wantsTerminal { try? child.signalGroup(SIGCONT) }
     }
 
+    /// Whether the command or the rest of its group is still there.
+    private func hasWork() -> Bool {
+        ChildProcess.reapOthers(than: runningChild)
+        return leader?.hasGroup == true
+    }
+
     /// Whether less than the grace period is left of the lock, so that the group could not handle a SIGTERM under it.
     private var isOutOfTime: Bool { validity() <= settings.grace && !settings.mayOutlastLock }
 
     /// Kills a group that stops or is stopped, in place of ending it in order.
     private func killGroup() {
+        guard hasWork() else { return }
         ending = ending ?? Ending(start: .now)
         killTime = .now
         try? leader?.signalGroup(SIGKILL)
     }
 
     /// Stops the whole group, because no process may work while the lock is not extended. False if that is not
-    /// permitted, or if the group was killed because there was no time for it.
+    /// permitted, or if the group has ended, or was killed because there was no time for it.
     private func stopGroup(of child: ChildProcess) -> Bool {
         do throws(ChildProcess.SignalFailure) {
             // A member may have to stop processes of another group first, as an inner `redlock run` does.
@@ -419,7 +428,7 @@ extension Job {
             while .now < deadline, !isOutOfTime,
                 child.members.contains(where: { !$0.isStopped && !$0.hasEnded })
             { usleep(5_000) }
-            guard !isOutOfTime else {
+            guard hasWork(), !isOutOfTime else {
                 killGroup()
                 return false
             }
@@ -436,7 +445,7 @@ extension Job {
         guard let child = runningChild else {
             if let leader, !stopGroup(of: leader) { return }
             _ = ProcessStart.stop(withGroup: false)
-            if leader != nil, isOutOfTime { killGroup() }
+            if isOutOfTime { killGroup() }
             try? leader?.signalGroup(SIGCONT)
             return
         }

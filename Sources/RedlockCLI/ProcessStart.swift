@@ -60,14 +60,14 @@ struct ProcessStart: Sendable {
     ///   the signal.
     /// - Returns: False if the process was not stopped: the kernel does not stop a process that no shell could
     ///   continue.
-    static func stop(withGroup: Bool) -> Bool {
-        var stop = set(of: [SIGTSTP])
+    static func stop(withGroup: Bool, by number: Int32 = SIGTSTP) -> Bool {
+        var stop = set(of: [number])
         var goOn = set(of: [SIGCONT])
         var before = sigset_t()
         // SIGCONT is blocked, so that it stays pending and shows afterwards that it came.
         unsafe pthread_sigmask(SIG_BLOCK, &goOn, &before)
         defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
-        if withGroup { kill(0, SIGTSTP) } else { raise(SIGTSTP) }
+        if withGroup { kill(0, number) } else { raise(number) }
         unsafe pthread_sigmask(SIG_UNBLOCK, &stop, nil)
         var now = timespec()
         return unsafe sigtimedwait(&goOn, nil, &now) == SIGCONT

@@ -84,9 +84,11 @@ struct RunOptions: Sendable {
         wait = try isForever ? Self.holdLimits.upperBound : ClientOptions.wait(arguments)
         conflictExitCode = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
-        let grace = try arguments.time("grace") ?? ttl / 10
         // No limit by default: the command may be a service that holds the lock for months.
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
+        // A loss is reported this long before the end of the lock.
+        let margin = min(ttl / 10, (configuration.maximumHold ?? ttl) / 2)
+        let grace = try arguments.time("grace") ?? margin
         configuration.fencing = arguments.has("fencing")
         format = arguments.has("json") ? .json : arguments.has("verbose") ? .text : .quiet
         let command: [[UInt8]]
@@ -97,7 +99,7 @@ struct RunOptions: Sendable {
         }
         once = try OnceOptions(arguments)
         job = Job.Settings(
-            command: command, grace: grace, mayOutlastLock: grace > ttl / 10,
+            command: command, grace: grace, mayOutlastLock: grace > margin,
             diesWithParent: !arguments.has("no-die-with-parent"),
             rest: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,
             hidesNodes: arguments.has("hide-nodes"))

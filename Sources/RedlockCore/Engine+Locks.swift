@@ -301,8 +301,11 @@ extension Engine {
         guard let slot = locks.slot(of: lock) else { return }
         let isValid = locks[slot].isValid(at: batch.now)
         let wasLost = locks[slot].lossReason != nil
+        let mayLeave = remembered != nil || locks[slot].request.minimumHold != nil
         let leaving =
-            locks[slot].readHold { Leaving($0, isValid: isValid, remembered: remembered, at: batch.moment) } ?? nil
+            !mayLeave
+            ? nil
+            : locks[slot].readHold { Leaving($0, isValid: isValid, remembered: remembered, at: batch.moment) } ?? nil
         guard locks[slot].beginRelease(leaving) else { return }
         endExtensions(.released, slot, &batch)
         let targets = locks[slot].readHold { hold in

@@ -76,8 +76,26 @@ struct ProcessGroupTests {
     func stopsLate() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect(
-            "set -m; $RUN --ttl 60s --max-hold 5s r -- sh -c 'kill -TSTP $PPID; while :; do :; done' & wait $!",
+            #"set -m; $RUN --ttl 60s --max-hold 3s r -- sh -c 'trap "kill -TSTP $PPID" TERM; sleep 60 & wait; exec sleep 60' & wait $!"#,
             exits: 76)
+    }
+
+    @Test("If the last worker ends while it is being stopped, redlock finishes its slot")
+    func endsWhileStopping() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            #"set -m; $RUN --once 2026-12-01 r -- sh -c '(trap exit TSTP; while kill -0 $$; do sleep 0.01; done; "#
+                + "kill -TSTP $PPID; while :; do :; done) &' & wait $!")
+        #expect(cluster.hasKey("r@2026-12-01"))
+    }
+
+    @Test("The command of an inner run can read from the terminal")
+    func nestedPrompt() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let run = "\(Programs.redlock) run --trust-durable --node-timeout 10s --node \(cluster.urls[0])"
+        let terminal = try Terminal(running: "set -m; \(run) a -- \(run) b -- sh -c 'read x; exit $x'; exit $?")
+        terminal.type("7\n")
+        #expect(await terminal.status() == .exited(7))
     }
 
     @Test("If SIGINT ends a shell, its background processes end too")
