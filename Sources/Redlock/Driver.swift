@@ -401,6 +401,7 @@ extension Driver {
             assert(isOver, "a broadcast is open after the nodes were closed")
             self.isClosed = true
             self.inbox.withLock { $0.isClosed = true }
+            self.observers.detach(self)
             self.loop.stop()
             // Its handlers hold this driver.
             self.links.close()

@@ -8,11 +8,8 @@ final class Observers: Sendable {
     private struct State {
         var observers: [(id: UInt64, observer: Observer)]
         var count: UInt64
-        var sources: [Source] = []
-    }
-
-    private struct Source {
-        weak var driver: Driver?
+        /// The drivers that run. A weak reference would slow down every retain of a driver.
+        var drivers: [Driver] = []
     }
 
     private let state: Locked<State>
@@ -24,7 +21,8 @@ final class Observers: Sendable {
 
     var isEmpty: Bool { state.withLock { $0.observers.isEmpty } }
 
-    func attach(_ driver: Driver) { state.withLock { $0.sources.append(Source(driver: driver)) } }
+    func attach(_ driver: Driver) { state.withLock { $0.drivers.append(driver) } }
+    func detach(_ driver: Driver) { state.withLock { $0.drivers.removeAll { $0 === driver } } }
 
     func add(_ observer: @escaping Observer) -> UInt64 {
         defer { announceChange() }
@@ -42,7 +40,7 @@ final class Observers: Sendable {
 
     /// An engine makes reports only while there is an observer.
     private func announceChange() {
-        for source in state.withLock({ $0.sources }) { source.driver?.post(.observersChanged, here: false) }
+        for driver in state.withLock({ $0.drivers }) { driver.post(.observersChanged, here: false) }
     }
 
     /// Not under the mutex, because an observer may add or remove observers.

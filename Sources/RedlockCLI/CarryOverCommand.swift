@@ -46,9 +46,11 @@ enum CarryOverCommand {
             guard onlooker.findsAll(on: found.searched, of: [old]) else {
                 return fail("too few of the old nodes could be searched")
             }
-            let names = found.names.filter { name in
-                named.isEmpty || named.contains { name == $0 || name.starts(with: $0 + "@".utf8) }
-            }
+            let names =
+                named
+                + found.names.filter { name in
+                    named.isEmpty || named.contains { name.starts(with: $0 + "@".utf8) }
+                }
             return try await copy(names, onlooker.redlock, longestTTL)
         }
     }

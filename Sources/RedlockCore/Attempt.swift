@@ -15,9 +15,20 @@ struct Attempt: Sendable {
     var heldBack = NodeSet()
     /// Nil for a lock without fencing.
     var fencing: Fencing?
-    /// On how many nodes each slot is free, as far as nodes that refused said so. Empty for a lock without slots.
-    var freePermits: [UInt8] = []
-    var objections: OnHeap<Objections>?
+    /// Nil until a node says more than its vote. It is one reference, because each makes every copy of an attempt slower.
+    var storedRemarks: OnHeap<Remarks>?
+
+    /// What nodes that refused have said about other holders.
+    struct Remarks: Sendable {
+        /// On how many nodes each slot is free. Empty for a lock without slots.
+        var freePermits: [UInt8] = []
+        var objections = Objections()
+    }
+
+    var remarks: Remarks {
+        get { storedRemarks?.value ?? Remarks() }
+        set { storedRemarks = OnHeap(newValue) }
+    }
 }
 
 // MARK: - Votes
@@ -65,12 +76,13 @@ extension Attempt {
 
     /// Why the attempt is lost; nil if missing votes can still confirm an objection.
     private func refusal(_ quorum: Quorum) -> Step? {
-        if let objections = objections?.value {
+        let objections = remarks.objections
+        if !objections.nodes.isEmpty {
             guard objections.areConfirmed(quorum) || tally.isComplete else { return nil }
             if let reason = objections.verdict(tally, quorum) { return .objected(reason) }
         }
         // An outage, and not contention, if a quorum is out of reach whatever the others say.
-        let useless = tally.failed.union(objections?.value.nodes ?? NodeSet())
+        let useless = tally.failed.union(objections.nodes)
         return .refused(quorum.isOutOfReach(without: useless) ? .unavailable : .heldByAnother)
     }
 
@@ -95,7 +107,7 @@ extension Attempt {
         let rest = heldBack
         heldBack = NodeSet()
         askedAt = now
-        guard vote != .heldByAnother || objections != nil else {
+        guard vote != .heldByAnother || !remarks.objections.nodes.isEmpty else {
             // The arbiter has no key of ours, and no other node was asked.
             asked = NodeSet()
             return .refused(.heldByAnother)

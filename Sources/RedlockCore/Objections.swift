@@ -33,17 +33,12 @@ extension Attempt {
     mutating func note(_ reply: Reply, of node: Int, _ mode: Mode) {
         switch mode {
         case .once:
-            if let left = reply.doneFor { object(.alreadyDone, by: node, doneFor: left) }
+            if let left = reply.doneFor { remarks.objections.add(.alreadyDone, of: node, doneFor: left) }
         case .permit(_, let count):
-            if let other = reply.otherPermits { object(.otherPermits(other), by: node) }
+            if let other = reply.otherPermits { remarks.objections.add(.otherPermits(other), of: node, doneFor: nil) }
             if let free = reply.freePermits, free.utf8.count == count { noteFreePermits(free) }
         case .exclusive, .shared, .several: break
         }
-    }
-
-    private mutating func object(_ reason: Refusal.Reason, by node: Int, doneFor time: Nanoseconds? = nil) {
-        if objections == nil { objections = OnHeap(Objections()) }
-        objections?.value.add(reason, of: node, doneFor: time)
     }
 }
 
@@ -60,7 +55,7 @@ extension Engine {
     /// Gives the marker to the nodes that an attempt asked, in place of its release: some may have lost it, or be new.
     /// Returns false if too few nodes have confirmed it.
     mutating func spreadMarker(_ slot: Int, _ batch: inout Batch) -> Bool {
-        guard let attempt = locks[slot].attempt, let objections = attempt.objections?.value,
+        guard let attempt = locks[slot].attempt, case let objections = attempt.remarks.objections,
             objections.areConfirmed(policy.quorum)
         else { return false }
         let command = Command(

@@ -112,7 +112,7 @@ package struct KeySearch: Sendable {
 
     private func isLock(_ key: [UInt8]) -> Bool {
         let isNumber =
-            key.reversed().starts(with: Command.numberSuffix.utf8.reversed())
+            key.reversed().starts(with: Command.numberSuffix.utf8.reversed()) && key.contains(UInt8(ascii: "}"))
             || key.elementsEqual(Command.floorKey.utf8)
         return key.starts(with: prefix) && key.count > keyPrefix.count && key.count <= Limits.resourceBytes && !isNumber
     }

@@ -222,7 +222,7 @@ extension NodeConnection {
         _ reply: Reply, _ unanswered: ArraySlice<String>, _ facts: [Reply], _ complaint: String?
     ) {
         guard reply != .tooLong else {
-            return end("it sent a reply of more than \(ReplyReader.maximumReplyBytes) bytes", .turnedAway)
+            return end("protocol error: a reply of more than \(ReplyReader.maximumReplyBytes) bytes", .turnedAway)
         }
         let command = unanswered.first
         let mustSucceed = command == "AUTH" || command == "SELECT"

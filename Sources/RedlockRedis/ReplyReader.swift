@@ -44,6 +44,7 @@ package import RedlockCore
     /// The bytes of a skipped string that have not come yet; nil if none is skipped.
     private var bytesToSkip: Int?
     private var bytesSinceReply = 0
+    private var hasReplied = false
 
     package init(expecting content: Content = .answers) {
         self.content = content
@@ -166,20 +167,21 @@ package import RedlockCore
             return nil
         }
         bytesSinceReply = unsafe reader.pointee.len - reader.pointee.pos
+        hasReplied = true
         if let plain = unsafe Plain(object) { return plain.reply }
         defer { unsafe freeReplyObject(object) }
         return unsafe Reply(object.assumingMemoryBound(to: redisReply.self).pointee, content)
     }
 
     /// Skips the incomplete reply if it is one string. Anybody can put a long value into a key, and to read it must not end the
-    /// connection that all locks share.
+    /// connection that all locks share. The first reply of a connection is never such a value.
     private func skipString() -> Bool {
         // Of an incomplete string, hiredis has consumed the `$` alone.
         let unread = unsafe UnsafeRawBufferPointer(
             start: reader.pointee.buf + reader.pointee.pos, count: reader.pointee.len - reader.pointee.pos)
         let head = unsafe [UInt8](unread.prefix(16))
         let digits = head.prefix { $0 != 0x0d }
-        guard unread.count + 1 == bytesSinceReply, head.dropFirst(digits.count).starts(with: [0x0d, 0x0a]),
+        guard hasReplied, unread.count + 1 == bytesSinceReply, head.dropFirst(digits.count).starts(with: [0x0d, 0x0a]),
             let length = Int(String(decoding: digits, as: UTF8.self)), (0...Self.maximumSkippedBytes).contains(length),
             case let rest = digits.count + length + 4 - unread.count, rest > 0, let fresh = unsafe redisReaderCreate()
         else { return false }

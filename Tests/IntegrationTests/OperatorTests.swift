@@ -45,7 +45,7 @@ struct OperatorTests {
         let status = "$R status --timeout 60s --prefix k"
         cluster.onAll("SET", "{k}:fencing", "7")
         try await cluster.expect("$R status $LOOK --prefix ''", exits: 1)
-        cluster.onAll("SET", "a[1]", token)
+        cluster.onAll("SET", "a[1]:fencing", token)
         try await cluster.expect("$R status $LOOK --prefix 'a[1]'")
         let watch = try cluster.start("exec \(status) --watch --interval 100ms")
         for key in ["ka", "kb"] {

@@ -110,6 +110,14 @@ import Testing
         #expect(found == [.integer(7), .tooLong, .integer(8)])
     }
 
+    @Test(
+        "A string is not skipped in an array, or beyond the longest value", arguments: ["*1\r\n$200000", "$536870913"])
+    func notSkipped(head: String) {
+        #expect(throws: ReplyReader.ProtocolError.self) {
+            try read(":7\r\n\(head)\r\n" + String(repeating: "x", count: 70_000))
+        }
+    }
+
     @Test("Replies can arrive byte by byte")
     func byteByByte() throws {
         let reader = ReplyReader()
@@ -177,7 +185,7 @@ import Testing
     /// hiredis accepts any length, and waits for that many bytes. The reader must not wait forever.
     @Test(
         "Reading ends with an error as soon as a reply is larger than allowed",
-        arguments: ["$1000000000\r\n", "*1\r\n$200000\r\n", "$536870913\r\n", "-", "+", "*2\r\n$70000\r\n"])
+        arguments: ["$1000000000\r\n", "$65537\r\n", "-", "+", "*2\r\n$70000\r\n"])
     func largeReply(head: String) throws {
         let reader = ReplyReader()
         try feed(head, to: reader)
