@@ -26,6 +26,8 @@ struct Hold: Sendable {
     var rounds: UInt32 = 0
     /// See ``Input/beginWork(_:)``.
     var hasWorked = false
+    /// What its release leaves; nil for nothing, and before the release.
+    var leaving: OnHeap<Leaving>?
 
     init(_ attempt: Attempt, _ request: AcquireRequest, wonAt: Instant, _ policy: Policy) {
         self.request = request

@@ -29,13 +29,13 @@ struct LockMachine: Sendable {
         /// Nodes that had the key, and deleted it.
         var deleted = NodeSet()
         var failed = NodeSet()
-        /// What the release leaves; nil for nothing. With it, `deleted` has the nodes that keep it.
-        var leaving: OnHeap<Leaving>?
+        /// Whether the release leaves something. Then `deleted` has the nodes that keep it.
+        var isLeaving = false
 
         /// Whether more votes can change nothing that the holder has to know.
         func isOver(_ policy: Policy) -> Bool {
             let isComplete = confirmed.count + failed.count == policy.parameters.nodes
-            guard leaving != nil else { return isComplete || policy.quorum.isMet(by: confirmed) }
+            guard isLeaving else { return isComplete || policy.quorum.isMet(by: confirmed) }
             let isHopeless = policy.quorum.isOutOfReach(without: confirmed.subtracting(deleted))
             return policy.rules.isRemembered(by: deleted, policy.quorum)
                 || isComplete && (isHopeless || !policy.rules.repeatsRemains)
@@ -121,8 +121,8 @@ struct LockMachine: Sendable {
         case .lost(let hold, _):
             let end = releasesAtEnd ? hold.value.validUntil : .distantFuture
             return min(end, changeHold { $0.repairDeadline(isHeld: false, policy) } ?? .distantFuture)
-        case .releasing(_, let releases):
-            return releases.leaving?.value.nextTry ?? .distantFuture
+        case .releasing(let hold, let releases):
+            return releases.isLeaving ? hold.value.leaving?.value.nextTry ?? .distantFuture : .distantFuture
         case .ended:
             return .distantFuture
         }
@@ -575,7 +575,8 @@ extension LockMachine {
     mutating func beginRelease(_ leaving: Leaving? = nil) -> Bool {
         switch state {
         case .held(let hold), .lost(let hold, _):
-            state = .releasing(hold, ReleaseVotes(leaving: leaving.map { OnHeap($0) }))
+            state = .releasing(hold, ReleaseVotes(isLeaving: leaving != nil))
+            if let leaving { changeHold { $0.leaving = OnHeap(leaving) } }
             return true
         case .releasing, .ended:
             return false
@@ -611,7 +612,7 @@ extension LockMachine {
             return outcome
         }
         outcome.wonAt = hold.value.wonAt
-        if releases.leaving != nil {
+        if releases.isLeaving {
             outcome.marked = releases.deleted
             outcome.isMarkedByQuorum = policy.rules.isRemembered(by: releases.deleted, policy.quorum)
         }
@@ -621,14 +622,16 @@ extension LockMachine {
     /// Repeats a release that leaves something, or gives it up. Nodes that refused are asked again too, because the key of a
     /// contender's attempt is there only for a moment.
     private mutating func continueRelease(at moment: borrowing Moment) -> TimerStep? {
-        guard case .releasing(let hold, var releases) = state, let leaving = releases.leaving?.value else { return nil }
+        guard case .releasing(var hold, let releases) = state, let leaving = hold.value.leaving?.value else {
+            return nil
+        }
         guard moment.now < leaving.deadline else {
             state = .ended(nil)
             // A minimum hold that is over needs no node any more.
             let isNeeded = leaving.remains == .marker || moment.now < leaving.expiry
             return .endRelease(ReleaseOutcome(wonAt: hold.value.wonAt, marked: isNeeded ? releases.deleted : nil))
         }
-        releases.leaving?.value.planTry(ttl: request.ttl, at: moment)
+        hold.value.leaving?.value.planTry(ttl: request.ttl, at: moment)
         state = .releasing(hold, releases)
         return .leaveAgain(leaving, releases.failed.union(releases.confirmed).subtracting(releases.deleted))
     }
