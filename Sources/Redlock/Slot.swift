@@ -97,6 +97,9 @@ extension Slot {
         if let skew, !clockSkews.contains(skew) {
             throw RedlockError(.invalidArgument, "the clock skew is \(skew); it must be from zero to 1 hour")
         }
+        guard now >= milliseconds(periods.upperBound) else {
+            throw RedlockError(.invalidArgument, "the clock of this machine shows the year 1970; set it first")
+        }
         guard let around = schedule(now),
             let times = around.startsEarly(at: now, skew: skew.map(milliseconds)) ? schedule(around.next) : around
         else { throw RedlockError(.invalidArgument, "the schedule is never due: its months have no such day") }

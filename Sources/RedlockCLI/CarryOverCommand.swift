@@ -38,7 +38,8 @@ enum CarryOverCommand {
             }
             guard hasSlots else { return try await copy(named, onlooker.redlock, longestTTL) }
 
-            let found = try await onlooker.search(named.count == 1 ? named[0] : [], limit: limit, within: searchTime)
+            let found = try await onlooker.search(
+                named.count == 1 ? named[0] : [], limit: limit, within: searchTime, skipsNumbers: false)
             for line in found.failures { Console.complain("redlock carry-over: \(line)") }
             guard !found.isCut else {
                 return fail("the nodes have more than \(limit) keys; name one resource at a time")
@@ -46,11 +47,9 @@ enum CarryOverCommand {
             guard onlooker.findsAll(on: found.searched, of: [old]) else {
                 return fail("too few of the old nodes could be searched")
             }
-            let names =
-                named
-                + found.names.filter { name in
-                    named.isEmpty || named.contains { name.starts(with: $0 + "@".utf8) }
-                }
+            let names = found.names.filter { name in
+                named.isEmpty || named.contains { name == $0 || name.starts(with: $0 + "@".utf8) }
+            }
             return try await copy(names, onlooker.redlock, longestTTL)
         }
     }

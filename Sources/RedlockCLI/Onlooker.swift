@@ -44,11 +44,14 @@ struct Onlooker {
     }
 
     /// Finds the names of locks that begin with the prefix.
-    func search(_ prefix: [UInt8], limit: Int, within time: Duration) async throws -> KeySearch.Report {
-        try await KeySearch(
+    func search(_ prefix: [UInt8], limit: Int, within time: Duration, skipsNumbers: Bool = true) async throws
+        -> KeySearch.Report
+    {
+        var search = KeySearch(
             keyPrefix: redlock.configuration.keyPrefixBytes, prefix: prefix, limit: limit,
-            stepTimeout: Nanoseconds(redlock.configuration.nodeTimeout), timeLimit: Nanoseconds(time)
-        ).run(on: nodes.addresses)
+            stepTimeout: Nanoseconds(redlock.configuration.nodeTimeout), timeLimit: Nanoseconds(time))
+        search.skipsNumbers = skipsNumbers
+        return try await search.run(on: nodes.addresses)
     }
 
     /// Whether a search of these nodes finds every lock that is held on one of the lists.

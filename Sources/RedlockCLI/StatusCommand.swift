@@ -1,6 +1,8 @@
 import CommandSupport
 import Redlock
+import RedlockCore
 import RedlockDoctor
+import RedlockRedis
 
 /// `redlock status`: reports who holds locks, and for how long.
 enum StatusCommand {
@@ -66,7 +68,7 @@ enum StatusCommand {
         let statuses = try await onlooker.redlock.status(of: found.names.map { Resource(bytes: $0) })
         // A lock may have ended since it was found.
         var view = View(
-            statuses: statuses.filter { $0.state != .free }, remarks: found.failures,
+            statuses: statuses.filter { $0.state != .free && !$0.isFencingNumber }, remarks: found.failures,
             isCertain: onlooker.findsAll(on: found.searched))
         if !view.isCertain { view.remarks.append("too few nodes could be searched, so locks may be missing") }
         if found.isCut {
@@ -120,6 +122,12 @@ extension LockStatus {
         case .split, .reserved: ExitCode.split
         default: ExitCode.unavailable
         }
+    }
+
+    /// Whether the key is a fencing number under the name that earlier versions gave it.
+    fileprivate var isFencingNumber: Bool {
+        resource.description.hasSuffix(Command.numberSuffix)
+            && owner.map { $0.isForeign && Int64($0.token) != nil } == true
     }
 
     /// What `--watch` compares: everything but the time.

@@ -12,6 +12,8 @@ package struct KeySearch: Sendable {
     private let limit: Int
     private let stepTimeout: Nanoseconds
     private let timeLimit: Nanoseconds
+    /// Whether keys that are named like fencing numbers are left out, so that they do not use up the limit.
+    package var skipsNumbers = true
 
     /// - Parameters:
     ///   - keyPrefix: The bytes before a name in its key.
@@ -114,7 +116,8 @@ package struct KeySearch: Sendable {
         let isNumber =
             key.reversed().starts(with: Command.numberSuffix.utf8.reversed()) && key.contains(UInt8(ascii: "}"))
             || key.elementsEqual(Command.floorKey.utf8)
-        return key.starts(with: prefix) && key.count > keyPrefix.count && key.count <= Limits.resourceBytes && !isNumber
+        return key.starts(with: prefix) && key.count > keyPrefix.count && key.count <= Limits.resourceBytes
+            && !(isNumber && skipsNumbers)
     }
 
     private func question(_ cursor: String) -> [[UInt8]] {

@@ -134,7 +134,7 @@ struct JobTests {
     func carryOver() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
         try await old.expect(
-            "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'b\\xff' -- true; $ACQUIRE --ttl 60s c")
+            "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'{b\\xff}:fencing' -- true; $ACQUIRE --ttl 60s c")
         old.onAll("SET", "d", String(repeating: "x", count: 300_000))
         let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R carry-over $LOOK"
         TestNodes(new)[0].refuse(.outOfMemory)
@@ -144,7 +144,7 @@ struct JobTests {
         try await old.expect(carry, saying: "new list: 2")
         #expect(TestNodes(new)[0].keyCount == 2)
         try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
-        try await new.expect("$RUN -n $'b\\xff' -- true", exits: 75)
+        try await new.expect("$RUN -n $'{b\\xff}:fencing' -- true", exits: 75)
         try await old.expect("$R carry-over", exits: 64)
         old.nodes[0].kill()
         try await old.expect(carry, exits: 69, saying: "too few of the old nodes")

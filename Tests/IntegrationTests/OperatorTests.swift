@@ -43,7 +43,7 @@ struct OperatorTests {
     func prefix() async throws {
         let cluster = try await startCluster(nodes: 1)
         let status = "$R status --timeout 60s --prefix k"
-        cluster.onAll("SET", "{k}:fencing", "7")
+        cluster.onAll("MSET", "{k}:fencing", "7", "old:fencing", "7")
         try await cluster.expect("$R status $LOOK --prefix ''", exits: 1)
         cluster.onAll("SET", "a[1]:fencing", token)
         try await cluster.expect("$R status $LOOK --prefix 'a[1]'")

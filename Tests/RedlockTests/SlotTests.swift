@@ -83,6 +83,7 @@ struct SlotTests {
             check("minute of the schedule must be from 0 to 59") { try slot("\(minute) 3 * * *") }
         }
         check("five fields, not 6") { try slot("0 0 3 * * *") }
+        check("1970") { try slot(after: -Self.three, every: 60) }
         check("never due") { try slot("0 3 30 2 *") }
         for period in [0, -5, 367 * 86_400] { check("from 1 second to 366 days") { try slot(after: 0, every: period) } }
         for offset in [-1, 60] { check("less than the period") { try slot(after: 0, every: 60, offset: offset) } }
