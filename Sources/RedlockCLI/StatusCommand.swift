@@ -52,7 +52,7 @@ enum StatusCommand {
         var statuses: [LockStatus]
         /// Lines about what could not be searched or shown.
         var remarks: [String] = []
-        /// Whether no lock can be hidden on nodes that could not be searched.
+        /// Whether no lock can be hidden on nodes that could not be searched, or behind the cut of a list that shows none.
         var isCertain = true
 
         var text: String {
@@ -72,6 +72,7 @@ enum StatusCommand {
             isCertain: onlooker.findsAll(on: found.searched))
         if !view.isCertain { view.remarks.append("too few nodes could be searched, so locks may be missing") }
         if found.isCut {
+            view.isCertain = view.isCertain && view.statuses.contains { $0.state == .held }
             view.remarks.append("the list is cut: more than \(limit) keys have this prefix; give a longer one")
         }
         return view

@@ -146,6 +146,7 @@ struct JobTests {
         try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
         try await new.expect("$RUN -n $'{b\\xff}:fencing' -- true", exits: 75)
         try await old.expect("$R carry-over", exits: 64)
+        try await old.expect("\(carry) ''", exits: 64)
         old.nodes[0].kill()
         try await old.expect(carry, exits: 69, saying: "too few of the old nodes")
     }

@@ -58,6 +58,8 @@ struct OperatorTests {
         cluster.onAll("EVAL", "for i=1000,3500 do redis.call('set','k'..i,ARGV[1]) end", "0", token)
         let lines = try await cluster.expect(status, saying: "k1000 ", "k1999 ", "the list is cut")
         #expect(lines.count == 1_002)
+        cluster.onAll("EVAL", "for i=1,1000 do redis.call('set','k0'..i..':fencing',7) end", "0")
+        try await cluster.expect(status, exits: 69, saying: "the list is cut")
         cluster.onAll("ACL", "SETUSER", "default", "-scan")
         try await cluster.expect(status, exits: 69, saying: "NOPERM", "it is not known")
     }
