@@ -134,7 +134,7 @@ extension Lease {
 extension Redlock {
     /// Makes a lease of a ticket: extends its keys, and returns once a quorum has done so.
     ///
-    /// It waits for nothing but the nodes, at most for the node timeout. If it fails, it releases nothing: nodes that
+    /// It waits for nothing but the nodes, at most for two node timeouts. If it fails, it releases nothing: nodes that
     /// answered have extended their keys, and the ticket may be
     /// tried again until its ttl is over. The ticket's keys are on the nodes of the ``Redlock`` that made it, with its key prefix: use
     /// the same here.

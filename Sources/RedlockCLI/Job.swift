@@ -50,7 +50,7 @@ final class Job {
         let terminalSignal: TerminalSignal?
         /// How the command was ended because the lock was lost; nil if it ran to its end.
         let ending: Ending?
-        /// The signal because of which the work may be incomplete.
+        /// A signal that may have cut the work short.
         let interruption: Int32?
         /// Whether INT or QUIT ended the command: it died of the signal, or ended right after it.
         let wasEndedByUser: Bool

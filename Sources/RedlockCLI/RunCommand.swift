@@ -116,7 +116,7 @@ enum RunCommand {
     ) async -> Outcome {
         let isInterrupted = outcome.ending != nil || outcome.interruption != nil
         let end: WorkEnd = isInterrupted ? .interrupted : outcome.exitCode == 0 ? .succeeded : .failed
-        // It has begun long ago, but only the release depends on that.
+        // Only the release depends on this, so it need not come at the start of the command.
         lease.beginWork(options.terms)
         let isMarking = options.once != nil && end == .succeeded
         let code = isMarking || outcome.ending != nil ? ExitCode.lost : outcome.exitCode

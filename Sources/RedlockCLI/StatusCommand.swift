@@ -52,7 +52,7 @@ enum StatusCommand {
         var statuses: [LockStatus]
         /// Lines about what could not be searched or shown.
         var remarks: [String] = []
-        /// Whether no lock can be hidden on nodes that could not be searched, or behind the cut of a list that shows none.
+        /// False if too few nodes were searched, or if the list is cut and shows no held lock.
         var isCertain = true
 
         var text: String {

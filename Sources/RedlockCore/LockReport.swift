@@ -34,7 +34,7 @@ package struct KeyReport: Hashable, Sendable {
         switch replies.next()! {
         case .text(let text): value = StoredValue([UInt8](text.utf8))
         case .error(let text) where text.utf8.starts(with: "WRONGTYPE".utf8):
-            value = .other([UInt8]("a key that is no string".utf8))
+            value = .other([UInt8]("a key that is not a string".utf8))
         case .null: break
         case let other: throw Failure(other)
         }

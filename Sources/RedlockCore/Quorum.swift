@@ -127,7 +127,7 @@ package struct Quorum: Hashable, Sendable {
     }
 
     /// Whether all nodes but these cannot make a quorum.
-    package func isOutOfReach(without nodes: NodeSet) -> Bool {
+    func isOutOfReach(without nodes: NodeSet) -> Bool {
         !isMet(by: share.nodes.union(other.nodes).subtracting(nodes))
     }
 

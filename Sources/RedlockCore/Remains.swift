@@ -84,7 +84,7 @@ extension Engine {
         return broadcast(command, to: nodes, purpose: .release(locks.lock(in: slot)), &batch).asked
     }
 
-    /// Repeats it on those of the nodes that can answer now. The others are still owed the first try.
+    /// Repeats it on the nodes that can answer now. The others are still owed the first try.
     mutating func leaveAgain(_ leaving: Leaving, on nodes: NodeSet, _ slot: Int, _ batch: inout Batch) {
         guard let token = locks[slot].readAttempt(\.token) else { return }
         let nodes = nodes.filter { sessions[$0].isResponsive }

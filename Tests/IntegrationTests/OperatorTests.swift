@@ -21,7 +21,8 @@ struct OperatorTests {
         for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
         cluster.onAll("HSET", "k7", "a", "b")
         let lines = try await cluster.expect(
-            "$R status $LOOK --prefix k; $R status $LOOK k3", saying: "k5        unclear", "k6        held", "no string"
+            "$R status $LOOK --prefix k; $R status $LOOK k3", saying: "k5        unclear", "k6        held",
+            "not a string"
         )
         #expect(lines.count == values.count + 6 && lines.allSatisfy { $0.utf8.count < 300 && !$0.contains("\u{1b}") })
         try await cluster.expect("$R status $LOOK --json k3", saying: #""holder":"x\nforged\t\u202e""#)
