@@ -264,7 +264,7 @@ extension Redlock.Configuration {
     ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if the name is empty, the key is too long, or it is not one
     ///   resource.
-    func key(of resource: Resource) throws(RedlockError) -> [UInt8] {
+    package func key(of resource: Resource) throws(RedlockError) -> [UInt8] {
         guard !resource.isSeveral else {
             throw RedlockError(.invalidArgument, "several resources are named here; name one", resource: resource)
         }

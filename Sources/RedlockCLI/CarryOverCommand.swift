@@ -31,9 +31,7 @@ enum CarryOverCommand {
                 throw UsageError("give the old list of nodes, '|', and the new one")
             }
             let named = arguments.operands
-            guard named.allSatisfy({ (1...Limits.resourceBytes).contains($0.count) }) else {
-                throw UsageError("the name of a resource must have 1 to \(Limits.resourceBytes) bytes")
-            }
+            for name in named { _ = try onlooker.redlock.configuration.key(of: Resource(bytes: name)) }
             // Only Redis nodes have slots, and only they can be searched.
             let hasSlots = onlooker.findsAll(on: old.filter { onlooker.nodes.addresses[$0].store == .redis }, of: [old])
             guard hasSlots || !named.isEmpty else {

@@ -17,8 +17,8 @@ enum StatusCommand {
         notes: """
             It changes nothing, and needs the right to read the keys.
             What the states mean, and `redlock break`: docs/holders.md.
-            exit: 0 held, 1 free, 2 split or reserved, 69 too few nodes answer,
-              64 wrong arguments; of several resources, the highest code
+            exit: 0 held, 1 free, 2 split or reserved, 64 wrong arguments, 69 too few
+              nodes answer, or a cut list shows no held lock; of several, the highest code
             example: redlock status --node redis://a nightly-report
             """,
         run: { try await run($0) })

@@ -147,8 +147,20 @@ struct JobTests {
         try await new.expect("$RUN -n $'{b\\xff}:fencing' -- true", exits: 75)
         try await old.expect("$R carry-over", exits: 64)
         try await old.expect("\(carry) ''", exits: 64)
+        try await old.expect("\(carry) --key-prefix p $(printf %01024d 0)", exits: 64, saying: "1025 bytes")
         old.nodes[0].kill()
         try await old.expect(carry, exits: 69, saying: "too few of the old nodes")
+    }
+
+    @Test("carry-over copies more slots than one of its steps takes")
+    func carryOverInSteps() async throws {
+        let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
+        try await old.expect("$RUN --once 2026-12-01 a -- true")
+        old.onAll(
+            "EVAL", "local slot=redis.call('keys','a@*')[1] for i=1,200 do redis.call('copy',slot,i..slot) end", "0")
+        try await old.expect(
+            "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R carry-over $LOOK", saying: "new list: 201")
+        #expect(TestNodes(new)[0].keyCount == 201)
     }
 
     @Test("The crontab of the documentation works in cron's environment, in the time zone of TZ")
