@@ -99,7 +99,8 @@ func writeBlocking(_ bytes: [UInt8], to descriptor: Int32) -> WriteOutcome {
             // Another process that shares the descriptor made it non-blocking.
             var entry = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
             _ = unsafe poll(&entry, 1, -1)
-        case EPIPE: return .unread
+        // A socket is reset if its reader leaves bytes unread.
+        case EPIPE, ECONNRESET: return .unread
         case let number: return .failed(number)
         }
     }

@@ -1,3 +1,4 @@
+import CProcess
 import CommandSupport
 import Glibc
 
@@ -23,16 +24,6 @@ enum Ending {
     /// Ends this process by a signal.
     static func end(of number: Int32) -> Never {
         Console.flush()
-        // SIGQUIT asks for a core dump of the command, not of this program.
-        var none = rlimit(rlim_cur: 0, rlim_max: 0)
-        _ = unsafe setrlimit(__rlimit_resource_t(UInt32(RLIMIT_CORE.rawValue)), &none)
-        signal(number, SIG_DFL)
-        raise(number)
-        var one = sigset_t()
-        unsafe sigemptyset(&one)
-        unsafe sigaddset(&one, number)
-        unsafe pthread_sigmask(SIG_UNBLOCK, &one, nil)
-        // Process 1 of a container does not die of signals.
-        exit(ExitCode.signal(number))
+        cprocess_die_of(number)
     }
 }

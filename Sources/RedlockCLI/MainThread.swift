@@ -41,7 +41,7 @@ struct ReceivedSignal: Sendable {
 
 /// The loop of the main thread: signals, time, and the jobs of ``MainThread``.
 ///
-/// All threads block the signals, so no handler ever interrupts other code. Other threads wake the loop by a SIGCHLD
+/// All threads block the signals, except during a write that is not queued. Other threads wake the loop by a SIGCHLD
 /// to this thread. After each signal the loop checks everything.
 final class MainLoop: SerialExecutor, TaskExecutor {
     typealias SignalHandler = @MainThread @Sendable (ReceivedSignal) -> Void

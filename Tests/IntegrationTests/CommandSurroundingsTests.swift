@@ -79,15 +79,45 @@ struct CommandSurroundingsTests {
     }
 
     @Test(
-        "A signal ends redlock as usual while its output is not read",
-        arguments: ["help", "no-such-thing"])
-    func blockedOutput(_ word: String) async throws {
+        "A signal during a write gives the same exit code as at any other time",
+        arguments: ["help", "no-such-thing"], [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM])
+    func blockedOutput(_ word: String, _ signal: Int32) async throws {
         let output = try UnreadOutput()
+        let program = try await startBlocked([Programs.redlock, word], output)
+        program.signal(signal)
+        #expect(await onOwnThread { program.wait() } == .exited(128 + signal))
+        output.leave()
+    }
+
+    @Test("A write goes on after a change of the window's size, and after a signal that was ignored or blocked")
+    func harmlessSignals() async throws {
+        let output = try UnreadOutput()
+        let program = try await startBlocked(
+            ["env", "--ignore-signal=HUP", "--block-signal=INT", Programs.redlock, "help"], output)
+        for signal in [SIGWINCH, SIGHUP, SIGINT] { program.signal(signal) }
+        output.leave()
+        #expect(await onOwnThread { program.wait() } == .exited(0))
+    }
+
+    @Test("Ctrl-C during a write ends the script too", .enabled(if: Terminal.isAvailable, "there are no terminals"))
+    func interruptedWrite() async throws {
+        // The output is longer than a pipe holds, and the reader takes one byte of it.
+        let terminal = try Terminal(
+            running: """
+                \(Programs.redlock) status --node redis://127.0.0.1:1 $(seq -f %01000g 200) \
+                    > >(head -c 1; echo ready; exec sleep 600); echo went on
+                """)
+        _ = await terminal.read { $0.contains("ready") }
+        terminal.type("\u{3}")
+        #expect(await terminal.status() == .signalled(SIGINT))
+    }
+
+    /// Starts a program, and returns when it waits for a reader of the output.
+    private func startBlocked(_ words: [String], _ output: UnreadOutput) async throws -> ChildProcess {
         output.fill()
-        let program = try ChildProcess([Programs.redlock, word], output: output.end, errors: output.end)
+        let program = try ChildProcess(["env", "--default-signal"] + words, output: output.end, errors: output.end)
         try await eventually("it waits for a reader") { program.isBlocked }
-        program.signal(SIGTERM)
-        #expect(await onOwnThread { program.wait() } == .signalled(SIGTERM))
+        return program
     }
 
     @Test("A failed write to standard output is an error")

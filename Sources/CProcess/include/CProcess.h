@@ -51,6 +51,12 @@ void cprocess_untether(struct cprocess_tether tether);
 // The signals that this thread blocks, and those that this process ignores. All other signals are in `defaults`.
 void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults);
 
+// Ends this process by a signal, without a core dump.
+__attribute__((noreturn)) void cprocess_die_of(int number);
+
+// Installs a handler that ends this process: by the signal if the kernel sent it, otherwise with the exit code 128 + n.
+void cprocess_end_on(int number);
+
 // Members of siginfo_t that are macros: whether the kernel sent a signal, as it does for the keys of a terminal, and
 // the process that sent it or that waitid reported, 0 for none.
 int cprocess_is_from_kernel(const siginfo_t *signal);
