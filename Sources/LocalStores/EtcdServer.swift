@@ -51,11 +51,15 @@ package final class EtcdServer: LocalServer {
                     "--initial-cluster=\(cluster)",
                 ])
         }
-        // A member answers when a majority runs.
+        // A member answers when a majority runs, so each needs a thread, also on one processor.
         let failure = Locked<(any Error)?>(nil)
-        DispatchQueue.concurrentPerform(iterations: count) { index in
-            do { try members[index].launch() } catch { failure.withLock { $0 = error } }
+        let launches = DispatchGroup()
+        for member in members {
+            DispatchQueue(label: member.name).async(group: launches) {
+                do { try member.launch() } catch { failure.withLock { $0 = error } }
+            }
         }
+        launches.wait()
         if let error = failure.withLock({ $0 }) { throw error }
         return members
     }

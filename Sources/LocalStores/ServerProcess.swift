@@ -18,8 +18,8 @@ package final class ServerProcess: Sendable {
     /// Words before a command that make it run as another user if this process is root's, which the servers refuse.
     package static let launcher =
         getuid() == 0 ? ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] : []
-    /// How long a server may take to answer, in microseconds.
-    private static let startLimit = 30_000_000
+    /// How long a server may take to answer.
+    private static let startLimit = Duration.seconds(90)
 
     package let port: UInt16
     package let folder: String
@@ -58,7 +58,8 @@ package final class ServerProcess: Sendable {
     package func start(_ command: [String], answers: () -> Bool) throws {
         let log = unsafe open("\(folder)/log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o666)
         defer { close(log) }
-        for _ in 0..<Self.startLimit / 10_000 {
+        let deadline = ContinuousClock.now + Self.startLimit
+        while ContinuousClock.now < deadline {
             // After a crash, a server may refuse to start until all processes of the last one are gone.
             let isRunning = process.withLock { $0?.poll() == nil && $0 != nil }
             if isRunning {
