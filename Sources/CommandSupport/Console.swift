@@ -105,17 +105,22 @@ extension Console {
         for queue in queues.withLock({ Array($0.values) }) { queue.flush(atMost: flushLimit) }
     }
 
-    /// The `errno` of the first failed write that was not queued; nil if none failed. A reader that left is no
-    /// failure.
-    package static var writeFailure: Int32? { failure.withLock { $0 } }
+    /// The `errno` of the first failed write to standard output; nil if none failed. A reader that left is no failure.
+    package static var writeFailure: Int32? { if case .failed(let number) = outputProblem { number } else { nil } }
 
-    private static let failure = Locked<Int32?>(nil)
-
-    /// Whether output on this stream can be read: false for a pipe whose reader has left.
-    package static func isRead(_ stream: Stream) -> Bool {
-        var entry = pollfd(fd: stream.descriptor, events: 0, revents: 0)
+    /// Whether standard output still reaches somebody: no write has failed, and its reader has not left.
+    package static var isOutputRead: Bool {
+        guard outputProblem == nil else { return false }
+        var entry = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
         return unsafe poll(&entry, 1, 0) < 1 || entry.revents & Int16(POLLERR | POLLHUP) == 0
     }
+
+    private static var outputProblem: WriteProblem? {
+        directProblem.withLock { $0 } ?? queues.withLock { $0[.output] }?.problem
+    }
+
+    /// The first problem of a write to standard output that was not queued.
+    private static let directProblem = Locked<WriteProblem?>(nil)
 
     private static func write(_ text: String, to stream: Stream, isLast: Bool = false) {
         writeRaw(shown(text), to: stream, isLast: isLast)
@@ -128,9 +133,9 @@ extension Console {
         }
         var before = sigset_t()
         if var signals = interrupting.withLock({ $0 }) { unsafe pthread_sigmask(SIG_UNBLOCK, &signals, &before) }
-        let outcome = writeBlocking([UInt8](text.utf8), to: stream.descriptor)
+        let problem = writeBlocking([UInt8](text.utf8), to: stream.descriptor)
         if interrupting.withLock({ $0 != nil }) { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
-        if case .failed(let number) = outcome { failure.withLock { $0 = $0 ?? number } }
+        if stream == .output { directProblem.withLock { $0 = $0 ?? problem } }
     }
 }
 

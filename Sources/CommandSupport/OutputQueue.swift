@@ -16,6 +16,7 @@ final class OutputQueue: Sendable {
         var dropped = 0
         /// The number of bytes that the writer has taken and not yet written.
         var beingWritten = 0
+        var problem: WriteProblem?
     }
 
     private let descriptor: Int32
@@ -31,6 +32,9 @@ final class OutputQueue: Sendable {
         self.droppedLine = droppedLine
         try startThread { [self] in writeForever() }
     }
+
+    /// The problem of the first write that had one.
+    var problem: WriteProblem? { state.update { $0.problem } }
 
     /// Adds text that ends with a line break.
     ///
@@ -62,7 +66,6 @@ final class OutputQueue: Sendable {
     }
 
     private func writeForever() {
-        var hasReader = true
         while true {
             let bytes = state.wait { state in
                 guard !state.waiting.isEmpty else { return nil as [UInt8]? }
@@ -70,14 +73,16 @@ final class OutputQueue: Sendable {
                 state.beingWritten = state.waiting.count
                 return state.waiting
             }
-            if hasReader { hasReader = writeBlocking(bytes ?? [], to: descriptor) != .unread }
-            state.update { $0.beingWritten = 0 }
+            let latest = problem == .unread ? nil : writeBlocking(bytes ?? [], to: descriptor)
+            state.update { state in
+                state.beingWritten = 0
+                state.problem = state.problem ?? latest
+            }
         }
     }
 }
 
-enum WriteOutcome: Hashable {
-    case written
+enum WriteProblem: Hashable {
     /// The reader has left.
     case unread
     /// The rest was not written because of this `errno`, such as a full disk.
@@ -85,7 +90,7 @@ enum WriteOutcome: Hashable {
 }
 
 /// Writes all bytes, however long that takes.
-func writeBlocking(_ bytes: [UInt8], to descriptor: Int32) -> WriteOutcome {
+func writeBlocking(_ bytes: [UInt8], to descriptor: Int32) -> WriteProblem? {
     var rest = bytes[...]
     while !rest.isEmpty {
         let count = unsafe rest.withUnsafeBytes { unsafe write(descriptor, $0.baseAddress, $0.count) }
@@ -104,5 +109,5 @@ func writeBlocking(_ bytes: [UInt8], to descriptor: Int32) -> WriteOutcome {
         case let number: return .failed(number)
         }
     }
-    return .written
+    return nil
 }

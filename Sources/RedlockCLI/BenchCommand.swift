@@ -14,9 +14,11 @@ enum BenchCommand {
             Results and method: docs/performance.md
             exit: 0 done, 64 wrong arguments, 69 no nodes
             """,
-        run: { await run(try BenchArguments($0)) })
+        run: { try await run(BenchArguments($0)) })
 
-    private static func run(_ command: BenchArguments) async -> Int32 {
+    private static func run(_ command: BenchArguments) async throws -> Int32 {
+        // A thread that waits for a stopped terminal cannot be cancelled.
+        try Console.queue(.errors) { "redlock bench: \($0) lines were dropped" }
         let interruption = Locked<ReceivedSignal?>(nil)
         // Run on the threads of the pool, because the bench measures callers on them.
         let work = Task.detached {
@@ -29,7 +31,8 @@ enum BenchCommand {
                 return interruption == nil
             }
             // The bench's servers end with this process, however it ends.
-            guard isFirst, signal.number != SIGTSTP else { Ending.end(by: signal) }
+            guard isFirst else { Ending.end(by: signal) }
+            // Also after Ctrl-Z, because a stop would spoil the figures.
             work.cancel()
         }
         let outcome = await work.result
@@ -40,6 +43,7 @@ enum BenchCommand {
         }
         switch outcome {
         case .success(let report):
+            Console.flush()
             Console.say(command.asJSON ? report.json : report.table)
             return 0
         case .failure(let error):

@@ -37,7 +37,7 @@ enum DoctorCommand {
         // The queue keeps the examinations going, and their times right, while the terminal is stopped.
         try Console.queue(.output) { "\(Timestamp.now) \($0) lines were dropped: the output was not read" }
         var last: Diagnosis?
-        while Console.isRead(.output) {
+        while Console.isOutputRead {
             let next = ContinuousClock.now + interval
             let diagnosis = try await examine(command)
             if command.asJSON {

@@ -320,6 +320,9 @@ extension Job {
 // MARK: - Signals
 
 extension Job {
+    /// Whether the command itself runs, so that it decides what a signal means.
+    var isRunning: Bool { runningChild != nil }
+
     /// Handles a signal that this program received.
     ///
     /// - Returns: False if the signal ends the wait for the lock.

@@ -88,7 +88,7 @@ final class MainLoop: SerialExecutor, TaskExecutor {
     /// Handles the signals that have come and wait. Call it before a decision that depends on whether there was one.
     @MainThread
     func takePendingSignals() {
-        guard let handler = state.withLock({ $0.handler }) else { return }
+        guard let handler = state.withLock({ $0.handler }) else { return heedPendingSignal() }
         deliver(to: handler)
         while let signal = nextSignal(of: RedlockCommand.start.ending, until: .now) { handler(signal) }
     }

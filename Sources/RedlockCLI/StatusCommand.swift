@@ -91,7 +91,7 @@ enum StatusCommand {
         _ redlock: Redlock, every interval: Duration, asJSON: Bool, _ look: () async throws -> View
     ) async throws {
         var last = View(statuses: [])
-        while Console.isRead(.output), Console.writeFailure == nil {
+        while Console.isOutputRead {
             let next = ContinuousClock.now + interval
             let view = try await look()
             if Console.outputIsScreen, !asJSON {

@@ -66,8 +66,8 @@ struct BenchCommandTests {
         #expect(outcome.status == .exited(69), "\(outcome.lines)")
     }
 
-    @Test("An interrupted run exits with 130 and leaves no server")
-    func interrupted() async throws {
+    @Test("An interrupted run exits with 128 + n and leaves no server", arguments: [SIGINT, SIGTSTP])
+    func interrupted(by signal: Int32) async throws {
         let conversation = try Conversation(
             [Programs.redlock, "bench", "--local", "--rounds", "100", "--time", "1s", "--case", "hung"])
         // On its own thread: while the shared pool is busy, the bench could finish first.
@@ -80,14 +80,26 @@ struct BenchCommandTests {
                 usleep(10_000)
             }
             let children = children(of: id)
-            conversation.process.signal(SIGINT)
+            conversation.process.signal(signal)
             return children
         }
         #expect(started.count >= 6)
         let outcome = await conversation.finish()
-        #expect(outcome.status == .exited(130), "\(outcome.lines)")
+        #expect(outcome.status == .exited(128 + signal), "\(outcome.lines)")
         #expect(outcome.lines.last?.contains("interrupted") == true)
         try await eventually("no server is left") { started.allSatisfy { kill($0, 0) != 0 } }
+    }
+
+    @Test("TERM ends a run whose terminal is stopped", .enabled(if: Terminal.isAvailable, "there are no terminals"))
+    func stoppedTerminal() async throws {
+        let terminal = try Terminal(
+            running: """
+                timeout --foreground -k 30 600 \(Programs.redlock) bench --local --rounds 100 --case healthy &
+                read line; kill $!; wait $! 2>/dev/null
+                """)
+        _ = await terminal.read { $0.contains("round") }
+        terminal.type("\u{13}\n")
+        #expect(await terminal.status() == .exited(143))
     }
 }
 

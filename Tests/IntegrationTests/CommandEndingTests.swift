@@ -189,6 +189,23 @@ struct CommandEndingTests {
     }
 
     @Test(
+        "Ctrl-C after the end of the command ends the script, and the lock is released",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: [true, false])
+    func lateInterrupt(hasWorker: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        // Either a worker or the node delays the release.
+        let work = hasWorker ? "sleep 600 &" : "redis-cli -u \(cluster.urls[0]) client pause 600000 write"
+        let command = words(cluster, ["-v", "r", "--", "sh", "-c", work])
+        let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); echo went on")
+        _ = await terminal.read { $0.contains("command ended") }
+        terminal.type("\u{3}")
+        _ = await terminal.read { $0.contains("^C") }
+        cluster.onAll("CLIENT", "UNPAUSE")
+        #expect(await terminal.status() == .signalled(SIGINT))
+        #expect(!cluster.hasKey("r"))
+    }
+
+    @Test(
         "A command that handles Ctrl-C continues, and so does the script",
         .enabled(if: Terminal.isAvailable, "there are no terminals"))
     func interruptTaken() async throws {

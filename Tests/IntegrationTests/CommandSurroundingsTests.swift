@@ -120,9 +120,23 @@ struct CommandSurroundingsTests {
         return program
     }
 
-    @Test("A failed write to standard output is an error")
-    func fullDisk() async throws {
-        let outcome = try await Programs.run(["sh", "-c", #""$0" help >/dev/full"#, Programs.redlock])
+    @Test("--watch ends if its reader shuts the socket down", arguments: [["doctor"], ["status", "r"]])
+    func readerShutsDown(_ words: [String]) async throws {
+        let (end, reader) = try socketPair()
+        defer { for descriptor in [end, reader] { close(descriptor) } }
+        shutdown(reader, Int32(SHUT_RD))
+        let program = try ChildProcess(
+            ["timeout", "30", Programs.redlock] + words + ["--watch", "--node", "redis://127.0.0.1:1"], output: end)
+        #expect(await onOwnThread { program.wait() } == .exited(0))
+    }
+
+    @Test(
+        "A failed write to standard output is an error",
+        arguments: ["help", "doctor", "doctor --watch", "status r", "status --watch r"])
+    func fullDisk(_ words: String) async throws {
+        let outcome = try await Programs.run([
+            "sh", "-c", #"REDLOCK_NODES=redis://127.0.0.1:1 timeout 30 "$0" \#(words) >/dev/full"#, Programs.redlock,
+        ])
         #expect(outcome.status == .exited(74))
         #expect(outcome.lines == ["redlock: its output cannot be written: No space left on device"])
     }
@@ -319,7 +333,12 @@ struct CommandSurroundingsTests {
 extension ChildProcess {
     /// Whether it is blocked in the kernel, in a write.
     fileprivate var isBlocked: Bool {
-        // The kernel names the current system call only while the process is blocked; 1 is write.
-        (Folder.text(of: "/proc/\(id)/syscall") ?? "").hasPrefix("1 ")
+        #if arch(x86_64)
+        let write = 1
+        #else
+        let write = 64
+        #endif
+        // The kernel names the current system call only while the process is blocked.
+        return (Folder.text(of: "/proc/\(id)/syscall") ?? "").hasPrefix("\(write) ")
     }
 }
