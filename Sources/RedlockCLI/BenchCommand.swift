@@ -12,7 +12,8 @@ enum BenchCommand {
             Without nodes, it starts five servers and stops them at the end.
             On your nodes, its keys begin with redlock-bench: and are released.
             Results and method: docs/performance.md
-            exit: 0 done, 64 wrong arguments, 69 no nodes
+            exit: 0 done, 64 wrong arguments, 69 no nodes, 71 system error, 74 output
+              failed, 128 + n interrupted by signal n, also by Ctrl-Z
             """,
         run: { try await run(BenchArguments($0)) })
 

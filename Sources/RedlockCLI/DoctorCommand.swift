@@ -48,7 +48,7 @@ enum DoctorCommand {
                 for line in diagnosis.news(since: last) { Console.say("\(Timestamp.now) \(line)") }
             }
             last = diagnosis
-            await MainThread.sleep(until: next)
+            await MainThread.sleepWhileOutputIsRead(until: next)
         }
     }
 }

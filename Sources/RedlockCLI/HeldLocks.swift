@@ -26,6 +26,8 @@ struct HeldLocks: Sendable {
     /// The number of outer processes.
     var depth: Int { Set(entries.map { $0.prefix { $0 != " " } }).count }
 
+    func hasHolder(_ process: pid_t) -> Bool { entries.contains { $0.hasPrefix("\(process) ") } }
+
     /// The environment variable for the command, as `NAME=value`.
     var variable: [UInt8] { [UInt8]("\(Self.name)=\(entries.joined(separator: ";"))".utf8) }
 

@@ -46,21 +46,12 @@ final class Job {
     struct Outcome: Sendable {
         /// The command's exit code, as a shell would report it.
         let exitCode: Int32
-        /// The signal of a terminal key that killed the command. This program then dies of the same signal.
-        let terminalSignal: TerminalSignal?
         /// How the command was ended because the lock was lost; nil if it ran to its end.
         let ending: Ending?
         /// A signal that may have cut the work short.
         let interruption: Int32?
         /// Whether INT or QUIT ended the command: it died of the signal, or ended right after it.
         let wasEndedByUser: Bool
-    }
-
-    struct TerminalSignal: Sendable {
-        let number: Int32
-        /// Whether only the command's group got the signal, because it had the terminal in place of this program's
-        /// group.
-        let missedThisGroup: Bool
     }
 
     /// The attempt to end the command because the lock is lost.
@@ -209,6 +200,7 @@ extension Job {
         if status == .unknown {
             log.warning("the command has ended, and its exit code is not known", "exitCodeUnknown")
         }
+        if let terminalSignal { TerminalKey.unhandled = terminalSignal }
         log.commandEnded(exitCode: code)
         let end = ContinuousClock.now
         func wasEnded(by number: Int32) -> Bool {
@@ -224,15 +216,15 @@ extension Job {
         MainLoop.shared.takePendingSignals()
         state = .over
         return Outcome(
-            exitCode: code, terminalSignal: terminalSignal, ending: ending, interruption: requests.keys.max(),
+            exitCode: code, ending: ending, interruption: requests.keys.max(),
             wasEndedByUser: wasEndedByUser
         )
     }
 
-    private func terminalSignal(that ended: ChildProcess.Status, _ child: ChildProcess) -> TerminalSignal? {
+    private func terminalSignal(that ended: ChildProcess.Status, _ child: ChildProcess) -> TerminalKey? {
         guard case .signalled(let number) = ended, number == SIGINT || number == SIGQUIT else { return nil }
-        if terminal.belongs(to: child.id) { return TerminalSignal(number: number, missedThisGroup: true) }
-        return terminalSignal == number ? TerminalSignal(number: number, missedThisGroup: false) : nil
+        if terminal.belongs(to: child.id) { return TerminalKey(number: number, missedThisGroup: true) }
+        return terminalSignal == number ? TerminalKey(number: number, missedThisGroup: false) : nil
     }
 }
 
@@ -320,9 +312,6 @@ extension Job {
 // MARK: - Signals
 
 extension Job {
-    /// Whether the command itself runs, so that it decides what a signal means.
-    var isRunning: Bool { runningChild != nil }
-
     /// Handles a signal that this program received.
     ///
     /// - Returns: False if the signal ends the wait for the lock.
@@ -336,6 +325,13 @@ extension Job {
     }
 
     private func forward(_ signal: ReceivedSignal) -> Bool {
+        if signal.isKey {
+            // The kernel delivers these signals before the SIGCHLD of a command that has just ended.
+            childChanged()
+            if runningChild == nil, TerminalKey.unhandled == nil {
+                TerminalKey.unhandled = TerminalKey(number: signal.number, missedThisGroup: false)
+            }
+        }
         switch state {
         case .waiting:
             guard signal.number != SIGWINCH else { return true }
@@ -350,7 +346,7 @@ extension Job {
                 runningChild == nil ? signal.number != SIGWINCH : Self.requestsToEnd.contains(signal.number)
             if mayInterrupt { requests[signal.number] = .now }
             if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateRest(of: child) }
-            if signal.isFromTerminal, signal.number != SIGWINCH { terminalSignal = signal.number }
+            if signal.isKey { terminalSignal = signal.number }
             do throws(ChildProcess.SignalFailure) {
                 try child.signalGroup(signal.number)
                 // A stopped command handles the signal only after it continues.

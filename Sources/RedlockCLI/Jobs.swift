@@ -28,9 +28,6 @@ final class Jobs {
     func take(_ signal: ReceivedSignal) -> Bool {
         let endsProgram = endsProgram(signal)
         isToEnd = isToEnd || endsProgram
-        if endsProgram, signal.isFromTerminal, signal.number != SIGHUP, !current.isRunning {
-            Ending.unansweredKey = signal.number
-        }
         // A service that stands by is asked to reload, or to reopen its log.
         let isForCommand = [SIGHUP, SIGUSR1, SIGUSR2, SIGALRM].contains(signal.number) && !endsProgram
         if settings.rest == .ended, isForCommand, !current.hasStarted { return true }

@@ -172,7 +172,6 @@ extension RunCommand {
     ) -> Int32 {
         switch outcome {
         case .done(let outcome):
-            if let signal = outcome.terminalSignal { end(of: signal) }
             // An outer `redlock run` takes the exit code 0 for its slot's success.
             let isForSlot = unsafe options.once != nil || getenv(slotVariable) != nil
             guard isForSlot, outcome.exitCode == 0, let signal = outcome.interruption else {
@@ -211,14 +210,6 @@ extension RunCommand {
             default: return ExitCode.system
             }
         }
-    }
-
-    /// Ends this program by the signal of a terminal key that ended the command. The key is meant to end everything
-    /// that the terminal started, such as a script in a loop or the rest of a pipeline.
-    private static func end(of signal: Job.TerminalSignal) -> Never {
-        // This process still blocks the signal, so `kill` does not end it yet.
-        if signal.missedThisGroup { kill(0, signal.number) }
-        Ending.end(of: signal.number)
     }
 
     private static func hint(for outcome: Job.Outcome) -> String {

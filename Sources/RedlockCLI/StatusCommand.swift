@@ -110,7 +110,7 @@ enum StatusCommand {
                 }
             }
             last = view
-            await MainThread.sleep(until: next)
+            await MainThread.sleepWhileOutputIsRead(until: next)
         }
     }
 }

@@ -189,13 +189,15 @@ struct CommandEndingTests {
     }
 
     @Test(
-        "Ctrl-C after the end of the command ends the script, and the lock is released",
-        .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: [true, false])
-    func lateInterrupt(hasWorker: Bool) async throws {
+        "Ctrl-C after the end of the command ends the script after the release, also through an outer run",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"),
+        arguments: [(true, false), (false, false), (true, true)])
+    func lateInterrupt(hasWorker: Bool, isNested: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
         // Either a worker or the node delays the release.
         let work = hasWorker ? "sleep 600 &" : "redis-cli -u \(cluster.urls[0]) client pause 600000 write"
-        let command = words(cluster, ["-v", "r", "--", "sh", "-c", work])
+        let outer = isNested ? words(cluster, ["outer", "--"]) : []
+        let command = outer + words(cluster, ["-v", "r", "--", "sh", "-c", work])
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); echo went on")
         _ = await terminal.read { $0.contains("command ended") }
         terminal.type("\u{3}")
@@ -203,6 +205,25 @@ struct CommandEndingTests {
         cluster.onAll("CLIENT", "UNPAUSE")
         #expect(await terminal.status() == .signalled(SIGINT))
         #expect(!cluster.hasKey("r"))
+    }
+
+    @Test(
+        "Ctrl-C ends the script after a loss, and if the end of the command is not noticed yet",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: [true, false])
+    func interruptAtTheEnd(isLost: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let work =
+            isLost
+            ? "trap 'echo ready' TERM; redis-cli -u \(cluster.urls[0]) set r x; while :; do sleep 0.1; done"
+            : "kill -STOP $PPID; echo $PPID $$ ready"
+        let command = words(cluster, ["--ttl", isLost ? "3s" : "60s", "--grace", "60s", "r", "--", "sh", "-c", work])
+        let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); echo went on")
+        let ids = await terminal.read { $0.contains("ready") }.split(separator: " ").compactMap { pid_t($0) }
+        if !isLost { try await eventually("the command has ended") { hasEnded(ids[1]) } }
+        terminal.type("\u{3}")
+        _ = await terminal.read { $0.contains("^C") }
+        if !isLost { kill(ids[0], SIGCONT) }
+        #expect(await terminal.status() == .signalled(SIGINT))
     }
 
     @Test(

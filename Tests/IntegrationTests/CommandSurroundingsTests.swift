@@ -132,7 +132,7 @@ struct CommandSurroundingsTests {
 
     @Test(
         "A failed write to standard output is an error",
-        arguments: ["help", "doctor", "doctor --watch", "status r", "status --watch r"])
+        arguments: ["help", "doctor", "doctor --watch --interval 1h", "status r", "status --watch --interval 1h r"])
     func fullDisk(_ words: String) async throws {
         let outcome = try await Programs.run([
             "sh", "-c", #"REDLOCK_NODES=redis://127.0.0.1:1 timeout 30 "$0" \#(words) >/dev/full"#, Programs.redlock,

@@ -1,0 +1,26 @@
+import CProcess
+import Glibc
+
+/// Ctrl-C or Ctrl-\. The key is meant to end everything that the terminal started, such as a script in a loop.
+struct TerminalKey: Sendable {
+    /// The key that killed the command, or came while no command ran. The program dies of it at its end, because a shell
+    /// takes any exit code for a sign that the key was handled, and goes on with its script.
+    @MainThread static var unhandled: TerminalKey?
+
+    let number: Int32
+    /// Whether only the command's group got the signal, because it had the terminal in place of this program's group.
+    let missedThisGroup: Bool
+
+    func endProgram() -> Never {
+        // This process still blocks the signal, so `kill` does not end it yet.
+        if missedThisGroup { kill(0, number) }
+        cprocess_die_of(number)
+    }
+}
+
+extension ReceivedSignal {
+    /// Whether it is a ``TerminalKey``, or may be one that an outer `redlock run` passed on.
+    var isKey: Bool {
+        [SIGINT, SIGQUIT].contains(number) && (isFromTerminal || HeldLocks.inherited.hasHolder(sender))
+    }
+}
