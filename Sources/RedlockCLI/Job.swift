@@ -200,7 +200,7 @@ extension Job {
         if status == .unknown {
             log.warning("the command has ended, and its exit code is not known", "exitCodeUnknown")
         }
-        if let terminalSignal { TerminalKey.unhandled = terminalSignal }
+        if let terminalSignal, !mayHaveCaused(terminalSignal) { TerminalKey.unhandled = terminalSignal }
         log.commandEnded(exitCode: code)
         let end = ContinuousClock.now
         func wasEnded(by number: Int32) -> Bool {
@@ -219,6 +219,12 @@ extension Job {
             exitCode: code, ending: ending, interruption: requests.keys.max(),
             wasEndedByUser: wasEndedByUser
         )
+    }
+
+    /// Whether a signal of this program, and no key, may have killed the command. Some commands turn TERM into INT.
+    private func mayHaveCaused(_ key: TerminalKey) -> Bool {
+        let wasSentByProcess = requests[key.number] != nil && terminalSignal != key.number
+        return key.missedThisGroup && (wasSentByProcess || ending != nil || requests[SIGTERM] != nil)
     }
 
     private func terminalSignal(that ended: ChildProcess.Status, _ child: ChildProcess) -> TerminalKey? {

@@ -39,7 +39,7 @@ final class Jobs {
         let isIdle = !current.hasStarted || current.isOver
         return switch signal.number {
         case SIGTERM: true
-        case SIGINT: isIdle || signal.isFromTerminal
+        case SIGINT: isIdle || signal.isKey
         case SIGQUIT: isIdle
         case SIGHUP: signal.isFromTerminal || terminal.hasHungUp && shells.contains(signal.sender)
         default: false

@@ -227,6 +227,52 @@ struct CommandEndingTests {
     }
 
     @Test(
+        "The script goes on if a command with the terminal dies of INT because of a signal from redlock",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"),
+        arguments: [("redis-cli -u $0 set r x", 76), ("kill -INT $PPID", 130), ("kill $PPID", 130)])
+    func noKey(cause: String, code: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let work = "trap 'kill -INT $$' TERM; read line; \(cause); while :; do sleep 0.1; done"
+        let command = words(
+            cluster, ["--ttl", code == 76 ? "6s" : "60s", "r", "--", "sh", "-c", work, cluster.urls[0]])
+        let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); exit $?")
+        terminal.type("\n")
+        #expect(await terminal.status() == .exited(code))
+    }
+
+    @Test(
+        "A command that prompts after Ctrl-C and then dies of INT ends the script, unless it got TERM meanwhile",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: [true, false])
+    func promptAfterKey(getsTerm: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let work = """
+            trap 'key=1' INT; trap 'kill -INT $$' TERM; echo ready; until [ $key ]; do sleep 0.1; done
+            trap - INT; echo sure; read line; kill \(getsTerm ? "$PPID" : "-INT $$"); while :; do sleep 0.1; done
+            """
+        let command = words(cluster, ["r", "--", "sh", "-c", work])
+        let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); exit $?")
+        for (prompt, answer) in [("ready", "\u{3}"), ("sure", "\n")] {
+            _ = await terminal.read { $0.contains(prompt) }
+            terminal.type(answer)
+        }
+        #expect(await terminal.status() == (getsTerm ? .exited(130) : .signalled(SIGINT)))
+    }
+
+    @Test(
+        "Ctrl-C ends an inner --forever whose command takes its time",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"))
+    func innerForever() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let work = "trap 'sleep 1.2; exit 3' INT; echo ready; while :; do sleep 0.1; done"
+        let command = words(cluster, ["outer", "--"]) + words(cluster, ["--forever", "r", "--", "sh", "-c", work])
+        let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); echo code $?")
+        _ = await terminal.read { $0.contains("ready") }
+        terminal.type("\u{3}")
+        let output = await terminal.read { $0.contains("ready") }
+        #expect(output.hasSuffix("code 3\r\n"), "\(output)")
+    }
+
+    @Test(
         "A command that handles Ctrl-C continues, and so does the script",
         .enabled(if: Terminal.isAvailable, "there are no terminals"))
     func interruptTaken() async throws {
