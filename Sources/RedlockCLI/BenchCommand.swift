@@ -44,6 +44,7 @@ enum BenchCommand {
         }
         switch outcome {
         case .success(let report):
+            // The progress line must be gone first.
             Console.flush()
             Console.say(command.asJSON ? report.json : report.table)
             return 0

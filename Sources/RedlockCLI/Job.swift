@@ -108,8 +108,8 @@ final class Job {
     private var waiting: CheckedContinuation<Void, Never>?
     /// This program was asked to stop, and waits for the command to stop.
     private var isStopWanted = false
-    /// The last signal from the terminal that was passed on.
-    private var terminalSignal: Int32?
+    /// The signals that came from a key when they were last passed on.
+    private var keySignals: Set<Int32> = []
     /// A signal that came before the command was started.
     private(set) var signalBeforeStart: ReceivedSignal?
 
@@ -188,7 +188,7 @@ extension Job {
     private func finish(_ child: ChildProcess, _ status: ChildProcess.Status) async -> Outcome {
         // A service manager signals all processes at once, and the command may be quicker than this program.
         MainLoop.shared.takePendingSignals()
-        let terminalSignal = terminalSignal(that: status, child)
+        let terminalKey = terminalKey(that: status, child)
         terminal.takeBack(from: child.id)
         let code =
             switch status {
@@ -200,13 +200,13 @@ extension Job {
         if status == .unknown {
             log.warning("the command has ended, and its exit code is not known", "exitCodeUnknown")
         }
-        if let terminalSignal, !mayHaveCaused(terminalSignal) { TerminalKey.unhandled = terminalSignal }
+        if let terminalKey, !mayHaveCaused(terminalKey) { TerminalKey.unhandled = terminalKey }
         log.commandEnded(exitCode: code)
         let end = ContinuousClock.now
         func wasEnded(by number: Int32) -> Bool {
             requests[number].map { code == ExitCode.signal(number) || end - $0 < Self.reactionTime } ?? false
         }
-        var wasEndedByUser: Bool { terminalSignal != nil || wasEnded(by: SIGINT) || wasEnded(by: SIGQUIT) }
+        var wasEndedByUser: Bool { terminalKey != nil || wasEnded(by: SIGINT) || wasEnded(by: SIGQUIT) }
         // A shell starts its background processes with INT and QUIT ignored.
         let endsRest =
             settings.rest == .ended || settings.rest == .awaited && (wasEndedByUser || requests[SIGINT] != nil)
@@ -223,14 +223,14 @@ extension Job {
 
     /// Whether a signal of this program, and no key, may have killed the command. Some commands turn TERM into INT.
     private func mayHaveCaused(_ key: TerminalKey) -> Bool {
-        let wasSentByProcess = requests[key.number] != nil && terminalSignal != key.number
+        let wasSentByProcess = requests[key.number] != nil && !keySignals.contains(key.number)
         return key.missedThisGroup && (wasSentByProcess || ending != nil || requests[SIGTERM] != nil)
     }
 
-    private func terminalSignal(that ended: ChildProcess.Status, _ child: ChildProcess) -> TerminalKey? {
+    private func terminalKey(that ended: ChildProcess.Status, _ child: ChildProcess) -> TerminalKey? {
         guard case .signalled(let number) = ended, number == SIGINT || number == SIGQUIT else { return nil }
         if terminal.belongs(to: child.id) { return TerminalKey(number: number, missedThisGroup: true) }
-        return terminalSignal == number ? TerminalKey(number: number, missedThisGroup: false) : nil
+        return keySignals.contains(number) ? TerminalKey(number: number, missedThisGroup: false) : nil
     }
 }
 
@@ -352,7 +352,7 @@ extension Job {
                 runningChild == nil ? signal.number != SIGWINCH : Self.requestsToEnd.contains(signal.number)
             if mayInterrupt { requests[signal.number] = .now }
             if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateRest(of: child) }
-            if signal.isKey { terminalSignal = signal.number }
+            if signal.isKey { keySignals.insert(signal.number) } else { keySignals.remove(signal.number) }
             do throws(ChildProcess.SignalFailure) {
                 try child.signalGroup(signal.number)
                 // A stopped command handles the signal only after it continues.

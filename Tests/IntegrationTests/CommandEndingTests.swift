@@ -219,6 +219,7 @@ struct CommandEndingTests {
         let command = words(cluster, ["--ttl", isLost ? "3s" : "60s", "--grace", "60s", "r", "--", "sh", "-c", work])
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); echo went on")
         let ids = await terminal.read { $0.contains("ready") }.split(separator: " ").compactMap { pid_t($0) }
+        try #require(isLost || ids.count == 2)
         if !isLost { try await eventually("the command has ended") { hasEnded(ids[1]) } }
         terminal.type("\u{3}")
         _ = await terminal.read { $0.contains("^C") }
@@ -241,21 +242,22 @@ struct CommandEndingTests {
     }
 
     @Test(
-        "A command that prompts after Ctrl-C and then dies of INT ends the script, unless it got TERM meanwhile",
-        .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: [true, false])
-    func promptAfterKey(getsTerm: Bool) async throws {
+        "A command that handles both keys and then dies of INT ends the script, unless redlock got a signal by kill",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: ["-INT $$", "$PPID", "-INT $PPID"])
+    func promptAfterKeys(kill: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         let work = """
             trap 'key=1' INT; trap 'kill -INT $$' TERM; echo ready; until [ $key ]; do sleep 0.1; done
-            trap - INT; echo sure; read line; kill \(getsTerm ? "$PPID" : "-INT $$"); while :; do sleep 0.1; done
+            ulimit -c 0; trap 'key=' QUIT; echo next; while [ $key ]; do sleep 0.1; done
+            trap - INT; echo sure; read line; kill \(kill); while :; do sleep 0.1; done
             """
         let command = words(cluster, ["r", "--", "sh", "-c", work])
         let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); exit $?")
-        for (prompt, answer) in [("ready", "\u{3}"), ("sure", "\n")] {
+        for (prompt, answer) in [("ready", "\u{3}"), ("next", "\u{1c}"), ("sure", "\n")] {
             _ = await terminal.read { $0.contains(prompt) }
             terminal.type(answer)
         }
-        #expect(await terminal.status() == (getsTerm ? .exited(130) : .signalled(SIGINT)))
+        #expect(await terminal.status() == (kill.contains("PPID") ? .exited(130) : .signalled(SIGINT)))
     }
 
     @Test(
