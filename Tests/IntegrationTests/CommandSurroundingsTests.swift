@@ -248,7 +248,10 @@ struct CommandSurroundingsTests {
         // A user ID that nothing else uses, so that only this process counts.
         let user = "\(61_000 + limit)"
         let prefix = ["setpriv", "--reuid", user, "--regid", user, "--clear-groups"]
-        guard try await Programs.run(prefix + [Programs.redlock, "version"]).status == .exited(0) else { return }
+        // That user may have no access to the build, as in /root. `setpriv` itself still has it, so `prlimit` must try.
+        guard try await Programs.run(prefix + ["prlimit", Programs.redlock, "version"]).status == .exited(0) else {
+            return
+        }
         for subject in [
             words(cluster, ["--wait", "100ms", "r", "--", "true"]),
             [Programs.redlock, "doctor", "--node", cluster.urls[0]],
