@@ -108,7 +108,7 @@ final class Job {
     private var waiting: CheckedContinuation<Void, Never>?
     /// This program was asked to stop, and waits for the command to stop.
     private var isStopWanted = false
-    /// The signals that came from a key when they were last passed on.
+    /// The signals that came from a key. A later `kill` changes nothing, because a wrapper may pass the same key on.
     private var keySignals: Set<Int32> = []
     /// A signal that came before the command was started.
     private(set) var signalBeforeStart: ReceivedSignal?
@@ -352,7 +352,7 @@ extension Job {
                 runningChild == nil ? signal.number != SIGWINCH : Self.requestsToEnd.contains(signal.number)
             if mayInterrupt { requests[signal.number] = .now }
             if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateRest(of: child) }
-            if signal.isKey { keySignals.insert(signal.number) } else { keySignals.remove(signal.number) }
+            if signal.isKey { keySignals.insert(signal.number) }
             do throws(ChildProcess.SignalFailure) {
                 try child.signalGroup(signal.number)
                 // A stopped command handles the signal only after it continues.

@@ -242,7 +242,7 @@ struct CommandEndingTests {
     }
 
     @Test(
-        "A command that handles both keys and then dies of INT ends the script, unless redlock got a signal by kill",
+        "A command that handles both keys and then dies of INT ends the script, unless redlock got TERM",
         .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: ["-INT $$", "$PPID", "-INT $PPID"])
     func promptAfterKeys(kill: String) async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -257,7 +257,7 @@ struct CommandEndingTests {
             _ = await terminal.read { $0.contains(prompt) }
             terminal.type(answer)
         }
-        #expect(await terminal.status() == (kill.contains("PPID") ? .exited(130) : .signalled(SIGINT)))
+        #expect(await terminal.status() == (kill == "$PPID" ? .exited(130) : .signalled(SIGINT)))
     }
 
     @Test(
