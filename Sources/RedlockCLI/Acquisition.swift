@@ -11,6 +11,8 @@ final class Acquisition {
     private let redlock: Redlock
     private let log: EventLog
     private var signal: ReceivedSignal?
+    /// Once the ticket is written, the program succeeds whatever signal comes.
+    private var isWritten = false
 
     init(_ redlock: Redlock, _ log: EventLog) {
         self.redlock = redlock
@@ -25,6 +27,7 @@ final class Acquisition {
             if signal.number == SIGTSTP { _ = ProcessStart.stop(withGroup: false) }
             guard ![SIGCHLD, SIGWINCH, SIGTSTP].contains(signal.number) else { return }
             self.signal = signal
+            if !self.isWritten { TerminalKey.keep(signal) }
             work.cancel()
         }
         do {
@@ -44,6 +47,7 @@ final class Acquisition {
             try Task.checkCancellation()
             return fail(problem)
         }
+        isWritten = true
         _ = try await lease.detachWithoutExtension()
         return 0
     }

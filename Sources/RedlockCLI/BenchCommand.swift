@@ -27,6 +27,9 @@ enum BenchCommand {
         }
         MainLoop.shared.handleSignals { signal in
             guard signal.number != SIGCHLD, signal.number != SIGWINCH else { return }
+            // A wrapper passes a key on with `kill`. That is no second request.
+            guard signal.isKey || signal.number != TerminalKey.unhandled?.number else { return }
+            TerminalKey.keep(signal)
             let isFirst = interruption.withLock { interruption in
                 defer { interruption = signal }
                 return interruption == nil

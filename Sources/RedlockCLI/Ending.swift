@@ -19,8 +19,10 @@ enum Ending {
     /// Ends the program because of a signal. If the signal came from the terminal, the program dies of it, as any
     /// program does. Then a script that runs this program in the foreground ends too, because shells check for that.
     /// Otherwise the program ends with the exit code of the signal.
+    @MainThread
     static func end(by signal: ReceivedSignal) -> Never {
         Console.flush()
+        TerminalKey.unhandled?.endProgram()
         if signal.isKey || signal.isFromTerminal && signal.number != SIGTSTP { cprocess_die_of(signal.number) }
         exit(ExitCode.signal(signal.number))
     }

@@ -334,9 +334,7 @@ extension Job {
         if signal.isKey {
             // The kernel delivers these signals before the SIGCHLD of a command that has just ended.
             childChanged()
-            if runningChild == nil, TerminalKey.unhandled == nil {
-                TerminalKey.unhandled = TerminalKey(number: signal.number, missedThisGroup: false)
-            }
+            if runningChild == nil { TerminalKey.keep(signal) }
         }
         switch state {
         case .waiting:

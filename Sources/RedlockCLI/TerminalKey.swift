@@ -11,6 +11,12 @@ struct TerminalKey: Sendable {
     /// Whether only the command's group got the signal, because it had the terminal in place of this program's group.
     let missedThisGroup: Bool
 
+    /// Makes the program die of the signal at its end, if it is the first key.
+    @MainThread
+    static func keep(_ signal: ReceivedSignal) {
+        if signal.isKey, unhandled == nil { unhandled = TerminalKey(number: signal.number, missedThisGroup: false) }
+    }
+
     func endProgram() -> Never {
         // This process still blocks the signal, so `kill` does not end it yet.
         if missedThisGroup { kill(0, number) }

@@ -261,6 +261,40 @@ struct CommandEndingTests {
     }
 
     @Test(
+        "Ctrl-C during the wait ends the script, also if a wrapper passes it on",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"), arguments: ["run", "acquire"])
+    func keyBehindWrapper(verb: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        takeAway("r", cluster)
+        var command = words(cluster, ["--wait", "200s", "r"] + (verb == "run" ? ["--", "true"] : []))
+        command[1] = verb
+        let line = command.map(Self.quoted).joined(separator: " ")
+        let terminal = try Terminal(running: "timeout --foreground 300 \(line); exit $?")
+        _ = await terminal.read { $0.contains("waiting") }
+        terminal.type("\u{3}")
+        #expect(await terminal.status() == .signalled(SIGINT))
+    }
+
+    @Test(
+        "Ctrl-C ends the script while a refused acquire waits for a slow node",
+        .enabled(if: Terminal.isAvailable, "there are no terminals"))
+    func keyAfterRefusal() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        takeAway("r", cluster)
+        cluster.nodes[0].command("CLIENT", "PAUSE", "300000", "WRITE")
+        var command = words(cluster, ["--wait", "4s", "r"])
+        command[1] = "acquire"
+        let terminal = try Terminal(running: "\(command.map(Self.quoted).joined(separator: " ")); exit $?")
+        _ = await terminal.read { $0.contains("waiting") }
+        // Nothing shows the end of the wait. A key before it must have the same effect.
+        try await Task.sleep(for: .seconds(2))
+        terminal.type("\u{3}")
+        _ = await terminal.read { $0.contains("^C") }
+        cluster.nodes[0].command("CLIENT", "UNPAUSE")
+        #expect(await terminal.status() == .signalled(SIGINT))
+    }
+
+    @Test(
         "Ctrl-C ends an inner --forever whose command takes its time",
         .enabled(if: Terminal.isAvailable, "there are no terminals"))
     func innerForever() async throws {
