@@ -27,9 +27,10 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help agree bench check deb demo docs fuzz install test test-all test-rest test-compose test-debian13 redlock sanitize sim lint uninstall
+.PHONY: help agree bench check deb demo docs fuzz install test test-all test-rest test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
 help:
 	@echo "make redlock   build the command, with the package traits whose libraries are installed"
+	@echo "make redlock-bench build the program that \`redlock bench\` runs; make install then installs it too"
 	@echo "make install   install the command, with manual pages and completions, below PREFIX (/usr/local)"
 	@echo "make uninstall remove them"
 	@echo "make deb       make a package for this release of Debian or Ubuntu (installs debhelper if it is missing)"
@@ -52,7 +53,7 @@ demo:
 	@swift build --product redlock-demo $(SWIFT_FLAGS)
 	@"$$(swift build --show-bin-path)/redlock-demo"
 
-bench: redlock
+bench: redlock-bench
 	@$(built) bench --local $(BENCH_FLAGS)
 
 check: lint
@@ -73,16 +74,20 @@ test-rest:
 	@NEEDS=traits .ci/needs
 	@TESTS=wire SLOW=yes AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
 	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
-	@ONLY='^(Integration|Redlock)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
+	@ONLY='^(Benchmarks|Integration|NodeContract|Redlock)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
+	@ONLY=NodeContract SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock:
 	@.ci/needs
 	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
 	@echo "built: $(built)"
 
+redlock-bench: redlock
+	swift build -c release --static-swift-stdlib --product redlock-bench $(trait_flags)
+
 # `sudo make install` often has no Swift. It installs what `make redlock` built.
 install:
-	@if command -v swift >/dev/null; then $(MAKE) redlock; fi
+	@if command -v swift >/dev/null; then $(MAKE) $(if $(wildcard $(built)-bench),redlock-bench,redlock); fi
 	@.ci/packaging/install $(built)
 
 uninstall:

@@ -18,7 +18,8 @@ let package = Package(
         .library(name: "Redlock", targets: ["Redlock"]),
         // Nodes in memory, for the tests of code that locks.
         .library(name: "RedlockTesting", targets: ["RedlockTesting"]),
-        .executable(name: "redlock", targets: ["RedlockCLI"]),
+        .executable(name: "redlock", targets: ["RedlockMain"]),
+        .executable(name: "redlock-bench", targets: ["Benchmarks"]),
         .executable(name: "redlock-demo", targets: ["RedlockDemo"]),
         .executable(name: "redlock-sim", targets: ["redlock-sim"]),
         // Preloaded into servers whose clock is to be off, by `redlock-sim live`.
@@ -38,15 +39,21 @@ let package = Package(
     targets: [
         // The decisions: pure value types, no I/O, no clock, no Dispatch, no Foundation.
         .target(name: "RedlockCore", swiftSettings: strict),
-        // hiredis, epoll and the few libc macros that Swift cannot import.
+        // epoll and other declarations that the Glibc module lacks.
+        .systemLibrary(name: "CLinux"),
+        // What the links of all stores share: the event loop, addresses, clocks and the seam.
+        .target(
+            name: "NodeLinks", dependencies: ["CLinux", "PosixLock", "PrintableText", "RedlockCore"],
+            swiftSettings: strict),
+        // hiredis.
         .systemLibrary(name: "CHiredis", providers: [.apt(["libhiredis-dev"])]),
         // OpenSSL, where TLS is built in.
         .systemLibrary(name: "COpenSSL", providers: [.apt(["libssl-dev"])]),
-        // Sockets, the event loop and the wire format.
+        // Nodes that are Redis servers: connections, the wire format, scripts and their answers.
         .target(
             name: "RedlockRedis",
             dependencies: [
-                "RedlockCore", "CHiredis", "PosixLock", "PrintableText",
+                "CHiredis", "NodeLinks", "PrintableText", "RedlockCore",
                 .target(name: "COpenSSL", condition: .when(traits: ["TLS"])),
             ],
             swiftSettings: strict),
@@ -58,7 +65,7 @@ let package = Package(
         .target(
             name: "RedlockSQL",
             dependencies: [
-                "RedlockCore", "RedlockRedis", "PosixLock", "PrintableText",
+                "NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis",
                 .target(name: "CPostgreSQL", condition: .when(traits: ["PostgreSQL"])),
                 .target(name: "CMariaDB", condition: .when(traits: ["MySQL"])),
             ],
@@ -69,7 +76,7 @@ let package = Package(
         .target(
             name: "RedlockEtcd",
             dependencies: [
-                "JSONText", "PrintableText", "RedlockCore", "RedlockRedis",
+                "JSONText", "NodeLinks", "PosixLock", "PrintableText", "RedlockCore",
                 .target(name: "CCurl", condition: .when(traits: ["Etcd"])),
             ],
             swiftSettings: strict),
@@ -81,7 +88,7 @@ let package = Package(
         .target(
             name: "Redlock",
             dependencies: [
-                "RedlockCore", "RedlockRedis", "PosixLock", "PrintableText",
+                "NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
                 .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
             ],
@@ -90,7 +97,7 @@ let package = Package(
         .target(name: "NodeModel", dependencies: ["RedlockCore"], swiftSettings: strict),
         // Nodes in memory and a clock that tests move.
         .target(
-            name: "RedlockTesting", dependencies: ["NodeModel", "PosixLock", "Redlock", "RedlockCore", "RedlockRedis"],
+            name: "RedlockTesting", dependencies: ["NodeLinks", "NodeModel", "PosixLock", "Redlock", "RedlockCore"],
             swiftSettings: strict),
         // JSON, written and read without Foundation.
         .target(name: "JSONText", dependencies: ["PrintableText"], swiftSettings: strict),
@@ -100,58 +107,53 @@ let package = Package(
         .target(
             name: "TCPProxy",
             dependencies: [
-                "CHiredis", "PosixLock", "RedlockRedis", "SeededRandom",
+                "CLinux", "NodeLinks", "PosixLock", "SeededRandom",
                 .target(name: "COpenSSL", condition: .when(traits: ["TLS"])),
             ],
             swiftSettings: strict),
-        // What stands in a folder, and folders for a while.
-        .target(name: "Folders", swiftSettings: strict),
         // What happens between fork and exec, and the words of the command line.
         .target(name: "CProcess"),
-        // Programs started and waited for by process id.
-        .target(name: "ChildProcesses", dependencies: ["CProcess", "Folders", "PrintableText"], swiftSettings: strict),
+        // Child processes and folders, without Foundation.
+        .target(name: "HostSystem", dependencies: ["CProcess", "PrintableText"], swiftSettings: strict),
         // What both commands share: arguments, help, completion, the console.
         .target(
             name: "CommandSupport", dependencies: ["CProcess", "JSONText", "PosixLock", "PrintableText"],
             swiftSettings: strict),
-        .executableTarget(
+        .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"], swiftSettings: strict),
+        // The command. It is a library, because the benchmarks share its options and its handling of signals.
+        .target(
             name: "RedlockCLI",
             dependencies: [
-                "CommandSupport", "Redlock", "RedlockBench", "RedlockCore", "RedlockDoctor", "ChildProcesses",
-                "CProcess",
-                "PosixLock", "PrintableText", "RedlockRedis",
+                "CProcess", "CommandSupport", "HostSystem", "NodeLinks", "PosixLock", "PrintableText", "Redlock",
+                "RedlockCore", "RedlockDoctor", "RedlockRedis",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
                 .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
             ],
             swiftSettings: strict),
-        // Real redis-server processes on this machine, for the demo and the tests.
+        // Real servers of every store on this machine, for the demo, the tests and live runs.
         .target(
             name: "LocalCluster",
-            dependencies: ["ChildProcesses", "Folders", "PosixLock", "RedlockCore", "RedlockRedis"],
-            swiftSettings: strict),
-        // Real servers of the other stores, for the tests and live runs.
-        .target(
-            name: "LocalStores",
             dependencies: [
-                "ChildProcesses", "Folders", "JSONText", "LocalCluster", "PosixLock", "RedlockRedis",
+                "HostSystem", "JSONText", "NodeLinks", "PosixLock", "RedlockCore", "RedlockRedis",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
             ],
             swiftSettings: strict),
         .executableTarget(
-            name: "RedlockDemo", dependencies: ["CommandSupport", "Redlock", "LocalCluster", "PosixLock"],
+            name: "RedlockDemo", dependencies: ["CommandSupport", "LocalCluster", "PosixLock", "Redlock"],
             swiftSettings: strict),
         // The library beside the bare wire, in one run: what `redlock bench` does.
-        .target(
-            name: "RedlockBench",
+        .executableTarget(
+            name: "Benchmarks",
             dependencies: [
-                "CHiredis", "ChildProcesses", "LocalCluster", "PosixLock", "PrintableText", "Redlock", "RedlockRedis",
-                "RedlockTesting", "TCPProxy",
+                "CHiredis", "CLinux", "CommandSupport", "HostSystem", "LocalCluster", "NodeLinks", "PosixLock",
+                "PrintableText", "Redlock", "RedlockCLI", "RedlockCore", "RedlockRedis", "RedlockTesting", "TCPProxy",
             ],
             swiftSettings: strict),
 
         // What `redlock doctor` asks nodes, and what it finds.
         .target(
-            name: "RedlockDoctor", dependencies: ["RedlockCore", "RedlockRedis", "PosixLock", "PrintableText"],
+            name: "RedlockDoctor",
+            dependencies: ["NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis"],
             swiftSettings: strict),
 
         // The core's decisions in a hostile world, judged and replayable.
@@ -165,15 +167,14 @@ let package = Package(
         .target(
             name: "RedlockLive",
             dependencies: [
-                "Redlock", "RedlockCore", "RedlockRedis", "RedlockSimulation", "LocalCluster", "LocalStores",
-                "ChildProcesses", "Folders", "JSONText", "PosixLock", "TCPProxy", "CLivePage",
+                "CLivePage", "HostSystem", "JSONText", "LocalCluster", "NodeLinks", "PosixLock", "Redlock",
+                "RedlockCore", "RedlockRedis", "RedlockSimulation", "SeededRandom", "TCPProxy",
             ],
             path: "Simulation/Live", swiftSettings: strict),
         .executableTarget(
             name: "redlock-sim",
             dependencies: [
-                "CommandSupport", "RedlockSimulation", "RedlockLive", "ChildProcesses", "Folders", "JSONText",
-                "PosixLock",
+                "CommandSupport", "HostSystem", "JSONText", "PosixLock", "RedlockLive", "RedlockSimulation",
             ],
             path: "Simulation/Command",
             swiftSettings: strict),
@@ -183,49 +184,59 @@ let package = Package(
         .testTarget(name: "PrintableTextTests", dependencies: ["PrintableText"], swiftSettings: strict),
         .testTarget(name: "CommandSupportTests", dependencies: ["CommandSupport"], swiftSettings: strict),
         .testTarget(
-            name: "RedlockCoreTests", dependencies: ["RedlockCore", "SeededRandom", "TestSupport"],
+            name: "RedlockCoreTests",
+            dependencies: ["HostSystem", "NodeModel", "RedlockCore", "SeededRandom", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
             name: "RedlockRedisTests",
             dependencies: [
-                "RedlockRedis", "ChildProcesses", "Folders", "LocalCluster", "PosixLock", "PrintableText",
+                "HostSystem", "LocalCluster", "NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis",
                 "TestSupport",
             ],
             swiftSettings: strict),
         .testTarget(
-            name: "RedlockSQLTests", dependencies: ["RedlockCore", "RedlockRedis", "RedlockSQL"], swiftSettings: strict
+            name: "RedlockSQLTests", dependencies: ["NodeLinks", "RedlockCore", "RedlockSQL"], swiftSettings: strict
         ),
         .testTarget(
-            name: "RedlockEtcdTests", dependencies: ["JSONText", "RedlockCore", "RedlockEtcd", "RedlockRedis"],
+            name: "RedlockEtcdTests", dependencies: ["JSONText", "NodeLinks", "RedlockCore", "RedlockEtcd"],
             swiftSettings: strict),
         .testTarget(
             name: "SimulationTests",
             dependencies: [
-                "RedlockSimulation", "RedlockCore", "RedlockRedis", "ChildProcesses", "Folders", "JSONText",
-                "LocalCluster", "NodeModel", "TestSupport", "redlock-sim",
+                "HostSystem", "JSONText", "LocalCluster", "NodeModel", "RedlockCore", "RedlockSimulation",
+                "TestSupport", "redlock-sim",
             ],
             swiftSettings: strict),
         .testTarget(
             name: "LiveTests",
             dependencies: [
-                "Redlock", "RedlockLive", "RedlockSimulation", "ChildProcesses", "Folders", "JSONText", "LocalCluster",
-                "PosixLock", "TCPProxy", "TestSupport", "redlock-sim",
+                "HostSystem", "JSONText", "LocalCluster", "PosixLock", "Redlock", "RedlockLive", "RedlockSimulation",
+                "TCPProxy", "TestSupport", "redlock-sim",
             ],
             swiftSettings: strict),
+        // Every store against the node model, answer by answer.
+        .testTarget(
+            name: "NodeContract",
+            dependencies: [
+                "HostSystem", "LocalCluster", "NodeLinks", "NodeModel", "Redlock", "RedlockCore", "RedlockLive",
+                "RedlockTesting", "SeededRandom", "TestSupport",
+            ], swiftSettings: strict),
         // On the containers of docker-compose.yml, when .ci/compose has brought them up.
         .testTarget(
             name: "ComposeTests",
-            dependencies: ["Redlock", "ChildProcesses", "LocalCluster", "PosixLock", "TestSupport"],
+            dependencies: ["HostSystem", "LocalCluster", "PosixLock", "Redlock", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
-            name: "RedlockTests", dependencies: ["Redlock", "RedlockCore", "RedlockRedis", "PosixLock"],
+            name: "RedlockTests", dependencies: ["NodeLinks", "PosixLock", "Redlock", "RedlockCore"],
             swiftSettings: strict),
         .testTarget(
-            name: "RedlockBenchTests",
-            dependencies: ["RedlockBench", "RedlockCore", "RedlockRedis", "LocalCluster", "TCPProxy", "TestSupport"],
+            name: "BenchmarksTests",
+            dependencies: [
+                "Benchmarks", "LocalCluster", "NodeLinks", "RedlockCore", "RedlockRedis", "TCPProxy", "TestSupport",
+            ],
             swiftSettings: strict),
         .testTarget(
-            name: "RedlockDoctorTests", dependencies: ["RedlockDoctor", "RedlockCore", "RedlockRedis"],
+            name: "RedlockDoctorTests", dependencies: ["NodeLinks", "RedlockCore", "RedlockDoctor", "RedlockRedis"],
             swiftSettings: strict),
         .testTarget(
             name: "RedlockTestingTests", dependencies: ["PosixLock", "Redlock", "RedlockTesting"], swiftSettings: strict
@@ -233,15 +244,15 @@ let package = Package(
         .target(name: "StopShim", path: "Tests/StopShim"),
         // A process that takes locks: the integration tests start several of them.
         .executableTarget(
-            name: "LockWorker", dependencies: ["ChildProcesses", "LocalCluster", "PosixLock", "Redlock"],
+            name: "LockWorker", dependencies: ["HostSystem", "LocalCluster", "PosixLock", "Redlock"],
             path: "Tests/LockWorker",
             swiftSettings: strict),
         .testTarget(
             name: "IntegrationTests",
             dependencies: [
-                "Redlock", "ChildProcesses", "Folders", "LocalCluster", "LocalStores", "PosixLock", "RedlockCLI",
-                "RedlockDemo",
-                "JSONText", "RedlockDoctor", "RedlockTesting", "TCPProxy", "TestSupport", "LockWorker", "redlock-sim",
+                "HostSystem", "JSONText", "LocalCluster", "LockWorker", "NodeLinks", "PosixLock", "Redlock",
+                "RedlockCLI", "RedlockCore", "RedlockDemo", "RedlockDoctor", "RedlockMain", "RedlockTesting",
+                "TCPProxy", "TestSupport", "redlock-sim",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
                 .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
             ],
@@ -263,6 +274,10 @@ if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {
 if Context.environment["REDLOCK_FUZZER"] != nil {
     package.targets.append(
         .executableTarget(
-            name: "Fuzzer", dependencies: ["CommandSupport", "Redlock", "RedlockDoctor"], path: "Tests/Fuzzer",
+            name: "Fuzzer",
+            dependencies: [
+                "CommandSupport", "JSONText", "NodeLinks", "PrintableText", "Redlock", "RedlockCore", "RedlockDoctor",
+                "RedlockRedis",
+            ], path: "Tests/Fuzzer",
             swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
 }

@@ -1,5 +1,5 @@
-import Folders
 import Glibc
+import HostSystem
 internal import JSONText
 
 /// Reads and writes whole files, and lists folders.

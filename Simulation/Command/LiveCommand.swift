@@ -1,5 +1,5 @@
-import ChildProcesses
 import CommandSupport
+import HostSystem
 import RedlockLive
 import RedlockSimulation
 

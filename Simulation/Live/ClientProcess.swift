@@ -1,5 +1,5 @@
-internal import ChildProcesses
 internal import Glibc
+internal import HostSystem
 internal import JSONText
 internal import PosixLock
 internal import Redlock

@@ -1,5 +1,5 @@
-internal import ChildProcesses
 internal import Glibc
+internal import HostSystem
 internal import RedlockSimulation
 
 /// The preloaded library that changes the wall clock of servers and clients.
@@ -13,7 +13,7 @@ package enum ClockShim {
     package static var isThere: Bool { unsafe access(path, R_OK) == 0 }
 
     /// The words before a program's name that start the program under the shim.
-    package static func launcher(_ control: ClockControl) -> [String] {
+    package static func launcher(_ control: ClockControl, path: String = path) -> [String] {
         ["env", "LD_PRELOAD=\(path)", "\(ClockControl.variable)=\(control.path)"]
     }
 }

@@ -1,5 +1,5 @@
-internal import ChildProcesses
 internal import Glibc
+internal import HostSystem
 internal import LocalCluster
 internal import PosixLock
 internal import RedlockSimulation
@@ -103,7 +103,7 @@ final class LiveClient: @unchecked Sendable {
         let child: ChildProcess
         do {
             child = try ChildProcess(
-                (clock.map(ClockShim.launcher) ?? []) + [program, ClientProcess.verb, configuration],
+                (clock.map { ClockShim.launcher($0) } ?? []) + [program, ClientProcess.verb, configuration],
                 input: childInput, output: childOutput, errors: 2)
         } catch {
             close(input)

@@ -1,5 +1,5 @@
-internal import Folders
 internal import Glibc
+internal import HostSystem
 internal import LocalCluster
 internal import PosixLock
 internal import RedlockCore
@@ -51,7 +51,7 @@ final class LiveNode: @unchecked Sendable {
         clock = withShim ? try ClockControl(path: "\(folder)/page") : nil
         server = LocalNode(
             port: try FreePorts.next(), folder: folder, persistence: .init(options),
-            launcher: clock.map(ClockShim.launcher) ?? [],
+            launcher: clock.map { ClockShim.launcher($0) } ?? [],
             // A rewritten log would be another file, synced at another time.
             options: ["--auto-aof-rewrite-percentage", "0"], undertaker: undertaker)
         if index < options.nodeRates.count || !options.clientRates.isEmpty {
@@ -336,7 +336,7 @@ final class LiveNode: @unchecked Sendable {
         guard replica == nil, let server = server as? LocalNode else { return }
         replica = try LaggingReplica(
             of: server, folder: folder + "-replica", lag: lag,
-            launcher: clock.map(ClockShim.launcher) ?? [], undertaker: undertaker)
+            launcher: clock.map { ClockShim.launcher($0) } ?? [], undertaker: undertaker)
     }
 
     /// Kills the server and puts the replica in its place, with the data that it has. Without promotion, it stays a

@@ -1,9 +1,8 @@
-internal import ChildProcesses
 internal import Dispatch
-internal import Folders
+internal import HostSystem
 internal import LocalCluster
+internal import NodeLinks
 internal import PosixLock
-internal import RedlockRedis
 package import RedlockSimulation
 
 /// An operation that a live run cannot do, and a remedy if there is one.

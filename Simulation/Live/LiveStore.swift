@@ -1,6 +1,5 @@
 internal import LocalCluster
-internal import LocalStores
-internal import RedlockRedis
+internal import NodeLinks
 package import RedlockSimulation
 
 /// A server of another store than Redis. Nobody reads its keys before the end of a run, so the judge goes by what clients were told.

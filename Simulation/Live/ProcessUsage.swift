@@ -1,5 +1,5 @@
-internal import Folders
 internal import Glibc
+internal import HostSystem
 
 /// The machine's resources that a process uses.
 struct ProcessUsage: Sendable {

@@ -46,7 +46,7 @@ final class OutputQueue: Sendable {
                 state.dropped += 1
                 return
             }
-            noteDropped(&state)
+            reportDropped(&state)
             state.waiting += bytes
         }
     }
@@ -55,11 +55,11 @@ final class OutputQueue: Sendable {
     ///
     /// - Parameter limit: The longest time to wait, in nanoseconds.
     func flush(atMost limit: Int64) {
-        state.update { noteDropped(&$0) }
+        state.update { reportDropped(&$0) }
         _ = state.wait(atMost: limit) { $0.waiting.isEmpty && $0.beingWritten == 0 ? () : nil }
     }
 
-    private func noteDropped(_ state: inout State) {
+    private func reportDropped(_ state: inout State) {
         guard state.dropped > 0 else { return }
         state.waiting += (droppedLine(state.dropped) + "\n").utf8
         state.dropped = 0

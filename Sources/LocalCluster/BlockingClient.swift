@@ -1,3 +1,4 @@
+internal import NodeLinks
 internal import RedlockCore
 internal import RedlockRedis
 

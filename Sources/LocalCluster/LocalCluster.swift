@@ -1,5 +1,5 @@
-internal import Folders
 internal import Glibc
+internal import HostSystem
 
 /// Independent redis-servers on free ports of the loopback interface, with their data in a temporary folder. They end
 /// and the folder is removed at the latest when this process ends.
@@ -27,6 +27,7 @@ package final class LocalCluster: Sendable {
     ///     plain ports alone.
     package init(
         nodes count: Int = 5, persistence: LocalNode.Persistence = .everyWrite, options: [String] = [],
+        launcher: [String] = [],
         tls makeTLS: ((_ folder: String) throws -> LocalTLS)? = nil
     ) throws {
         guard let path = Folder.makeTemporary("redlock") else {
@@ -40,7 +41,7 @@ package final class LocalCluster: Sendable {
             nodes = try (0..<count).map { [folder, undertaker] index in
                 let home = "\(folder)/node\(index + 1)"
                 _ = unsafe mkdir(home, 0o700)
-                return try Self.startNode(home, persistence, options, tls, undertaker)
+                return try Self.startNode(home, persistence, options, launcher, tls, undertaker)
             }
         } catch {
             // Ends the servers that already run.
@@ -52,7 +53,8 @@ package final class LocalCluster: Sendable {
     /// Starts a node. If another program took the free port before the server could bind it, the function tries
     /// another port.
     private static func startNode(
-        _ home: String, _ persistence: LocalNode.Persistence, _ options: [String], _ tls: LocalTLS?,
+        _ home: String, _ persistence: LocalNode.Persistence, _ options: [String], _ launcher: [String],
+        _ tls: LocalTLS?,
         _ undertaker: Undertaker
     ) throws -> LocalNode {
         var attempt = 0
@@ -61,7 +63,8 @@ package final class LocalCluster: Sendable {
             let tlsPort = try tls.map { _ in try FreePorts.next() }
             let secure = tls.flatMap { tls in tlsPort.map { tls.options(port: $0) } } ?? []
             let node = LocalNode(
-                port: try FreePorts.next(), folder: home, persistence: persistence, options: options + secure,
+                port: try FreePorts.next(), folder: home, persistence: persistence, launcher: launcher,
+                options: options + secure,
                 tlsPort: tlsPort, undertaker: undertaker)
             do {
                 try node.start()

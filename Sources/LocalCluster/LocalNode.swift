@@ -1,5 +1,5 @@
-internal import ChildProcesses
 internal import Glibc
+internal import HostSystem
 internal import PosixLock
 
 /// A real redis-server process on this machine, with a folder of its own.

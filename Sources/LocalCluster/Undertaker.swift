@@ -1,5 +1,5 @@
-package import ChildProcesses
 internal import Glibc
+package import HostSystem
 internal import PosixLock
 
 /// Ensures that no server and no folder outlives this process, however it ends.

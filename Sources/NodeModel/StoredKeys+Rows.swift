@@ -20,7 +20,7 @@ extension StoredKeys {
                 switch row.role {
                 case .reader: "r"
                 case .writer: "w"
-                case .permit(let slot): String(slot)
+                case .permit(let permit): String(permit)
                 }
             return "\(row.expiresAt) \(row.token) \(role)"
         }
@@ -30,12 +30,12 @@ extension StoredKeys {
     /// Executes a command of a lock that others can hold too.
     mutating func executeOnRows(
         _ command: Command, _ origin: Origin, _ resource: Int, _ current: Entry?, subscribers: Int, _ wall: Int64
-    ) -> (reply: Reply, effect: Effect) {
+    ) -> (answer: Answer, effect: Effect) {
         let (heading, role): (Heading, Row.Role) =
-            if case .permit(let slot, let count) = command.mode { (.permits(count), .permit(slot)) } else {
+            if case .permit(let permit, let count) = command.mode { (.permits(count), .permit(permit)) } else {
                 (.readers, .reader)
             }
-        if case .permit(let slot, let count) = command.mode, slot >= count {
+        if case .permit(let permit, let count) = command.mode, permit >= count {
             return (.error("ERR no such permit"), .nothing)
         }
         if let current, current.form != .rows(heading), !(defects.readersIgnoreWriters && current.form == .lock) {
@@ -46,39 +46,38 @@ extension StoredKeys {
         others.removeAll { $0.token == command.token }
         let isTaken = isTaken(heading, role, others)
         let ends: Int64?
-        switch command.operation {
-        case .acquire(let milliseconds), .contend(let milliseconds):
+        switch command.verb {
+        case .take(let milliseconds, _):
             if heading == .readers, let writer = others.filter({ $0.role == .writer }).map(\.expiresAt).max() {
-                return (.integer(writer - wall), .nothing)
+                return (.refused(milliseconds: writer - wall), .nothing)
             }
             if isTaken { return (taken(heading, others, wall), .nothing) }
             ends = wall + milliseconds
         case .extend(let milliseconds):
-            guard let mine else { return (.integer(isTaken ? -1 : 0), .nothing) }
+            guard let mine else { return (isTaken ? .refused() : .missing, .nothing) }
             ends = max(mine.expiresAt, wall + milliseconds)
         case .repair(let milliseconds):
-            guard mine != nil || !isTaken else { return (.integer(-1), .nothing) }
+            guard mine != nil || !isTaken else { return (.refused(), .nothing) }
             ends = max(mine?.expiresAt ?? 0, wall + milliseconds)
-        case .release:
-            guard mine != nil else { return (.integer(0), .nothing) }
+        case .release(.nothing):
+            guard mine != nil else { return (.missing, .nothing) }
             ends = nil
-        case .acquireFenced, .raise, .leave, .announce, .readClock, .look, .read:
+        case .raise, .release, nil:
             preconditionFailure("\(command.operation) has no form for \(command.mode)")
         }
         let isLeft = ends == nil && others.isEmpty
         if !isLeft, let error = memoryError { return (.error(error), .nothing) }
-        note(resource)
+        recordChange(resource)
         if let ends { others.append(Row(token: command.token, expiresAt: ends, role: role)) }
         if defects.rowsShareExpiry, let last = others.map(\.expiresAt).max() {
             for index in others.indices { others[index].expiresAt = last }
         }
         store(others, heading, origin, resource, wall)
-        switch command.operation {
-        case .acquire, .contend: return (.ok, .nothing)
-        case .release:
+        switch command.verb {
+        case .release(.nothing):
             let isQuiet = command.notice == .nothing || heading == .readers && others.contains { $0.role == .reader }
-            return (.integer(Int64(1 + (isQuiet ? 0 : subscribers))), isQuiet ? .nothing : .freed)
-        default: return (.integer(1), .nothing)
+            return (.released(subscribers: isQuiet ? 0 : subscribers), isQuiet ? .nothing : .freed)
+        default: return (.granted, .nothing)
         }
     }
 
@@ -88,23 +87,23 @@ extension StoredKeys {
     }
 
     /// The answer if another kind of lock has the key.
-    private func refusal(of command: Command, _ current: Entry, _ role: Row.Role, _ wall: Int64) -> Reply {
-        switch command.operation {
-        case .release: return .integer(0)
-        case .acquire, .contend:
+    private func refusal(of command: Command, _ current: Entry, _ role: Row.Role, _ wall: Int64) -> Answer {
+        switch command.verb {
+        case .release(.nothing): return .missing
+        case .take:
             if case .rows(.permits(let count)) = current.form, role != .reader {
-                return .error("PERMITS the resource has \(count) permits")
+                return .refused(.otherPermits(Int(count)))
             }
-            return .integer(current.expiresAt - wall)
-        default: return .integer(-1)
+            return .refused(milliseconds: current.expiresAt - wall)
+        default: return .refused()
         }
     }
 
-    /// The answer if the slot is taken: the rest of the first holder's time, and the free slots.
-    private func taken(_ heading: Heading, _ others: [Row], _ wall: Int64) -> Reply {
-        guard case .permits(let count) = heading else { preconditionFailure("readers have no slots") }
-        let free = (0..<count).map { slot in others.contains { $0.role == .permit(slot) } ? "0" : "1" }.joined()
-        return .list([.integer((others.map(\.expiresAt).min() ?? wall) - wall), .text(free)])
+    /// The answer if the permit is taken: the rest of the first holder's time, and the free permits.
+    private func taken(_ heading: Heading, _ others: [Row], _ wall: Int64) -> Answer {
+        guard case .permits(let count) = heading else { preconditionFailure("readers have no permits") }
+        let free = (0..<count).map { permit in !others.contains { $0.role == .permit(permit) } }
+        return .refused(.permitTaken(free: free), milliseconds: (others.map(\.expiresAt).min() ?? wall) - wall)
     }
 
     private mutating func store(
@@ -130,7 +129,7 @@ extension StoredKeys {
             return (nil, nil)
         }
         if !defects.writersAreNotNoted {
-            note(resource)
+            recordChange(resource)
             let notice = min(entry.expiresAt - wall, Limits.writerNotice.millisecondsRoundedUp)
             live.append(Row(token: entry.token, expiresAt: wall + notice, role: .writer))
             store(live, .readers, current.origin, resource, wall)

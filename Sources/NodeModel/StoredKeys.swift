@@ -2,8 +2,8 @@ package import RedlockCore
 
 /// The memory of one Redis server as far as locks are concerned, and what the library's commands do to it.
 ///
-/// The simulator's nodes and the nodes in memory of `RedlockTesting` share it. A test compares it with a real server, command
-/// by command. It has no clock and no network: every call gets the reading of the node's wall clock, in nanoseconds.
+/// The simulator's nodes and the nodes in memory of `RedlockTesting` share it. Tests/NodeContract compares it with real servers,
+/// answer by answer. It has no clock and no network: every call gets the reading of the node's wall clock, in nanoseconds.
 ///
 /// Resources are numbered from zero. A resource has a key, a fencing number, or both.
 package struct StoredKeys: Sendable {
@@ -206,7 +206,7 @@ extension StoredKeys {
     package mutating func forgetChanges() { changes.removeAll(keepingCapacity: true) }
 
     /// Records the values before a change. Called before every change of a key, a number or the floor.
-    mutating func note(_ resource: Int) {
+    mutating func recordChange(_ resource: Int) {
         changes.append(
             Change(
                 resource: resource, before: keys[resource], rows: rows[resource], number: numbers[resource],
@@ -226,7 +226,7 @@ extension StoredKeys {
 
     /// Deletes a key.
     package mutating func forget(_ resource: Int) {
-        note(resource)
+        recordChange(resource)
         keys[resource] = nil
     }
 
@@ -243,12 +243,12 @@ extension StoredKeys {
     }
 
     package mutating func forgetNumber(_ resource: Int) {
-        note(resource)
+        recordChange(resource)
         numbers[resource] = 0
     }
 
     package mutating func forgetFloor() {
-        for resource in numbers.indices { note(resource) }
+        for resource in numbers.indices { recordChange(resource) }
         floor = 0
     }
 
@@ -280,7 +280,7 @@ extension StoredKeys {
         let expiresAt = Self.wall(reading + time)
         for resource in keys.indices {
             guard let entry = live(resource, at: reading), entry.expiresAt < expiresAt else { continue }
-            note(resource)
+            recordChange(resource)
             keys[resource]!.expiresAt = expiresAt
         }
     }
@@ -289,7 +289,7 @@ extension StoredKeys {
 // MARK: - Commands
 
 extension StoredKeys {
-    /// Executes a command of the library, and returns its reply and its effect.
+    /// Executes a command of the library, and returns its answer and its effect.
     ///
     /// - Parameters:
     ///   - resource: The number of the command's key; ignored for a command without one.
@@ -297,45 +297,48 @@ extension StoredKeys {
     ///   - reading: The node's wall clock, in nanoseconds since 1970.
     package mutating func execute(
         _ command: Command, on resource: Int, origin: Origin = Origin(), subscribers: Int = 0, at reading: Int64
-    ) -> (reply: Reply, effect: Effect) {
+    ) -> (answer: Answer, effect: Effect) {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
-        if command.operation == .readClock { return (Self.wallClock(reading), .nothing) }
+        if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
         let current = live(resource, at: reading)
         // Redis deletes an expired key when a command touches it. If the clock is set back later, the key stays deleted.
         if current == nil, keys[resource] != nil { forget(resource) }
         guard knows(command) else { return (Self.unknownScript, .nothing) }
         let wall = Self.wall(reading)
+        guard let verb = command.verb else {
+            precondition(command.operation != .ask(.identity), "the keys do not know their server")
+            return (
+                command.operation == .announce ? .granted : .key(report(resource, current, wall, subscribers)), .nothing
+            )
+        }
         if command.mode.hasRows {
             return executeOnRows(command, origin, resource, current, subscribers: subscribers, wall)
         }
         func entry(_ milliseconds: Int64) -> Entry {
             Entry(token: command.token, expiresAt: wall + milliseconds, origin: origin)
         }
-        switch command.operation {
-        case .acquire(let milliseconds):
-            return set(entry(milliseconds), resource, over: current) { _ in .null }
-        case .contend(let milliseconds):
+        switch verb {
+        case .take(let milliseconds, .plain):
+            return set(entry(milliseconds), resource, over: current) { _ in .refused() }
+        case .take(let milliseconds, .contended):
             if let error = memoryError { return (.error(error), .nothing) }
             let (current, left) = awaitReaders(entry(milliseconds), resource, current, wall)
-            if let left { return (.integer(left), .nothing) }
+            if let left { return (.refused(milliseconds: left), .nothing) }
             return set(entry(milliseconds), resource, over: current) {
-                let left = $0.expiresAt - wall
-                return command.mode == .once && $0.form == .marker ? .pair(Reply.done, left) : .integer(left)
+                .refused(
+                    command.mode == .once && $0.form == .marker ? .done : .holder, milliseconds: $0.expiresAt - wall)
             }
-        case .acquireFenced(let milliseconds, let number):
+        case .take(let milliseconds, .numbered(let number)):
             return acquireFenced(entry(milliseconds), number: number, resource, over: current, wall)
         case .raise(let number): return raise(command, to: number, resource, current, wall)
         case .extend(let milliseconds): return extend(entry(milliseconds), resource, current)
         case .repair(let milliseconds): return repair(entry(milliseconds), resource, current)
-        case .announce: return (.integer(Int64(subscribers)), .nothing)
-        case .release: return release(command, resource, current, subscribers: subscribers)
-        case .read(let facet): return (read(facet, command.key, resource, current, wall, subscribers), .nothing)
-        case .leave(.marker, 0):
-            guard current?.form == .marker, current?.token == command.token else { return (.integer(0), .nothing) }
+        case .release(.nothing): return release(command, resource, current, subscribers: subscribers)
+        case .release(.marker(0)):
+            guard current?.form == .marker, current?.token == command.token else { return (.missing, .nothing) }
             forget(resource)
-            return (.integer(1), .left)
-        case .leave(let remains, let milliseconds): return leave(remains, entry(milliseconds), resource, current)
-        case .readClock, .look: preconditionFailure("answered elsewhere: it has no key")
+            return (.granted, .left)
+        case .release(let remains): return leave(remains, entry(remains.milliseconds), resource, current)
         }
     }
 
@@ -349,127 +352,119 @@ extension StoredKeys {
         }
         if command.mode.hasRows { return knows(&scripts.rows) }
         if command.mode == .several { return knows(&scripts.several) }
-        return switch command.operation {
-        case .acquire, .repair, .announce, .readClock, .look, .read: true
-        case .contend: command.mode == .once ? knows(&scripts.once) : knows(&scripts.contend)
-        case .leave: knows(&scripts.leave)
-        case .acquireFenced: knows(&scripts.acquireFenced)
+        return switch command.verb {
+        case .take(_, .plain), .repair, nil: true
+        case .take(_, .contended): command.mode == .once ? knows(&scripts.once) : knows(&scripts.contend)
+        case .take(_, .numbered): knows(&scripts.acquireFenced)
         case .raise: knows(&scripts.raise)
         case .extend: knows(&scripts.extend)
-        case .release: knows(&scripts.release)
+        case .release(let remains): remains == .nothing ? knows(&scripts.release) : knows(&scripts.leave)
         }
     }
 
     /// The value is without labels, because this model stores none.
-    private func read(
-        _ facet: Command.Facet, _ key: [UInt8], _ resource: Int, _ current: Entry?, _ wall: Int64, _ subscribers: Int
-    ) -> Reply {
-        switch facet {
-        case .value: current.map { .text(value(of: $0, resource)) } ?? .null
-        case .expiry: .integer(current.map { $0.expiresAt - wall } ?? -2)
-        case .number: numbers[resource] > 0 ? .text(String(numbers[resource])) : .null
-        case .subscribers:
-            .list([.text(String(decoding: Channel.name(of: key), as: UTF8.self)), .integer(Int64(subscribers))])
-        }
-    }
-
-    private static func wallClock(_ reading: Int64) -> Reply {
-        let microseconds = reading / 1_000
-        return .list([.text(String(microseconds / 1_000_000)), .text(String(microseconds % 1_000_000))])
+    private func report(_ resource: Int, _ current: Entry?, _ wall: Int64, _ subscribers: Int) -> KeyReport {
+        var report =
+            current.map {
+                KeyReport(stored: value(of: $0, resource).utf8, remaining: .milliseconds($0.expiresAt - wall))
+            } ?? KeyReport()
+        report.fencingNumber = numbers[resource] > 0 ? numbers[resource] : nil
+        report.subscribers = subscribers
+        return report
     }
 
     private mutating func set(
-        _ entry: Entry, _ resource: Int, over current: Entry?, refusal: (Entry) -> Reply
-    ) -> (reply: Reply, effect: Effect) {
+        _ entry: Entry, _ resource: Int, over current: Entry?, refusal: (Entry) -> Answer
+    ) -> (answer: Answer, effect: Effect) {
         if let current {
             guard defects.setsOverOthers else { return (refusal(current), .nothing) }
         }
-        note(resource)
+        recordChange(resource)
         keys[resource] = entry
-        return (.ok, .set(over: current))
+        return (.granted, .set(over: current))
     }
 
     private mutating func extend(
         _ entry: Entry, _ resource: Int, _ current: Entry?
-    ) -> (reply: Reply, effect: Effect) {
+    ) -> (answer: Answer, effect: Effect) {
         guard let current else {
-            guard defects.setsOnExtension else { return (.integer(0), .nothing) }
-            note(resource)
+            guard defects.setsOnExtension else { return (.missing, .nothing) }
+            recordChange(resource)
             keys[resource] = entry
-            return (.integer(1), .created)
+            return (.granted, .created)
         }
         if current.token != entry.token || current.form != .lock {
-            guard defects.raisesWithoutCheck else { return (.integer(-1), .nothing) }
+            guard defects.raisesWithoutCheck else { return (.refused(), .nothing) }
         }
         return raiseExpiry(of: current, to: entry.expiresAt, resource)
     }
 
     private mutating func repair(
         _ entry: Entry, _ resource: Int, _ current: Entry?
-    ) -> (reply: Reply, effect: Effect) {
+    ) -> (answer: Answer, effect: Effect) {
         if let current, current.token == entry.token, current.form == .lock {
             return raiseExpiry(of: current, to: entry.expiresAt, resource)
         }
         if current != nil {
-            guard defects.repairsOverOthers else { return (.integer(-1), .nothing) }
+            guard defects.repairsOverOthers else { return (.refused(), .nothing) }
         }
         if let error = memoryError { return (.error(error), .nothing) }
-        note(resource)
+        recordChange(resource)
         keys[resource] = entry
-        return (.integer(1), .set(over: current))
+        return (.granted, .set(over: current))
     }
 
     /// Raises the expiry of a key. Never lowers it.
     private mutating func raiseExpiry(
         of current: Entry, to expiresAt: Int64, _ resource: Int
-    ) -> (reply: Reply, effect: Effect) {
-        guard current.expiresAt < expiresAt else { return (.integer(1), .nothing) }
-        note(resource)
+    ) -> (answer: Answer, effect: Effect) {
+        guard current.expiresAt < expiresAt else { return (.granted, .nothing) }
+        recordChange(resource)
         keys[resource]!.expiresAt = expiresAt
-        return (.integer(1), .raised(current))
+        return (.granted, .raised(current))
     }
 
     private mutating func release(
         _ command: Command, _ resource: Int, _ current: Entry?, subscribers: Int
-    ) -> (reply: Reply, effect: Effect) {
-        guard let current else { return (.integer(0), .nothing) }
+    ) -> (answer: Answer, effect: Effect) {
+        guard let current else { return (.missing, .nothing) }
         if current.token != command.token || current.form != .lock {
-            guard defects.deletesWithoutCheck else { return (.integer(0), .nothing) }
+            guard defects.deletesWithoutCheck else { return (.missing, .nothing) }
         }
         forget(resource)
-        return (.integer(Int64(1 + (command.notice == .nothing ? 0 : subscribers))), .deleted(current))
+        return (.released(subscribers: command.notice == .nothing ? 0 : subscribers), .deleted(current))
     }
 
     private mutating func leave(
         _ remains: Remains, _ entry: Entry, _ resource: Int, _ current: Entry?
-    ) -> (reply: Reply, effect: Effect) {
+    ) -> (answer: Answer, effect: Effect) {
         if let current {
-            guard current.token == entry.token || defects.marksOverOthers && remains == .marker else {
-                return (.integer(-1), .nothing)
+            guard current.token == entry.token || defects.marksOverOthers && remains.isMarker else {
+                return (.refused(), .nothing)
             }
             if current.form == .marker, !defects.marksOverOthers {
-                return (.integer(remains == .marker ? 1 : -1), .nothing)
+                return (remains.isMarker ? .granted : .refused(), .nothing)
             }
-        } else if remains == .lock {
-            return (.integer(0), .nothing)
+        } else if !remains.isMarker {
+            return (.missing, .nothing)
         }
-        if remains == .marker, let error = memoryError { return (.error(error), .nothing) }
-        note(resource)
+        if remains.isMarker, let error = memoryError { return (.error(error), .nothing) }
+        recordChange(resource)
         keys[resource] = entry
-        keys[resource]!.form = remains == .marker ? .marker : .lock
-        return (.integer(1), .left)
+        keys[resource]!.form = remains.isMarker ? .marker : .lock
+        return (.granted, .left)
     }
 
     private static let readOnly = "READONLY You can't write against a read only replica."
     private static let outOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
-    static let unknownScript = Reply.error("NOSCRIPT No matching script. Please use EVAL.")
+    static let unknownScript = Answer.error("NOSCRIPT No matching script. Please use EVAL.")
 
     /// The error that the server returns instead of executing the command; nil if there is none.
     func refusal(of command: Command) -> String? {
-        if isReplica, !command.key.isEmpty, command.changesKeys { return Self.readOnly }
+        if isReplica, command.verb != nil { return Self.readOnly }
         if let error = errors.last, !Self.isOutOfMemory(error) { return error }
         // Without memory, a script starts, and fails at the step that needs more memory.
-        guard case .acquire = command.operation else { return nil }
+        guard case .take(_, .plain) = command.verb else { return nil }
         return memoryError
     }
 
@@ -508,13 +503,13 @@ extension StoredKeys {
     }
 
     package mutating func setNumber(_ resource: Int, to number: Int64) {
-        note(resource)
+        recordChange(resource)
         numbers[resource] = number
     }
 
     /// The scripts' error for a number that cannot be right; nil if there is none. The scripts check this before they change
     /// anything.
-    func refusal(_ resource: Int, offer: Int64) -> Reply? {
+    func refusal(_ resource: Int, offer: Int64) -> Answer? {
         guard highest(resource) < Limits.fencingNumber else {
             return .error("FENCING the key of the number holds no whole number below \(Limits.fencingNumber)")
         }
@@ -536,47 +531,57 @@ extension StoredKeys {
     /// Sets the key if it does not exist, and accepts the number if it is higher.
     private mutating func acquireFenced(
         _ entry: Entry, number: Int64, _ resource: Int, over current: Entry?, _ wall: Int64
-    ) -> (reply: Reply, effect: Effect) {
+    ) -> (answer: Answer, effect: Effect) {
         if current?.form == .rows(.readers), let error = memoryError { return (.error(error), .nothing) }
         let (current, left) = awaitReaders(entry, resource, current, wall)
-        if let left { return (.pair(0, left), .nothing) }
+        if let left { return (.refused(milliseconds: left), .nothing) }
         if let current {
-            guard defects.setsOverOthers else { return (.pair(0, max(current.expiresAt - wall, 0)), .nothing) }
+            guard defects.setsOverOthers else {
+                return (.refused(milliseconds: max(current.expiresAt - wall, 0)), .nothing)
+            }
         }
         expireNumber(resource, wall)
         if let refusal = refusal(resource, offer: number) { return (refusal, .nothing) }
         // Redis lets a script write without memory after its first write, so only the first write is checked.
         if let error = memoryError { return (.error(error), .nothing) }
-        note(resource)
+        recordChange(resource)
         keys[resource] = entry
         if defects.countsGrants {
             numbers[resource] += 1
-            return (.pair(2, numbers[resource]), .set(over: current))
+            return (.tooLow(numbers[resource]), .set(over: current))
         }
-        guard accepts(number, resource) else { return (.pair(2, highest(resource)), .set(over: current)) }
+        guard accepts(number, resource) else { return (.tooLow(highest(resource)), .set(over: current)) }
         store(number, resource, wall)
-        return (.pair(1, number), .set(over: current))
+        return (.granted, .set(over: current))
     }
 
     /// Accepts the number if the sender has the key and the number is higher.
     private mutating func raise(
         _ command: Command, to number: Int64, _ resource: Int, _ current: Entry?, _ wall: Int64
-    ) -> (reply: Reply, effect: Effect) {
+    ) -> (answer: Answer, effect: Effect) {
         if current?.token != command.token || current?.form != .lock {
             guard defects.raisesNumbersWithoutCheck else {
-                return (.pair(0, current.map { max($0.expiresAt - wall, 0) } ?? -2), .nothing)
+                return (current == nil ? .missing : .refused(), .nothing)
             }
         }
         expireNumber(resource, wall)
         if let refusal = refusal(resource, offer: number) { return (refusal, .nothing) }
-        guard accepts(number, resource) else { return (.pair(2, highest(resource)), .nothing) }
+        guard accepts(number, resource) else { return (.tooLow(highest(resource)), .nothing) }
         if let error = memoryError { return (.error(error), .nothing) }
-        note(resource)
+        recordChange(resource)
         store(number, resource, wall)
-        return (.pair(1, number), .numbered(owner: current))
+        return (.granted, .numbered(owner: current))
     }
 
     private func accepts(_ number: Int64, _ resource: Int) -> Bool {
         number > highest(resource) || defects.acceptsLowerNumbers
+    }
+}
+
+extension Answer {
+    /// The failure that a Redis server means by this error reply.
+    package static func error(_ text: String) -> Answer {
+        let kinds: [Substring: NodeError.Kind] = ["NOPERM": .denied, "READONLY": .replica, "NOSCRIPT": .unknownScript]
+        return .failed(kinds[text.prefix { $0 != " " }] ?? .other, text)
     }
 }

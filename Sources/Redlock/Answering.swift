@@ -5,24 +5,24 @@ internal import PosixLock
 /// The answer is stored under a mutex, and not passed through the continuation. On Linux, the thread sanitizer does
 /// not see that events before a resume happen before the task continues.
 struct Answering<Value: Sendable>: Sendable {
-    private let slot = Locked(AnswerSlot<Value>.empty)
+    private let state = Locked(AnswerState<Value>.empty)
 
     /// Calls `body`, which may cause the answer, and waits for the answer. Call it once.
     func wait(_ body: () -> Void = {}) async -> Value {
         await Suspension.wait { caller in
-            slot.withLock { $0.suspend(caller) } ? body() : caller.resume()
+            state.withLock { $0.suspend(caller) } ? body() : caller.resume()
         }
-        return slot.withLock { $0.take() }
+        return state.withLock { $0.take() }
     }
 
     /// Answers the waiting task. Only the first answer counts.
     func answer(_ value: Value) {
-        slot.withLock { $0.fill(value) }?.resume()
+        state.withLock { $0.fill(value) }?.resume()
     }
 }
 
 /// The state of one answer and its waiting task. Keep it under a mutex.
-enum AnswerSlot<Value: Sendable>: Sendable {
+enum AnswerState<Value: Sendable>: Sendable {
     /// Next state: `waiting` or `filled`.
     case empty
     /// Next state: `filled`.

@@ -11,47 +11,47 @@ struct Client {
     var token: Token?
 }
 
-/// The clients of all locks, by the locks' slots.
+/// The clients of all locks, by the locks' places.
 struct Clients {
-    /// The lock in each slot. The array is separate from `clients`, so that comparing a lock retains no client.
+    /// The lock in each place. The array is separate from `clients`, so that comparing a lock retains no client.
     private var locks: [LockID?] = []
     private var clients: [Client?] = []
     private var count = 0
 
     subscript(_ lock: LockID) -> Client? {
-        slot(of: lock).flatMap { clients[$0] }
+        place(of: lock).flatMap { clients[$0] }
     }
 
     mutating func insert(_ request: LockRequest, as lock: LockID) {
-        while clients.count <= lock.slot {
+        while clients.count <= lock.place {
             locks.append(nil)
             clients.append(nil)
         }
-        locks[Int(lock.slot)] = lock
+        locks[Int(lock.place)] = lock
         count += 1
-        clients[Int(lock.slot)] = Client(resource: request.resource, number: count, request: request)
+        clients[Int(lock.place)] = Client(resource: request.resource, number: count, request: request)
     }
 
     /// Takes the request of a lock that is granted now; nil if the lock no longer exists.
     mutating func takeRequest(of lock: LockID) -> LockRequest? {
-        guard let slot = slot(of: lock) else { return nil }
-        return clients[slot]!.request.take()
+        guard let place = place(of: lock) else { return nil }
+        return clients[place]!.request.take()
     }
 
     mutating func setLease(_ lease: LeaseState, _ token: Token, of lock: LockID) {
-        guard let slot = slot(of: lock) else { return }
-        clients[slot]!.lease = lease
-        clients[slot]!.token = token
+        guard let place = place(of: lock) else { return }
+        clients[place]!.lease = lease
+        clients[place]!.token = token
     }
 
     mutating func remove(_ lock: LockID) -> Client? {
-        guard let slot = slot(of: lock) else { return nil }
-        locks[slot] = nil
-        return clients[slot].take()
+        guard let place = place(of: lock) else { return nil }
+        locks[place] = nil
+        return clients[place].take()
     }
 
-    private func slot(of lock: LockID) -> Int? {
-        let slot = Int(lock.slot)
-        return slot < locks.count && locks[slot] == lock ? slot : nil
+    private func place(of lock: LockID) -> Int? {
+        let place = Int(lock.place)
+        return place < locks.count && locks[place] == lock ? place : nil
     }
 }

@@ -1,5 +1,5 @@
+package import NodeLinks
 package import RedlockCore
-package import RedlockRedis
 
 extension Redlock {
     /// The settings of a ``Redlock``. The defaults suit nodes in one region and work that takes seconds.
@@ -307,12 +307,8 @@ extension Redlock.Configuration {
 extension Nanoseconds {
     /// Converts a duration and rounds it down to nanoseconds. A duration of more than 146 years counts as 146 years.
     package init(_ duration: Duration) {
-        let (seconds, attoseconds) = duration.components
-        let limit = Nanoseconds.forever.count / 1_000_000_000 - 1
-        self =
-            seconds >= limit
-            ? .forever
-            : seconds <= -limit ? .zero - .forever : Nanoseconds(seconds * 1_000_000_000 + attoseconds / 1_000_000_000)
+        let limit = Int128(Nanoseconds.forever.count)
+        self.init(Int64(min(max(duration.attoseconds / 1_000_000_000, -limit), limit)))
     }
 }
 

@@ -1,7 +1,7 @@
 internal import Dispatch
+internal import NodeLinks
 internal import PosixLock
 internal import RedlockCore
-internal import RedlockRedis
 
 /// The production shell: it passes inputs to the engine and carries out the engine's directives.
 ///
@@ -238,7 +238,7 @@ extension Driver {
         guard !isClosed else { return }
         links.flush()
         let deadline = core.engine.nextDeadline
-        if let time = timerTime.take(), progress.noteTimer(at: time, nextDeadline: deadline) {
+        if let time = timerTime.take(), progress.countTimer(at: time, nextDeadline: deadline) {
             observe(noProgress(core.engine.dueParts(at: time)))
         }
         if deadline < .distantFuture { loop.wake(at: progress.wakeTime(for: deadline).nanoseconds) }
@@ -253,7 +253,7 @@ extension Driver {
     private func carryOut(_ directive: Directive) {
         switch directive {
         case .connect(let node, let connection):
-            connect(node, connection)
+            links.connect(node, handler(node, connection))
         case .disconnect(let node, _, let discardUnsent):
             links.disconnect(node, discardUnsent: discardUnsent)
         case .broadcast(let command, let targets, _, let awaiting):
@@ -263,7 +263,7 @@ extension Driver {
         case .send(let command, let node):
             links.send(command, to: NodeSet(node))
         case .listen(let node, let connection):
-            listen(node, connection)
+            links.listen(node, handler(node, connection))
         case .stopListening(let node, _):
             links.stopListening(node)
         case .subscribe(let key, let node):
@@ -282,24 +282,14 @@ extension Driver {
         }
     }
 
-    private func connect(_ node: Int, _ id: ConnectionID) {
-        links.connect(node) { [self] event in
+    private func handler(_ node: Int, _ id: ConnectionID) -> (LinkEvent) -> Void {
+        { [self] event in
             switch event {
             case .connected(let greeting): handle(.connected(node: node, id, greeting))
             case .complained(let text): handle(.complained(node: node, id, text))
-            case .replies(let replies): handle(.replies(node: node, id, replies))
-            case .closed(let reason, let kind): handle(.disconnected(node: node, id, reason: reason, kind: kind))
-            }
-        }
-    }
-
-    private func listen(_ node: Int, _ id: ConnectionID) {
-        links.listen(node) { [self] event in
-            switch event {
-            case .connected(let greeting): handle(.connected(node: node, id, greeting))
-            case .complained: break
-            case .replies(let replies):
-                for push in replies.lazy.compactMap(\.push) { core.add(.pushed(node: node, id, push)) }
+            case .answers(let answers): handle(.answers(node: node, id, answers))
+            case .pushes(let pushes):
+                for push in pushes { core.add(.pushed(node: node, id, push)) }
                 handleAdded()
             case .closed(let reason, let kind): handle(.disconnected(node: node, id, reason: reason, kind: kind))
             }
@@ -310,7 +300,7 @@ extension Driver {
 // MARK: - Answers
 
 extension Driver {
-    private func answer(_ answer: Answer) {
+    private func answer(_ answer: CallerAnswer) {
         switch answer {
         case .granted(let lock, let grant):
             guard let request = clients.takeRequest(of: lock), let token = core.token(of: lock) else { return }

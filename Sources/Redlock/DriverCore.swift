@@ -1,5 +1,5 @@
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// The engine, and the queue of its inputs.
 ///
@@ -12,8 +12,7 @@ struct DriverCore {
     /// Inputs that the engine has not handled yet, in order.
     private(set) var waiting: [Input] = []
     private var isHandling = false
-    /// Both are empty arrays, kept for their capacity.
-    private var spareInputs: [Input] = []
+    /// Empty, and kept for its capacity.
     private var spareDirectives: [Directive] = []
 
     init(_ parameters: Parameters, defect: Defect? = nil, time: TimeSource = .machine) {
@@ -55,12 +54,8 @@ struct DriverCore {
     }
 
     private mutating func handle(_ clock: MonotonicClock, into directives: inout [Directive]) {
-        var events: [Input] = []
-        swap(&events, &spareInputs)
-        swap(&events, &waiting)
         let now = clock.now()
-        engine.handle(events, at: now, wall: wallClock.reading(at: now), using: &generator, into: &directives)
-        events.empty()
-        swap(&events, &spareInputs)
+        engine.handle(&waiting, at: now, wall: wallClock.reading(at: now), using: &generator, into: &directives)
+        if waiting.capacity > Limits.keptElements { waiting = [] }
     }
 }

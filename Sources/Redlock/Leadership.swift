@@ -15,7 +15,7 @@ extension Redlock {
     /// Runs `body` in one process at a time, for as long as the calling task lives. It ends only by throwing.
     ///
     /// The function waits for the lock, however long that takes, and runs `body` while it holds the lock. If the lock cannot be
-    /// kept, `body` is cancelled before the lock expires, as in ``withLock(_:ttl:waitingUpTo:reentrant:_:)``. When `body` has
+    /// kept, `body` is cancelled before the lock expires, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``. When `body` has
     /// ended, the function pauses and then waits for the lock again.
     ///
     /// ```swift
@@ -52,14 +52,14 @@ extension Redlock {
             var wait = Wait(deadline: .distantFuture, attemptsLeft: nil)
             let lease: Lease
             do throws(RedlockError) {
-                lease = try await acquire(resource, ttl: ttl, &wait, extendingItself: true, Terms(isLeading: true))
+                lease = try await acquire(resource, .leader, ttl: ttl, &wait, extendingItself: true)
             } catch {
                 throw error.code == .cancelled ? CancellationError() : error as any Error
             }
             guard let token = lease.fencingToken else { preconditionFailure("a leader has no fencing token") }
             let term = Term(lease: lease, fencingToken: token, number: number)
             do {
-                guard try await run({ _ in try await body(term) }, under: lease) != nil else {
+                guard try await run({ _ in try await body(term) }, under: lease, .leader) != nil else {
                     // The lease was over before the body could begin.
                     await lease.release()
                     continue

@@ -14,6 +14,7 @@ struct LeaseState: Sendable {
         var releaseBegun = false
         /// How many nodes are known to keep what the release left; nil if it was to leave nothing.
         var remembered: (count: UInt8, isQuorum: Bool)?
+        var hasMinimumHold = false
         /// The first caller that waits for the end of the release. Usually it is the only one, and then the array
         /// below allocates no memory.
         var releasing: Suspension?

@@ -111,11 +111,12 @@ extension Lease {
     /// the ttl, the lock is free. This lease is then like a released one.
     ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not be extended, or
-    ///   with `invalidArgument` if it is not an exclusive lock of one resource.
+    ///   with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
     public func detach() async throws(RedlockError) -> LeaseTicket {
-        guard mode == .exclusive else {
+        guard mode == .exclusive, !state.withLock({ $0.hasMinimumHold }) else {
             throw RedlockError(
-                .invalidArgument, "only an exclusive lock of one resource can be handed on", resource: resource)
+                .invalidArgument, "only an exclusive lock of one resource without a minimum hold can be handed on",
+                resource: resource)
         }
         try await extend()
         return try await detachWithoutExtension()
@@ -185,9 +186,9 @@ extension Redlock {
         let key = origin.keyPrefix + ticket.resource.bytes
         let looks = await look(at: [key])[0]
         let votes = zip(await survey(.release(key: key, ticket.token)), looks).map { answers, look -> Vote in
-            if let reply = answers.replies.first { return reply.vote(on: .release) }
+            if let answer = answers.all.first { return answer.vote }
             // The look knows why there is no connection.
-            if case .failure(let failure) = look { return .failed(failure.vote) }
+            if case .failure(let failure) = look { return .failed(failure) }
             return .failed(answers.failure ?? .timedOut)
         }
         let deleted = votes.count { $0 == .granted }

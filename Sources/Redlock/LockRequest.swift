@@ -9,7 +9,7 @@ final class LockRequest: Sendable {
 
     private struct State {
         /// Under the mutex, for the reason that ``Answering`` gives.
-        var outcome = AnswerSlot<Outcome>.empty
+        var outcome = AnswerState<Outcome>.empty
         var lock: LockID?
         var isCancelled = false
     }

@@ -130,7 +130,7 @@ extension LockStatus {
     ///   - lists: See `Parameters.lists`.
     ///   - votes: Makes a vote of a node's failure.
     init(
-        of resource: Resource, _ keys: [Result<KeyReport, KeyReport.Failure>], nodes names: [String], lists: [NodeSet],
+        of resource: Resource, _ keys: [Result<KeyReport, Vote.Failure>], nodes names: [String], lists: [NodeSet],
         vote: (Vote.Failure, Int) -> NodeVote
     ) {
         let report = LockReport(keys.map { try? $0.get() }, lists: lists)
@@ -167,7 +167,7 @@ extension LockStatus {
             case .failure(let error):
                 Node(
                     node: names[index], owners: [], remaining: nil, fencingToken: nil, waiting: nil, revision: nil,
-                    failure: vote(error.vote, index))
+                    failure: vote(error, index))
             }
         }
     }

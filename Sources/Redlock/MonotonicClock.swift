@@ -1,5 +1,5 @@
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// The clock of the engine. It counts the nanoseconds of `ContinuousClock`, which includes the time that the machine
 /// is suspended.

@@ -24,11 +24,12 @@ extension Redlock {
 
     /// Runs `body` under a lease that the current task holds already. The lease is not released.
     func join<Value: Sendable>(
-        _ lease: Lease, for resource: Resource, _ body: @Sendable (Lease) async throws -> Value
+        _ lease: Lease, for resource: Resource, _ kind: LockKind, _ body: @Sendable (Lease) async throws -> Value
     ) async throws -> Value {
-        guard !lease.mode.hasRows else {
+        guard kind.isCovered(by: lease.mode) else {
             throw RedlockError(
-                .alreadyHeld, "this task holds it beside others, and cannot have it alone before it has released it",
+                .alreadyHeld,
+                "this task holds it as \(lease.mode.name), and has to release that before it can have this kind of lock",
                 resource: lease.resource)
         }
         guard lease.resource.includes(resource) else {

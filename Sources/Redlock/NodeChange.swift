@@ -54,7 +54,8 @@ extension Redlock {
         func states() async -> [CarryOver] {
             zip(keys, await look(at: keys)).map { key, reports in
                 CarryOver(
-                    key, reports.map { $0 == .failure(.tooLong) ? KeyReport() : try? $0.get() }, lists: lists,
+                    key, reports.map { $0 == .failure(NodeError.tooLong.failure) ? KeyReport() : try? $0.get() },
+                    lists: lists,
                     longestTTL: Nanoseconds(longestTTL))
             }
         }

@@ -90,7 +90,7 @@ extension NodeVote {
             case .failed(.stalled): (.timedOut, "it has not answered earlier commands either")
             case .failed(.unreachable(let reason)): (.unreachable, reason)
             case .failed(.connectionLost(let reason)): (.unreachable, reason)
-            case .failed(.errorReply(let text)): (.errorReply, Self.explained(text))
+            case .failed(.errorReply(let text)): (.errorReply, text)
             case .failed(.protocolViolation(let what)): (.errorReply, "no answer to the command: \(what)")
             case .failed(.implausibleNumber(let number)): (.errorReply, Self.implausible(number))
             case .failed(.overloaded): (.overloaded, "")
@@ -109,18 +109,5 @@ extension NodeVote {
     private static func implausible(_ number: Int64) -> String {
         "it reports the fencing number \(number), which no clock can have proposed; "
             + "redlock doctor --resource finds such numbers and prints how to correct them"
-    }
-
-    /// Returns an error with an explanation in front, if the error is in Redis's own terms.
-    private static func explained(_ error: String) -> String {
-        let code = error.prefix { $0 != " " }
-        return switch code {
-        case "READONLY": "it is a replica; writes go to its primary (\(error))"
-        case "MOVED", "ASK", "CLUSTERDOWN": "it is a node of a cluster; a lock needs servers of their own (\(error))"
-        case "CROSSSLOT":
-            "in cluster mode, a name with `}` and without a `{tag}` can have no fencing token, and resources that are locked "
-                + "together need the same `{tag}` (\(error))"
-        default: error
-        }
     }
 }

@@ -32,9 +32,9 @@ extension Redlock {
     ///   - memory: For how long the nodes remember that the slot is done: 1 s to 366 days. Default: one day. It must be
     ///     longer than the time between the first and the last process that ask for the slot. The slot of a schedule is
     ///     remembered at least until the next one is due.
-    ///   - body: The work. It must heed cancellation, as in ``withLock(_:ttl:waitingUpTo:reentrant:_:)``.
+    ///   - body: The work. It must heed cancellation, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``.
     /// - Returns: The value that `body` returned; nil if the slot was done already.
-    /// - Throws: The same as ``withLock(_:ttl:waitingUpTo:reentrant:_:)``, and ``RedlockError`` with the code `notRemembered`
+    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``, and ``RedlockError`` with the code `notRemembered`
     ///   if `body` returned but no quorum took the marker. `CancellationError` if `body` returned after the caller was
     ///   cancelled.
     @discardableResult
@@ -42,7 +42,7 @@ extension Redlock {
         _ resource: Resource, slot: Slot, ttl: Duration, waitingUpTo wait: Duration = .zero,
         rememberedFor memory: Duration = .seconds(86_400), _ body: @escaping @Sendable (Lease) async throws -> Value
     ) async throws -> Value? {
-        guard (.seconds(1)...Terms.longest).contains(memory) else {
+        guard (.seconds(1)...LockKind.longest).contains(memory) else {
             throw RedlockError(
                 .invalidArgument, "the slot is to be remembered for \(memory); it must be from 1 second to 366 days",
                 resource: resource)
@@ -53,7 +53,7 @@ extension Redlock {
         let name = slot.lock(of: resource)
         do {
             return try await withLock(
-                name, ttl: ttl, waitingUpTo: wait, .once, remembered: slot.memory(atLeast: memory), body)
+                name, .once(rememberedFor: slot.memory(atLeast: memory)), ttl: ttl, waitingUpTo: wait, body)
         } catch let error as RedlockError where error.code == .alreadyDone && error.resource == name {
             return nil
         }
@@ -71,15 +71,17 @@ extension Slot {
 
 extension Lease {
     /// Notes that the work begins, so that a minimum hold applies.
-    package func beginWork(_ terms: Terms) {
-        if terms.minimumHold != nil { redlock.driver.post(.beginWork(lock)) }
+    package func beginWork(_ kind: LockKind) {
+        guard kind.hasMinimumHold else { return }
+        state.withLock { $0.hasMinimumHold = true }
+        redlock.driver.post(.beginWork(lock))
     }
 
     /// Releases the lock after its work.
     ///
-    /// - Parameter memory: For how long the nodes remember work that is done; nil if it is not to be done once.
     /// - Throws: Unless a quorum took the marker: the loss of the lease, or else `notRemembered` if the work is done.
-    package func finish(_ end: WorkEnd, rememberedFor memory: Duration?) async throws(RedlockError) {
+    package func finish(_ end: WorkEnd, _ kind: LockKind) async throws(RedlockError) {
+        let memory = kind.memory
         let loss = await lossOrLapse()
         await release(by: memory.map { .finish(lock, end, Nanoseconds($0)) } ?? .release(lock))
         if memory != nil, state.withLock({ $0.remembered?.isQuorum }) == true { return }

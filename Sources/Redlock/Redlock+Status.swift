@@ -38,7 +38,7 @@ extension Redlock {
     }
 
     /// What each node says about each key, or why it says nothing. It also waits for connections that are being made.
-    func look(at keys: [[UInt8]]) async -> [[Result<KeyReport, KeyReport.Failure>]] {
+    func look(at keys: [[UInt8]]) async -> [[Result<KeyReport, Vote.Failure>]] {
         guard !keys.isEmpty else { return [] }
         let answers = await survey(.look(keys))
         let now = driver.clock.now()
@@ -53,15 +53,14 @@ extension Redlock {
 
 extension Survey.Answers {
     /// What the node says about one of the keys that it was asked for. Time has passed since it said it.
-    fileprivate func report(onKey index: Int, at now: Instant) -> Result<KeyReport, KeyReport.Failure> {
-        if let failure { return .failure(KeyReport.Failure(failure)) }
-        let count = Command.Facet.allCases.count
-        do throws(KeyReport.Failure) {
-            var report = try KeyReport(replies[(index * count)..<((index + 1) * count)])
+    fileprivate func report(onKey index: Int, at now: Instant) -> Result<KeyReport, Vote.Failure> {
+        if let failure { return .failure(failure) }
+        switch all[index] {
+        case .key(var report):
             if report.remaining < .forever { report.remaining = max(report.remaining - (now - at), .zero) }
             return .success(report)
-        } catch {
-            return .failure(error)
+        case .failed(let error): return .failure(error.failure)
+        default: return .failure(.protocolViolation("no report on the key"))
         }
     }
 }
@@ -121,6 +120,6 @@ extension Redlock {
             commands += found?.commands ?? []
         }
         guard !commands.isEmpty else { return 0 }
-        return await survey(.send(commands)).count { $0.replies.contains { $0.vote(on: .release) == .granted } }
+        return await survey(.send(commands)).count { $0.all.contains { $0.vote == .granted } }
     }
 }

@@ -1,5 +1,6 @@
+package import NodeLinks
 package import RedlockCore
-package import RedlockRedis
+internal import RedlockRedis
 
 /// A lock over several independent Redis (or Valkey) nodes. A client holds it when more than half of the nodes granted
 /// it.
@@ -34,6 +35,8 @@ public final class Redlock: Sendable {
 
     /// See `Parameters.lists`.
     let lists: [NodeSet]
+    /// What each node can do; nil if all can do everything.
+    private let stores: [Capabilities]?
     let driver: Driver
     /// The driver of the instance that this one follows after a change of the nodes.
     let previous: Driver?
@@ -74,6 +77,7 @@ public final class Redlock: Sendable {
         let addresses = given.addresses
         try self.init(
             nodes: addresses.map(\.description), databases: addresses.map(\.databaseDescription), lists: given.lists,
+            stores: addresses.map(\.store.capabilities),
             configuration: configuration, defect: defect, after: previous
         ) { StoreLinks.make(to: addresses, loop: $0, identity: configuration.holder.identity) }
     }
@@ -84,17 +88,20 @@ public final class Redlock: Sendable {
     ///   - nodes: The nodes' names in messages.
     ///   - databases: See ``databases``.
     ///   - lists: The places of the nodes of the old and of the new list, while the list changes.
+    ///   - stores: What each node can do.
     ///   - previous: The instance that this one follows.
     ///   - time: The clocks of the instance.
     ///   - links: Makes the links to the nodes, in the order of their names.
     package init(
-        nodes: [String], databases: [String], lists: [NodeSet] = [], configuration: Configuration,
+        nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities] = [],
+        configuration: Configuration,
         defect: Defect? = nil, after previous: Redlock? = nil, time: TimeSource = .machine,
         links: (EventLoop) -> any NodeLinks
     ) throws(RedlockError) {
         var parameters = try configuration.parameters(nodes: nodes.count)
         parameters.lists = lists
         self.lists = lists
+        self.stores = stores.allSatisfy { $0 == .redis } ? nil : stores
         self.previous = previous?.driver
         quorum = parameters.quorum
         self.configuration = configuration
@@ -103,7 +110,7 @@ public final class Redlock: Sendable {
         do throws(EventLoop.SystemError) {
             let loop = try EventLoop(time: time)
             let links = links(loop)
-            parameters.looks = nodes.indices.map(links.looks(at:))
+            parameters.looksAgain = true
             driver = Driver(
                 links, nodes: nodes, loop: loop, parameters, defect: defect,
                 observers: previous?.driver.observers ?? Observers(configuration.observers))
@@ -128,7 +135,7 @@ public final class Redlock: Sendable {
     ///
     /// Such a task sends its commands and gets its answers without waking another thread. So a cycle takes less time
     /// and less CPU (docs/performance.md has figures). **The task must neither block nor compute for long**: meanwhile
-    /// the coordinator receives no answers and extends no leases. The body of ``withLock(_:ttl:waitingUpTo:reentrant:_:)`` is a
+    /// the coordinator receives no answers and extends no leases. The body of ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` is a
     /// task of its own, and runs elsewhere. After ``shutdown()`` the tasks run on the global executor.
     public var taskExecutor: any TaskExecutor { driver.loop }
 }
@@ -149,12 +156,14 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
+    ///   - kind: What the lock excludes. Default: every other holder.
     ///   - ttl: How long the lock outlives a client that dies: within ``Configuration/ttlLimits``.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
     ///     The default, zero, makes one attempt and does not wait. No attempt starts after this time; the last one may
     ///     end a node timeout later.
     ///   - reentrant: What happens if the calling task holds the lock already, because it runs in the body of another call. If
-    ///     true, `body` runs at once under that lease, which the outer call releases. If false, the default, the function throws
+    ///     true, `body` runs at once under that lease, which the outer call releases. That lease must be of the same kind, or
+    ///     exclusive for a reader; the inner call can have no minimum hold. If false, the default, the function throws
     ///     `alreadyHeld` at once, because the task would wait for itself.
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
@@ -162,36 +171,38 @@ extension Redlock {
     ///   or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `lost`, `shutDown` or
     ///   `invalidArgument`.
     public func withLock<Value: Sendable>(
-        _ resource: Resource, ttl: Duration, waitingUpTo wait: Duration = .zero, reentrant: Bool = false,
+        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, waitingUpTo wait: Duration = .zero,
+        reentrant: Bool = false,
         _ body: @escaping @Sendable (Lease) async throws -> Value
     ) async throws -> Value {
         if reentrant, let lease = HeldLeases.lease(of: resource, by: self) {
-            return try await join(lease, for: resource, body)
+            return try await join(lease, for: resource, kind, body)
         }
         var wait = try self.wait(upTo: wait, for: resource)
         while true {
             let lease: Lease
             do throws(RedlockError) {
-                lease = try await acquire(resource, ttl: ttl, &wait, extendingItself: true)
+                lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: true)
             } catch {
                 // Throw what `body` would have thrown, so that callers have one error to catch for one cancellation.
                 throw error.code == .cancelled ? CancellationError() : error as any Error
             }
-            if let value = try await run(body, under: lease) { return value }
+            if let value = try await run(body, under: lease, kind) { return value }
             try await giveUp(lease, &wait)
         }
     }
 
-    /// Runs `body` under the lock if no other client holds it, as ``withLock(_:ttl:waitingUpTo:reentrant:_:)`` does, and does not wait
+    /// Runs `body` under the lock if no other client holds it, as ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` does, and does not wait
     /// for it.
     ///
     /// - Returns: What `body` returned; nil if another client holds the lock, or others split the votes.
-    /// - Throws: The same as ``withLock(_:ttl:waitingUpTo:reentrant:_:)``, except `heldByAnother`.
+    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``, except `heldByAnother`.
     public func withLockIfAvailable<Value: Sendable>(
-        _ resource: Resource, ttl: Duration, _ body: @escaping @Sendable (Lease) async throws -> Value
+        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration,
+        _ body: @escaping @Sendable (Lease) async throws -> Value
     ) async throws -> Value? {
-        guard let lease = try await tryLock(resource, ttl: ttl, extendingItself: true) else { return nil }
-        if let value = try await run(body, under: lease) { return value }
+        guard let lease = try await tryLock(resource, kind, ttl: ttl, extendingItself: true) else { return nil }
+        if let value = try await run(body, under: lease, kind) { return value }
         var wait = try self.wait(upTo: .zero, for: resource)
         try await giveUp(lease, &wait)
         return nil
@@ -200,22 +211,19 @@ extension Redlock {
     /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled, and releases the
     /// lease.
     ///
-    /// - Parameter remembered: For how long the nodes remember that `body` has succeeded; nil for not at all. If they do, a
-    ///   loss of the lease does not matter any more.
     /// - Returns: Nil if the lease was over before `body` began: it did not run, and the lease is not released.
     func run<Value: Sendable>(
-        _ body: @escaping @Sendable (Lease) async throws -> Value, under lease: Lease, _ terms: Terms = Terms(),
-        remembered: Duration? = nil
+        _ body: @escaping @Sendable (Lease) async throws -> Value, under lease: Lease, _ kind: LockKind
     ) async throws -> Value? {
         let work = Task { () async throws -> (value: Value, end: WorkEnd)? in
             guard await lease.isValidAfterCheck() else { return nil }
-            if terms.minimumHold != nil { try Task.checkCancellation() }
-            lease.beginWork(terms)
+            if kind.hasMinimumHold { try Task.checkCancellation() }
+            lease.beginWork(kind)
             let value = try await HeldLeases.$ofThisTask.withValue(HeldLeases.ofThisTask + [lease]) {
                 try await body(lease)
             }
             // A body that checks its lease may stop before the loss has cancelled it.
-            return (value, Task.isCancelled || remembered != nil && !lease.isValid ? .interrupted : .succeeded)
+            return (value, Task.isCancelled || kind.memory != nil && !lease.isValid ? .interrupted : .succeeded)
         }
         lease.state.onLoss { loss in if loss != nil { work.cancel() } }
         let outcome = await withTaskCancellationHandler {
@@ -225,8 +233,8 @@ extension Redlock {
         }
         if case .success(nil) = outcome { return nil }
         let end = (try? outcome.get())?.end ?? .failed
-        try await lease.finish(end, rememberedFor: remembered)
-        if remembered != nil, end == .interrupted {
+        try await lease.finish(end, kind)
+        if kind.memory != nil, end == .interrupted {
             try Task.checkCancellation()
             throw RedlockError(
                 .notRemembered, "the lease was not valid when the work ended, so the work does not count as done",
@@ -244,6 +252,7 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
+    ///   - kind: What the lock excludes. Default: every other holder.
     ///   - ttl: How long the lock lasts unless it is extended: within ``Configuration/ttlLimits``.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
     ///     The default, zero, makes one attempt and does not wait. No attempt starts after this time; the last one may
@@ -253,25 +262,29 @@ extension Redlock {
     /// - Throws: ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `cancelled`, `shutDown`
     ///   or `invalidArgument`.
     public func acquire(
-        _ resource: Resource, ttl: Duration, waitingUpTo wait: Duration = .zero, extendingItself: Bool = false
+        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, waitingUpTo wait: Duration = .zero,
+        extendingItself: Bool = false
     ) async throws(RedlockError) -> Lease {
         var wait = try self.wait(upTo: wait, for: resource)
-        return try await acquire(resource, ttl: ttl, &wait, extendingItself: extendingItself)
+        let lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: extendingItself)
+        lease.beginWork(kind)
+        return lease
     }
 
     /// Acquires the lock if no other client holds it, and does not wait for it. The caller releases the lease.
     ///
     /// - Parameters:
     ///   - resource: What to lock.
+    ///   - kind: What the lock excludes. Default: every other holder.
     ///   - ttl: How long the lock lasts unless it is extended: within ``Configuration/ttlLimits``.
-    ///   - extendingItself: Whether the lease is extended by itself, as ``acquire(_:ttl:waitingUpTo:extendingItself:)`` has it.
+    ///   - extendingItself: Whether the lease is extended by itself, as ``acquire(_:_:ttl:waitingUpTo:extendingItself:)`` has it.
     /// - Returns: Nil if another client holds the lock, or others split the votes.
-    /// - Throws: The same as ``acquire(_:ttl:waitingUpTo:extendingItself:)``, except `heldByAnother`.
+    /// - Throws: The same as ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``, except `heldByAnother`.
     public func tryLock(
-        _ resource: Resource, ttl: Duration, extendingItself: Bool = false
+        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, extendingItself: Bool = false
     ) async throws(RedlockError) -> Lease? {
         do throws(RedlockError) {
-            return try await acquire(resource, ttl: ttl, extendingItself: extendingItself)
+            return try await acquire(resource, kind, ttl: ttl, extendingItself: extendingItself)
         } catch {
             guard error.code == .heldByAnother else { throw error }
             return nil
@@ -283,9 +296,9 @@ extension Redlock {
     /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:_:)``.
     ///
     package func acquire(
-        _ resource: Resource, ttl: Duration, _ wait: inout Wait, extendingItself: Bool, _ terms: Terms = Terms()
+        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, _ wait: inout Wait, extendingItself: Bool
     ) async throws(RedlockError) -> Lease {
-        let request = try post(resource, ttl: ttl, wait, extendingItself: extendingItself, terms)
+        let request = try post(resource, kind, ttl: ttl, wait, extendingItself: extendingItself)
         await withTaskCancellationHandler {
             await Suspension.wait { request.suspend($0) }
         } onCancel: {
@@ -315,23 +328,24 @@ extension Redlock {
     /// of each waiting task.
     @inline(never)
     private func post(
-        _ resource: Resource, ttl: Duration, _ wait: Wait, extendingItself: Bool, _ terms: Terms
+        _ resource: Resource, _ kind: LockKind, ttl: Duration, _ wait: Wait, extendingItself: Bool
     ) throws(RedlockError) -> LockRequest {
         let isSeveral = resource.isSeveral
-        let key = try isSeveral ? configuration.listKey(of: resource, terms) : configuration.key(of: resource)
+        let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
         try configuration.checkTTL(ttl, resource)
-        try terms.check(resource)
+        var details = AcquireRequest(
+            key: key, ttl: Nanoseconds(ttl), deadline: wait.deadline, maximumAttempts: wait.attemptsLeft,
+            extendsItself: extendingItself, maximumHold: configuration.maximumHold.map { Nanoseconds($0) },
+            mode: isSeveral ? .several : .exclusive)
+        var hasFencing = configuration.fencing
+        try kind.apply(to: &details, hasFencing: &hasFencing, resource)
+        if hasFencing { details.wallClock = WallClockReading(microseconds: driver.clock.wall, at: driver.clock.now()) }
+        if let objection = stores?.objection(to: details, lists: lists) {
+            throw RedlockError(.invalidArgument, objection, resource: resource)
+        }
         try checkNotHeldHere(resource)
         guard !Task.isCancelled else { throw cancelled(resource) }
-        let now = driver.clock.now()
-        let request = LockRequest(of: resource, ttl: Nanoseconds(ttl), for: self)
-        let details = AcquireRequest(
-            key: key, ttl: request.ttl, deadline: wait.deadline, maximumAttempts: wait.attemptsLeft,
-            extendsItself: extendingItself,
-            maximumHold: terms.isLeading ? nil : configuration.maximumHold.map { Nanoseconds($0) },
-            minimumHold: terms.minimumHold.map { Nanoseconds($0) }, mode: isSeveral ? .several : terms.mode,
-            wallClock: terms.mode == .exclusive && (configuration.fencing || terms.isLeading)
-                ? WallClockReading(microseconds: driver.clock.wall, at: now) : nil)
+        let request = LockRequest(of: resource, ttl: details.ttl, for: self)
         driver.post(.acquire(request, details))
         return request
     }
@@ -353,9 +367,9 @@ extension Redlock {
     /// closed.
     ///
     /// A lease keeps its keys until its holder releases it or its validity is over: the bodies of
-    /// ``withLock(_:ttl:waitingUpTo:reentrant:_:)`` are cancelled, and finish under the lock. The function returns when all
+    /// ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` are cancelled, and finish under the lock. The function returns when all
     /// leases have ended, and the nodes have confirmed the releases or the node timeout has passed. So release the
-    /// leases that you got from ``acquire(_:ttl:waitingUpTo:extendingItself:)``; otherwise the function waits until
+    /// leases that you got from ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``; otherwise the function waits until
     /// they expire. A marker or a minimum hold that the nodes do not confirm can add one ttl.
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.

@@ -15,7 +15,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         /// The resource was held until the wait was over, by another process or by this one. If it was this process,
         /// the message says so.
         public static let heldByAnother = Code(rawValue: "heldByAnother")
-        /// The calling task holds the lock already: it runs in the body of ``Redlock/withLock(_:ttl:waitingUpTo:reentrant:_:)``
+        /// The calling task holds the lock already: it runs in the body of ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:_:)``
         /// for the same resource. It would wait for itself.
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
         /// Until the wait was over, fewer nodes than a quorum could be asked.
@@ -27,7 +27,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let lost = Code(rawValue: "lost")
         /// No quorum extended the lease. The lease stays valid until its previous end.
         public static let notExtended = Code(rawValue: "notExtended")
-        /// The task was cancelled while it waited for the lock. ``Redlock/withLock(_:ttl:waitingUpTo:reentrant:_:)`` throws
+        /// The task was cancelled while it waited for the lock. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` throws
         /// `CancellationError` instead.
         public static let cancelled = Code(rawValue: "cancelled")
         /// The work of a slot is done, but fewer nodes than a quorum are known to remember it, so it may be done again. Only

@@ -44,7 +44,7 @@ public struct Resource: Hashable, Sendable {
 
     /// Creates several resources that are locked together, all of them or none.
     ///
-    /// - Parameter resources: 1 to 32 different resources. ``Redlock/withLock(_:ttl:waitingUpTo:reentrant:_:)`` and the other functions
+    /// - Parameter resources: 1 to 32 different resources. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` and the other functions
     ///   that lock check this.
     public init(all resources: some Sequence<Resource>) {
         let names = resources.flatMap(\.names)
@@ -97,7 +97,7 @@ extension Redlock.Configuration {
     /// The key of a request for several resources.
     ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if they cannot be locked together.
-    func listKey(of resources: Resource, _ terms: Terms) throws(RedlockError) -> [UInt8] {
+    func listKey(of resources: Resource) throws(RedlockError) -> [UInt8] {
         let names = resources.names
         guard (1...Limits.names).contains(names.count) else {
             throw RedlockError(
@@ -106,12 +106,6 @@ extension Redlock.Configuration {
         if let twice = names.indices.dropFirst().first(where: { names[$0] == names[$0 - 1] }) {
             throw RedlockError(
                 .invalidArgument, "'\(Resource(bytes: names[twice]))' is named twice; name each resource once")
-        }
-        guard terms.mode == .exclusive, terms.minimumHold == nil, !terms.isLeading else {
-            throw RedlockError(
-                .invalidArgument,
-                "several resources have only a plain lock together: not a shared one, a permit, a minimum hold, a slot or a leader",
-                resource: resources)
         }
         var keys: [[UInt8]] = []
         for name in names { keys.append(try key(of: Resource(bytes: name))) }

@@ -1,5 +1,5 @@
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// The name of one run of a job that must run once, such as `2026-12-01T03:00Z`.
 ///

@@ -1,5 +1,6 @@
+package import NodeLinks
 internal import RedlockCore
-package import RedlockRedis
+internal import RedlockRedis
 
 #if PostgreSQL || MySQL
 internal import RedlockSQL

@@ -1,5 +1,5 @@
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// The wall clock, read together with the boot clock.
 ///

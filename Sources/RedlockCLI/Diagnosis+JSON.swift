@@ -1,4 +1,5 @@
 import CommandSupport
+import NodeLinks
 import RedlockCore
 import RedlockDoctor
 import RedlockRedis

@@ -1,8 +1,8 @@
 import CommandSupport
+import NodeLinks
 import Redlock
 import RedlockCore
 import RedlockDoctor
-import RedlockRedis
 
 /// The arguments of `redlock doctor`.
 struct DoctorArguments: Sendable {

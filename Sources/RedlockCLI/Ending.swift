@@ -21,8 +21,14 @@ enum Ending {
     /// Otherwise the program ends with the exit code of the signal.
     @MainThread
     static func end(by signal: ReceivedSignal) -> Never {
+        guard let key = TerminalKey.unhandled else { endWithoutHandler(by: signal) }
         Console.flush()
-        TerminalKey.unhandled?.endProgram()
+        key.endProgram()
+    }
+
+    /// The same before the program handles signals, so that no earlier key is known.
+    static func endWithoutHandler(by signal: ReceivedSignal) -> Never {
+        Console.flush()
         if signal.isKey || signal.isFromTerminal && signal.number != SIGTSTP { cprocess_die_of(signal.number) }
         exit(ExitCode.signal(signal.number))
     }

@@ -1,5 +1,5 @@
-import ChildProcesses
 import CommandSupport
+import HostSystem
 import PosixLock
 import PrintableText
 import Redlock
@@ -45,9 +45,9 @@ struct EventLog: Sendable {
 
     /// Prints an event. The calling thread serves the lock, so the function must not block.
     func log(_ event: Redlock.Event) {
-        if event.kind == .retry { noteRetry(event) }
+        if event.kind == .retry { reportRetry(event) }
         if event.kind == .acquired || event.kind == .refused { wait.withLock { $0.number += 1 } }
-        if let text = wait.withLock({ $0.notice.note(event, at: .now) }), let resource = event.resource {
+        if let text = wait.withLock({ $0.notice.line(after: event, at: .now) }), let resource = event.resource {
             waiting(for: resource, text)
         }
         switch format {
@@ -171,7 +171,7 @@ extension EventLog {
         }
     }
 
-    private func noteRetry(_ event: Redlock.Event) {
+    private func reportRetry(_ event: Redlock.Event) {
         let parent = wait.withLock { wait in
             let isHeld = event.votes.contains { $0.kind == .heldByAnother }
             return isHeld ? wait.parent.take() : nil

@@ -1,14 +1,14 @@
 import CommandSupport
 
 /// The exit codes. Codes from sysexits.h are used if it has a suitable one.
-enum ExitCode {
+package enum ExitCode {
     static let warnings: Int32 = 1
     /// Nobody holds the lock.
     static let free: Int32 = 1
     /// Nobody holds the lock, and some clients are refused all the same.
     static let split: Int32 = 2
     static let usage = Program.usageCode
-    static let unavailable: Int32 = 69
+    package static let unavailable: Int32 = 69
     static let system: Int32 = 71
     static let outputFailed: Int32 = 74
     static let heldByAnother: Int32 = 75

@@ -1,5 +1,6 @@
 import CommandSupport
 import Glibc
+import NodeLinks
 import Redlock
 import RedlockCore
 import RedlockDoctor
@@ -82,14 +83,14 @@ extension NumberRemoval {
         report.floor = cutoff
         #if Etcd
         if address.store == .etcd {
-            func note(_ found: EtcdNumbers.Report) {
+            func showProgress(_ found: EtcdNumbers.Report) {
                 report.numbers = Int64(found.numbers)
                 report.deleted = Int64(found.deleted)
                 report.failure = found.failure
             }
-            note(
+            showProgress(
                 EtcdNumbers.forget(upTo: cutoff, age: age, at: address, prefix: prefix, isDry: isDry) {
-                    note($0)
+                    showProgress($0)
                     progress(report)
                 })
             return report

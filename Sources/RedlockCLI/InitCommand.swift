@@ -1,7 +1,8 @@
 #if PostgreSQL || MySQL
+import RedlockRedis
 import CommandSupport
 import Redlock
-import RedlockRedis
+import NodeLinks
 import RedlockSQL
 
 /// `redlock init`: creates the tables of nodes that are SQL servers.

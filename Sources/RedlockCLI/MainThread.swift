@@ -10,10 +10,10 @@ import PosixLock
 /// The main thread also starts the command, because the kernel sends a child its death signal when the *thread* that
 /// started it ends.
 @globalActor
-actor MainThread {
-    static let shared = MainThread()
+package actor MainThread {
+    package static let shared = MainThread()
 
-    nonisolated var unownedExecutor: UnownedSerialExecutor { unsafe MainLoop.shared.asUnownedSerialExecutor() }
+    package nonisolated var unownedExecutor: UnownedSerialExecutor { unsafe MainLoop.shared.asUnownedSerialExecutor() }
 
     /// Starts a task on the main thread. All of it runs there, including functions without isolation.
     @discardableResult
@@ -177,7 +177,7 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         } else if signal.number == SIGTSTP {
             _ = ProcessStart.stop(withGroup: false)
         } else if signal.number != SIGCHLD, signal.number != SIGWINCH {
-            Ending.end(by: signal)
+            Ending.endWithoutHandler(by: signal)
         }
     }
 }

@@ -1,12 +1,12 @@
-import CommandSupport
+package import CommandSupport
 import Glibc
 import Redlock
 
 /// The nodes of a subcommand, from options or from the environment.
-enum Nodes {
+package enum Nodes {
     static let variable = "REDLOCK_NODES"
 
-    static let options = [
+    package static let options = [
         Option("node", .text("URL"), "a node's URL; repeat for each node (REDLOCK_NODES)"),
         Option("nodes-file", .input("FILE"), "a file with a node's URL on each line"),
         Option("tls-ca", .input("FILE"), "CA certificates for rediss:// nodes (the system's)"),
@@ -48,7 +48,7 @@ enum Nodes {
     }
 
     /// The nodes from the option `--node`.
-    static func given(_ arguments: Arguments) throws(UsageError) -> [String] {
+    package static func given(_ arguments: Arguments) throws(UsageError) -> [String] {
         let given = arguments.values("node")
         // The error does not repeat the list, because it may contain passwords.
         guard !given.contains(where: isList) else {
@@ -70,7 +70,7 @@ enum Nodes {
     }
 
     /// The nodes from REDLOCK_NODES; none if it is not set.
-    static var ofEnvironment: [String] {
+    package static var ofEnvironment: [String] {
         get throws(UsageError) {
             guard let value = unsafe getenv(variable) else { return [] }
             guard let list = unsafe String(validatingCString: value) else {

@@ -1,4 +1,5 @@
 import CommandSupport
+import NodeLinks
 import Redlock
 import RedlockCore
 import RedlockDoctor

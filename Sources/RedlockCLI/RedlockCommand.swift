@@ -1,10 +1,8 @@
 import CommandSupport
 import Glibc
-import RedlockBench
 
 /// The command `redlock`.
-@main
-struct RedlockCommand {
+package enum RedlockCommand {
     static let program = Program(
         "redlock", summary: "a lock over independent Redis nodes", version: version,
         notes: "Exit codes, environment and the lines of --json: docs/command.md.",
@@ -12,7 +10,7 @@ struct RedlockCommand {
             RunCommand.subcommand, StatusCommand.subcommand, BreakCommand.subcommand, DoctorCommand.subcommand,
             TicketCommands.acquire, TicketCommands.extend, TicketCommands.release, CarryOverCommand.subcommand,
             ForgetNumbersCommand.subcommand,
-            BenchCommand.subcommand,
+            BenchLauncher.subcommand,
         ] + storeCommands)
 
     /// Commands for nodes of stores that this build has.
@@ -27,25 +25,24 @@ struct RedlockCommand {
     /// The inherited state of the process. It must be used before anything else.
     static let start = ProcessStart()
 
-    static func main() {
+    package static func main() -> Never {
+        if CommandLine.arguments.dropFirst().first == BenchLauncher.subcommand.name { BenchLauncher.launch() }
+        main { try await program.run($0) }
+    }
+
+    /// Takes the signals of the process, and ends it with the exit code that `run` returns for the arguments.
+    package static func main(_ run: @escaping @MainThread @Sendable ([[UInt8]]) async throws -> Int32) -> Never {
         let start = start
         Console.letSignalsEndWrites(start.ending)
         let words = [[UInt8]](of: CommandLine.self).dropFirst()
-        MainThread.start { Ending.end(await run(Array(words))) }
+        MainThread.start {
+            do {
+                Ending.end(try await run(Array(words)))
+            } catch {
+                Console.complain("redlock: \(error)")
+                Ending.end(ExitCode.system)
+            }
+        }
         MainLoop.shared.run(waitingFor: start.awaited)
-    }
-
-    @MainThread
-    private static func run(_ words: [[UInt8]]) async -> Int32 {
-        // The bench starts itself with this word. It is not for users.
-        if words.first == [UInt8](Contention.contenderCommand.utf8) {
-            return await Task.detached { await Contention.contenderMain() }.value
-        }
-        do {
-            return try await program.run(words)
-        } catch {
-            Console.complain("redlock: \(error)")
-            return ExitCode.system
-        }
     }
 }

@@ -73,7 +73,7 @@ enum RunCommand {
             var wait = try redlock.wait(upTo: options.wait, for: options.resource)
             while true {
                 let lease = try await redlock.acquire(
-                    options.lock, ttl: options.ttl, &wait, extendingItself: true, options.terms)
+                    options.lock, options.kind, ttl: options.ttl, &wait, extendingItself: true)
                 if let outcome = await run(job, under: lease, options, redlock, log) { return outcome }
                 try await redlock.giveUp(lease, &wait)
             }
@@ -117,14 +117,14 @@ enum RunCommand {
         let isInterrupted = outcome.ending != nil || outcome.interruption != nil
         let end: WorkEnd = isInterrupted ? .interrupted : outcome.exitCode == 0 ? .succeeded : .failed
         // Only the release depends on this, so it need not come at the start of the command.
-        lease.beginWork(options.terms)
+        lease.beginWork(options.kind)
         let isMarking = options.once != nil && end == .succeeded
         let code = isMarking || outcome.ending != nil ? ExitCode.lost : outcome.exitCode
         let watch =
             isMarking || options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log) : nil
         defer { watch?.cancel() }
         do {
-            try await lease.finish(end, rememberedFor: options.once?.memory)
+            try await lease.finish(end, options.kind)
         } catch {
             return .lost(error, outcome)
         }

@@ -17,15 +17,18 @@ struct RunOptions: Sendable {
     let once: OnceOptions?
     /// How long the lock is held at least; nil for no minimum.
     let minimumHold: Duration?
-    /// The other terms of the lock: shared, or one of several permits.
-    private let sharing: Terms?
+    /// Shared, or one of several permits.
+    private let sharing: LockKind?
     /// Whether the command is started again whenever the lock is held again.
     let isForever: Bool
     let job: Job.Settings
 
     /// What is locked.
     var lock: Resource { once?.slot.lock(of: resource) ?? resource }
-    var terms: Terms { once == nil ? sharing ?? Terms(minimumHold: minimumHold) : .once }
+    var kind: LockKind {
+        if let once { return .once(rememberedFor: once.memory) }
+        return sharing ?? minimumHold.map { .exclusive(holdingAtLeast: $0) } ?? .exclusive
+    }
     /// The keys on the nodes: the prefix and each name.
     var keys: [[UInt8]] { lock.all.map { configuration.keyPrefixBytes + $0.bytes } }
 
@@ -106,11 +109,11 @@ struct RunOptions: Sendable {
         nodes = try Nodes.urls(arguments)
     }
 
-    /// The terms by which others can hold the lock too; nil if it is exclusive.
-    private static func sharing(_ arguments: Arguments) throws(UsageError) -> Terms? {
+    /// The kind by which others can hold the lock too; nil if it is exclusive.
+    private static func sharing(_ arguments: Arguments) throws(UsageError) -> LockKind? {
         guard arguments.has("permits") else { return arguments.has("shared") ? .shared : nil }
-        let count = try arguments.number("permits", Terms.permits, otherwise: 1)
-        do throws(RedlockError) { return try .permit(of: count) } catch { throw UsageError(error.message) }
+        let count = try arguments.number("permits", LockKind.permits, otherwise: 1)
+        return .permit(of: count)
     }
 
     /// Checks for options that exclude each other.

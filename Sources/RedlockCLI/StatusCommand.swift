@@ -1,8 +1,8 @@
 import CommandSupport
+import NodeLinks
 import Redlock
 import RedlockCore
 import RedlockDoctor
-import RedlockRedis
 
 /// `redlock status`: reports who holds locks, and for how long.
 enum StatusCommand {

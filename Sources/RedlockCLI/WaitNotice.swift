@@ -38,7 +38,7 @@ struct WaitNotice: Sendable {
     }
 
     /// Notes an event, and returns the text to print because of it, if any.
-    mutating func note(_ event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
+    mutating func line(after event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
         switch event.kind {
         case .nodeQuarantined: barred[event.node ?? ""] = now + (event.remaining ?? .zero)
         case .acquired: (refusal, noQuorumSince, printed) = (nil, nil, nil)

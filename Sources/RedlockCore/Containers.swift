@@ -48,6 +48,7 @@ struct Deque<Element> {
         return body(&ring[position(index)]!)
     }
 
+    @inline(__always)
     mutating func append(_ element: consuming Element) {
         if count == ring.count { grow() }
         ring[position(count)] = element
@@ -56,6 +57,7 @@ struct Deque<Element> {
 
     mutating func popFirst() -> Element? { isEmpty ? nil : removeFirst() }
 
+    @inline(__always)
     mutating func removeFirst() -> Element {
         precondition(!isEmpty, "a queue without elements has no first")
         let element = ring[head].take()!
@@ -86,44 +88,48 @@ struct Deque<Element> {
 
 extension Deque: Sendable where Element: Sendable {}
 
-/// Slots by deadline, earliest first: a binary heap in which the deadline of a slot can be changed.
+/// Places by deadline, earliest first: a binary heap in which the deadline of a place can be changed.
 ///
-/// Equal deadlines come out in the order of the slots, so that a run can be repeated exactly.
+/// Equal deadlines come out in the order of the places, so that a run can be repeated exactly.
 struct DeadlineQueue: Sendable {
     private struct Item: Sendable {
         var deadline: Instant
-        var slot: Int32
+        var place: Int32
 
         func precedes(_ other: Item) -> Bool {
-            deadline != other.deadline ? deadline < other.deadline : slot < other.slot
+            deadline != other.deadline ? deadline < other.deadline : place < other.place
         }
     }
 
     private var heap: [Item] = []
-    /// The position of each slot in the heap; -1 if it is not there.
+    /// The position of each place in the heap; -1 if it is not there.
     private var positions: [Int32] = []
 
-    var first: (deadline: Instant, slot: Int)? {
-        heap.first.map { ($0.deadline, Int($0.slot)) }
+    var first: (deadline: Instant, place: Int)? {
+        heap.first.map { ($0.deadline, Int($0.place)) }
     }
 
-    /// Sets the deadline of a slot; `distantFuture` removes the slot.
-    mutating func set(_ slot: Int, to deadline: Instant) {
-        while positions.count <= slot { positions.append(-1) }
-        let position = Int(positions[slot])
+    subscript(place: Int) -> Instant {
+        place < positions.count && positions[place] >= 0 ? heap[Int(positions[place])].deadline : .distantFuture
+    }
+
+    /// Sets the deadline of a place; `distantFuture` removes the place.
+    mutating func set(_ place: Int, to deadline: Instant) {
+        while positions.count <= place { positions.append(-1) }
+        let position = Int(positions[place])
         if deadline == .distantFuture {
             if position >= 0 { remove(at: position) }
         } else if position < 0 {
-            let item = Item(deadline: deadline, slot: Int32(slot))
+            let item = Item(deadline: deadline, place: Int32(place))
             heap.append(item)
             siftUp(item, from: heap.count - 1)
         } else if heap[position].deadline != deadline {
-            move(Item(deadline: deadline, slot: Int32(slot)), from: position)
+            move(Item(deadline: deadline, place: Int32(place)), from: position)
         }
     }
 
     private mutating func remove(at position: Int) {
-        positions[Int(heap[position].slot)] = -1
+        positions[Int(heap[position].place)] = -1
         let last = heap.removeLast()
         if position < heap.count { move(last, from: position) }
     }
@@ -163,6 +169,14 @@ struct DeadlineQueue: Sendable {
 
     private mutating func put(_ item: Item, at position: Int) {
         heap[position] = item
-        positions[Int(item.slot)] = Int32(position)
+        positions[Int(item.place)] = Int32(position)
+    }
+}
+
+extension Array {
+    /// The first element of the largest group with an equal part. For the answers of nodes, so that no single one decides.
+    func mostCommon(by part: (Element) -> some Equatable) -> Element? {
+        let parts = map(part)
+        return zip(self, parts.map { one in parts.count { $0 == one } }).max { $0.1 < $1.1 }?.0
     }
 }

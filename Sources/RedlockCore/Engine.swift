@@ -3,6 +3,8 @@
 /// It takes inputs with the time, and gives out directives; it has no other effects. The production driver and the
 /// simulator carry the directives out. With the same inputs, times and random numbers, both get the same decisions.
 ///
+/// It decides nothing itself. It routes inputs and news between three parts: ``Nodes``, ``Requests`` and ``Waiting``.
+///
 /// Words: an *input* is what the engine is given. A *batch* is inputs that are handled together. An *attempt* is one
 /// try of a request at all nodes. A *broadcast* is one command to several nodes. A *vote* is what one node said to one
 /// command, and a *tally* is the votes of one attempt or extension. *Guards* of a lease are the nodes that are known to
@@ -10,34 +12,14 @@
 /// the nodes for a resource, or holds it. docs/architecture.md explains more words.
 package struct Engine: Sendable {
     let policy: Policy
-    var sessions: [NodeSession]
-    var locks = LockTable()
-    var numbers = FencingNumbers()
-    var contentions = ContentionTable()
-    /// Reused for the steps of a contention.
-    var spareSteps: [Contention.Step] = []
-    var listeners: [Listener]
-    /// Since when no resource is subscribed to. Nil while one is, or while no connection is open.
-    var listenersUnusedSince: Instant?
-    /// How long an attempt usually takes from its start to its decision.
-    var roundTrip = Nanoseconds.milliseconds(1)
-    /// Nodes that were reported because they deny notifications.
-    var denying = NodeSet()
-    /// Slots of leases that were lost and are not released yet.
-    var lostSlots: [Int] = []
-    private var deadlines = DeadlineQueue()
-    private var connections: UInt64 = 0
-    private var broadcasts: UInt64 = 0
+    var nodes: Nodes
+    var requests: Requests
+    var waiting = Waiting()
     private var shutdown = Shutdown.no
-    /// Times at which this process did not run.
-    private(set) var pauses = Pauses()
-    var clientClocks = ClientClocks()
+    /// The finished parts of the last batch, kept for their capacity.
+    private var spareParts: [BroadcastPart] = []
     /// Whether to append ``Directive/report(_:)``. It may change at any time.
     package var reports: Bool
-    /// What the requests that adopt a lease go by, until they are decided. For look-up only.
-    var adoptions: [LockID: Adoption] = [:]
-    /// Questions of people that nodes have not answered yet. Few at a time.
-    var surveys: [Survey.UnderWay] = []
 
     private enum Shutdown {
         case no
@@ -50,12 +32,12 @@ package struct Engine: Sendable {
             (1...Limits.nodes).contains(parameters.nodes), "1 to \(Limits.nodes) nodes, not \(parameters.nodes)")
         policy = Policy(parameters, defect: defect)
         reports = parameters.reports
-        sessions = [NodeSession](repeating: NodeSession(), count: parameters.nodes)
-        listeners = [Listener](repeating: Listener(), count: parameters.nodes)
+        nodes = Nodes(count: parameters.nodes)
+        requests = Requests(policy: policy)
     }
 
     /// Returns a name for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
-    package mutating func newLock() -> LockID? { locks.newLock() }
+    package mutating func newLock() -> LockID? { requests.locks.newLock() }
 
     /// When the engine next needs ``Input/timer``.
     ///
@@ -64,40 +46,35 @@ package struct Engine: Sendable {
     /// session.
     package var nextDeadline: Instant {
         mutating get {
-            let next = earliestDeadline
-            pauses.expectCall(at: next)
-            return next
-        }
-    }
-
-    private var earliestDeadline: Instant {
-        mutating get {
             guard shutdown != .done else { return .distantFuture }
-            var next = min(deadlines.first?.deadline ?? .distantFuture, contentions.deadline, listenersDeadline)
-            for node in sessions.indices {
-                next = min(next, sessions[node].deadline(isHolding: isHolding, policy))
-            }
+            var next = min(requests.deadline, waiting.deadline, nodes.subscriptionsDeadline)
+            for node in nodes.all { next = min(next, nodes.deadline(of: node, isHolding: requests.isHolding, policy)) }
+            requests.pauses.expectCall(at: next)
             return next
         }
     }
 
-    /// Handles a batch: inputs that came together, in order. The effect is the same as one by one.
+    /// Handles a batch: inputs that came together, in order. The effect is the same as one by one. It takes the inputs
+    /// out of the array, which saves a copy of each.
     ///
     /// - Parameter wall: The client's wall clock at this instant, in microseconds since 1970; nil if the shell does not
     ///   read it.
     package mutating func handle(
-        _ inputs: [Input], at now: Instant, wall: Int64? = nil, using generator: inout any RandomNumberGenerator,
+        _ inputs: inout [Input], at now: Instant, wall: Int64? = nil, using generator: inout any RandomNumberGenerator,
         into directives: inout [Directive]
     ) {
-        pauses.noteCall(at: now)
-        var batch = Batch(moment: Moment(now: now, policy: policy))
+        requests.pauses.detectPause(at: now)
+        var batch = Batch(moment: Moment(now: now, policy: policy), reports: reports, isShuttingDown: shutdown != .no)
         swap(&batch.moment.generator, &generator)
         swap(&batch.directives, &directives)
+        swap(&batch.finishedParts, &spareParts)
+        batch.finishedParts.empty()
         // Before the inputs, because they may answer commands from before a gain of the clock. Such answers say nothing
         // about the time after the gain.
-        if let wall, shutdown != .done { noteWallClock(wall, &batch) }
-        for input in inputs { handle(input, &batch) }
-        endParts(&batch)
+        if let wall, shutdown != .done { requests.compareClocks(wall: wall, &nodes, &waiting, &batch) }
+        inputs.reverse()
+        while !inputs.isEmpty { handle(inputs.removeLast(), &batch) }
+        spareParts = batch.flushParts()
         swap(&batch.moment.generator, &generator)
         swap(&batch.directives, &directives)
     }
@@ -106,207 +83,128 @@ package struct Engine: Sendable {
         _ input: Input, at now: Instant, wall: Int64? = nil, using generator: inout any RandomNumberGenerator,
         into directives: inout [Directive]
     ) {
-        handle([input], at: now, wall: wall, using: &generator, into: &directives)
+        var inputs = [input]
+        handle(&inputs, at: now, wall: wall, using: &generator, into: &directives)
     }
+}
 
+// MARK: - Routing
+
+extension Engine {
     private mutating func handle(_ input: Input, _ batch: inout Batch) {
         guard shutdown != .done else { return answerAfterShutdown(input, &batch) }
         switch input {
-        case .start: for node in sessions.indices { connect(node, &batch) }
-        case .acquire(let lock, let request): acquire(lock, request, &batch)
-        case .extend(let lock, let caller, let ttl): extend(lock, caller, ttl: ttl, &batch)
-        case .adopt(let lock, let request, let adoption): adopt(lock, request, adoption, &batch)
-        case .detach(let lock): detach(lock, &batch)
-        case .release(let lock): release(lock, &batch)
-        case .beginWork(let lock): if let slot = locks.slot(of: lock) { locks[slot].changeHold { $0.hasWorked = true } }
+        case .start: for node in nodes.all { nodes.connect(node, &batch) }
+        case .acquire(let lock, let request) where shutdown == .no:
+            requests.acquire(lock, request, &nodes, &waiting, &batch)
+        case .adopt(let lock, let request, let adoption) where shutdown == .no:
+            requests.adopt(lock, request, adoption, &nodes, &waiting, &batch)
+        case .acquire(let lock, let request), .adopt(let lock, let request, _):
+            requests.turnAway(lock, request, &nodes, &batch)
+        case .extend(let lock, let caller, let ttl): requests.extend(lock, caller, ttl: ttl, &nodes, &waiting, &batch)
+        case .detach(let lock): requests.detach(lock, &batch)
+        case .release(let lock): requests.release(lock, &nodes, &waiting, &batch)
+        case .beginWork(let lock): requests.beginWork(lock)
         case .finish(let lock, let end, let time):
-            release(lock, remembered: policy.rules.isDone(end) ? time : nil, &batch)
-        case .cancel(let lock): abandon(lock, .cancelled, &batch)
-        case .survey(let id, let survey): begin(survey, id, &batch)
-        case .connected(let node, let connection, let greeting): connected(node, connection, greeting, &batch)
-        case .complained(let node, let connection, let text): sessions[node].complained(connection, text)
+            requests.release(lock, remembered: policy.rules.isDone(end) ? time : nil, &nodes, &waiting, &batch)
+        case .cancel(let lock): requests.abandon(lock, .cancelled, &nodes, waiting, &batch)
+        case .survey(let id, let survey): requests.surveys.begin(survey, id, &nodes, &batch)
+        case .connected(let node, let connection, let greeting):
+            nodes.connected(node, connection, greeting, isWanted: { requests.isWanted($0) }, &batch)
+        case .complained(let node, let connection, let text): nodes.complained(node, connection, text)
         case .disconnected(let node, let connection, let reason, let kind):
-            disconnected(node, connection, reason, kind, &batch)
-        case .replies(let node, let connection, let replies):
-            batch.finishedParts.reserveCapacity(batch.finishedParts.count + replies.count)
-            for reply in replies where shutdown != .done {
-                answered(node, connection, reply, &batch)
+            nodes.disconnected(node, connection, reason, kind, &batch)
+        case .answers(let node, let connection, let answers):
+            for answer in answers where shutdown != .done {
+                route(answer, of: node, connection, &batch)
                 finishInput(&batch)
             }
-        case .pushed(let node, let connection, let push): pushed(node, connection, push, &batch)
+            return
+        case .pushed(let node, let connection, let push): nodes.pushed(node, connection, push, &batch)
         case .timer: timer(&batch)
         case .shutdown: beginShutdown(&batch)
         }
         finishInput(&batch)
     }
 
-    /// Follows up one input, or one reply of many, so that a batch has the same effect as its parts one by one.
+    private mutating func route(_ answer: Answer, of node: Int, _ connection: ConnectionID, _ batch: inout Batch) {
+        guard let match = nodes.match(answer, of: node, connection, isWanted: { requests.isWanted($0) }, &batch) else {
+            return
+        }
+        if case .released(let subscribers?) = answer, subscribers > 0 || waiting.knowsRivals {
+            waiting.countRivals(subscribers, after: match.order.command, on: node, &batch)
+        }
+        requests.count(match.vote, answer, of: node, for: match.order.purpose, &nodes, &waiting, &batch)
+    }
+
+    private mutating func routeNews(_ batch: inout Batch) {
+        while let (node, news) = nodes.nextNews(&batch) {
+            switch news {
+            case .failed(let purpose, let failure):
+                requests.count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch)
+            case .distrusted(let quarantine):
+                requests.distrust(node, quarantine, .clockJumped, &nodes, &waiting, &batch)
+            case .listening: waiting.subscribeAll(on: node, &nodes, &batch)
+            case .deaf: waiting.forgetSubscriptions(on: node, &batch)
+            case .subscription(let id, let isConfirmed):
+                waiting.apply(isConfirmed ? .subscribed(node: node) : .unsubscribed(node: node), to: id, &batch)
+                requests.takeTurns(&nodes, &waiting, &batch)
+            case .heard(let message, let name):
+                for id in waiting.audience(of: name) {
+                    waiting.apply(.heard(message, node: node), to: id, &batch)
+                    requests.takeTurns(&nodes, &waiting, &batch)
+                    if message == .free, let front = waiting.front(of: id) {
+                        requests.verifyLease(front, on: node, &nodes, &waiting, &batch)
+                    }
+                }
+            }
+        }
+    }
+
+    /// Follows up one input, or one answer of many, so that a batch has the same effect as its parts one by one.
     private mutating func finishInput(_ batch: inout Batch) {
-        applyChanges(&batch)
-        while let index = contentions.popVacated() {
-            apply(.advance, to: index, &batch)
-            applyChanges(&batch)
+        if nodes.hasNews { routeNews(&batch) }
+        requests.applyChanges(&waiting, &batch)
+        while waiting.advance(&batch) {
+            requests.takeTurns(&nodes, &waiting, &batch)
+            requests.applyChanges(&waiting, &batch)
         }
         if shutdown == .draining { finishShutdownWhenDrained(&batch) }
     }
 
-    private func endParts(_ batch: inout Batch) {
-        guard !batch.finishedParts.isEmpty else { return }
-        batch.directives.append(.endParts(batch.finishedParts))
-        batch.finishedParts = []
-    }
-}
-
-/// Inputs that are handled together: their moment, and the directives that result.
-struct Batch: ~Copyable {
-    var moment: Moment
-    /// Swapped in for the batch.
-    var directives: [Directive] = []
-    /// Parts of broadcasts that are over. They leave in one directive at the end.
-    var finishedParts: [BroadcastPart] = []
-
-    var now: Instant { moment.now }
-}
-
-// MARK: - Broadcasts
-
-extension Engine {
-    mutating func newBroadcast() -> BroadcastID {
-        broadcasts += 1
-        return BroadcastID(number: broadcasts)
-    }
-
-    mutating func newConnection() -> ConnectionID {
-        connections += 1
-        return ConnectionID(number: connections)
-    }
-
-    /// Sends a command to the nodes that can be asked. Returns the votes of the others. The caller counts those once all
-    /// nodes have been asked, so that no decision comes before a send.
-    ///
-    /// A release is kept for nodes that cannot be reached. They are neither asked nor failed.
-    mutating func broadcast(_ command: Command, to nodes: NodeSet, purpose: NodeSession.Purpose, _ batch: inout Batch)
-        -> (asked: NodeSet, failed: [(node: Int, failure: Vote.Failure)])
-    {
-        let id = newBroadcast()
-        let entry = NodeSession.Entry(command, purpose, id, at: batch.moment)
-        let isVote = command.isVote
-        var sent = NodeSet()
-        var asked = NodeSet()
-        var failed: [(node: Int, failure: Vote.Failure)] = []
-        for node in nodes {
-            if isVote, let sample = sessions[node].sampleIfDue(before: command, at: batch.moment) {
-                batch.directives.append(.send(sample, to: node))
-            }
-            if isVote, let look = sessions[node].lookIfDue(at: batch.moment) {
-                batch.directives.append(.send(look, to: node))
-            }
-            switch sessions[node].submit(entry) {
-            case .send:
-                sent.insert(node)
-                asked.insert(node)
-            case .queued:
-                asked.insert(node)
-            case .owed(let droppedOldest):
-                if droppedOldest { report(.releaseDropped(node: node), &batch) }
-            case .failed(let failure):
-                failed.append((node, failure))
-            }
-        }
-        if !asked.isEmpty {
-            batch.directives.append(.broadcast(command, to: sent, id: id, awaiting: asked))
-        }
-        return (asked, failed)
-    }
-
-    var allNodes: NodeSet { NodeSet(first: sessions.count) }
-
-    func report(_ report: @autoclosure () -> Report, _ batch: inout Batch) {
-        if reports { batch.directives.append(.report(report())) }
-    }
-}
-
-// MARK: - Following up changes
-
-extension Engine {
-    /// Follows up every change of a request, so that the code that makes a change need not do it.
-    private mutating func applyChanges(_ batch: inout Batch) {
-        while let (slot, followUp) = locks.nextChange(at: batch.moment) {
-            if let news = followUp.news { reportRisk(news, slot, &batch) }
-            if !followUp.wantsLock { leaveContention(slot, &batch) }
-            if followUp.hasEnded { locks.end(slot) }
-            deadlines.set(slot, to: followUp.deadline)
-        }
-    }
-
-    /// Whether a lease is held. If so, the timer also reads the nodes' clocks and checks what their servers are.
-    var isHolding: Bool { locks.heldCount > 0 }
-}
-
-// MARK: - Time
-
-extension Engine {
     private mutating func timer(_ batch: inout Batch) {
-        for node in sessions.indices {
-            sessionTimer(node, &batch)
-            applyChanges(&batch)
+        for node in nodes.all {
+            var timer = nodes.timer(of: node)
+            while nodes.step(&timer, isHolding: requests.isHolding, &batch) { routeNews(&batch) }
+            requests.applyChanges(&waiting, &batch)
         }
-        listenerTimer(&batch)
-        contentionTimer(&batch)
-        locksTimer(&batch)
-    }
-
-    /// Calls the requests that are due. A request that stays due is set aside, so that the others get their call and
-    /// the shell gets its thread back.
-    private mutating func locksTimer(_ batch: inout Batch) {
-        var calls = Limits.callsPerTimer * (locks.count + 1)
-        var latest = -1
-        var callsInARow = 0
-        var setAside: [Int] = []
-        while calls > 0, let due = deadlines.first, due.deadline <= batch.now {
-            callsInARow = due.slot == latest ? callsInARow + 1 : 1
-            latest = due.slot
-            guard callsInARow <= Limits.callsPerTimer else {
-                deadlines.set(due.slot, to: .distantFuture)
-                setAside.append(due.slot)
-                continue
-            }
-            calls -= 1
-            lockTimer(due.slot, &batch)
-            applyChanges(&batch)
-        }
-        // These are due again at once, and the shell counts such timer inputs.
-        for slot in setAside where locks.isUsed(slot) { locks.noteChange(of: slot) }
-        applyChanges(&batch)
+        nodes.subscriptionsTimer(&batch)
+        routeNews(&batch)
+        waiting.timer(&nodes, &batch)
+        requests.timer(&nodes, &waiting, &batch)
     }
 }
 
 // MARK: - Shutdown
 
 extension Engine {
-    var isShuttingDown: Bool { shutdown != .no }
-
-    /// Whether a request is due; see ``dueParts(at:)``.
-    func isLockDue(at now: Instant) -> Bool { deadlines.first.map { $0.deadline <= now } ?? false }
-
     private mutating func beginShutdown(_ batch: inout Batch) {
         guard shutdown == .no else { return }
         shutdown = .draining
-        for slot in locks.indices where locks.isUsed(slot) {
-            abandon(locks.lock(in: slot), .shutDown, &batch)
-            if let loss = locks[slot].shutDown() { reportLoss(loss, slot, &batch) }
-        }
-        for node in listeners.indices { stopListening(node, &batch) }
+        batch.isShuttingDown = true
+        requests.shutDown(&nodes, &waiting, &batch)
+        for node in nodes.all { nodes.stopListening(node, &batch) }
     }
 
     /// Ends the shutdown when no request and no release is left. That moment comes: a lease lasts until its holder
     /// releases it or its validity is over, and no release is awaited for longer than the node timeout, or than a
     /// ttl if it leaves something.
     private mutating func finishShutdownWhenDrained(_ batch: inout Batch) {
-        guard locks.count == 0, !sessions.contains(where: { $0.awaitsReleases }) else { return }
-        for node in sessions.indices { close(node, &batch) }
+        guard requests.locks.count == 0, !nodes.awaitsReleases else { return }
+        for node in nodes.all { nodes.close(node, &batch) }
+        routeNews(&batch)
         shutdown = .done
-        endParts(&batch)
+        _ = batch.flushParts()
         batch.directives.append(.closed)
     }
 
@@ -314,50 +212,49 @@ extension Engine {
     private mutating func answerAfterShutdown(_ input: Input, _ batch: inout Batch) {
         switch input {
         case .acquire(let lock, _), .adopt(let lock, _, _):
-            locks.giveBack(lock)
-            let votes = [Vote](repeating: .failed(.unreachable("shut down")), count: sessions.count)
-            batch.directives.append(.answer(.refused(lock, Refusal(reason: .shutDown, attempts: 0, votes: votes))))
+            requests.locks.giveBack(lock)
+            let votes = [Vote](repeating: .failed(.unreachable("shut down")), count: nodes.all.count)
+            batch.answer(.refused(lock, Refusal(reason: .shutDown, attempts: 0, votes: votes)))
         case .extend(let lock, let caller, _):
             let refusal = ExtensionRefusal(reason: .released, votes: [])
-            batch.directives.append(.answer(.notExtended(lock, refusal, callers: [caller])))
+            batch.answer(.notExtended(lock, refusal, callers: [caller]))
         case .detach(let lock):
-            batch.directives.append(.answer(.detached(lock, false)))
+            batch.answer(.detached(lock, false))
         case .survey(let id, _):
-            batch.directives.append(.answer(.surveyed(id, answersAfterShutdown(at: batch.now))))
-        case .start, .release, .beginWork, .finish, .cancel, .connected, .complained, .disconnected, .replies, .pushed,
-            .timer,
-            .shutdown:
+            batch.answer(.surveyed(id, Surveys.answersAfterShutdown(nodes: nodes.all.count, at: batch.now)))
+        case .start, .release, .beginWork, .finish, .cancel, .connected, .complained, .disconnected, .answers, .pushed,
+            .timer, .shutdown:
             break
         }
     }
 }
 
-// What others may read: reports, the simulator and tests. Nothing here decides anything.
+// MARK: - What shells may read
 
 extension Engine {
     /// The token of the request's current attempt; nil if the request is over or has not begun.
     package func token(of lock: LockID) -> Token? {
-        locks.slot(of: lock).flatMap { locks[$0].readAttempt(\.token) }
+        requests.locks.place(of: lock).flatMap { requests.locks[$0].readAttempt(\.token) }
     }
 
-    /// What the server at a node's address last said about itself; nil if it has said nothing.
-    package func facts(of node: Int) -> NodeFacts? { sessions[node].memory.server }
-
     /// Why a node casts no votes; nil if it does.
-    package func quarantine(of node: Int, at now: Instant) -> Quarantine? { sessions[node].memory.quarantine(at: now) }
+    package func quarantine(of node: Int, at now: Instant) -> Quarantine? { nodes.quarantine(of: node, at: now) }
 
-    /// The number of the request's current attempt, counted from 1; nil if the request is over.
-    package func attemptNumber(of lock: LockID) -> Int? {
-        locks.slot(of: lock).map { Int(locks[$0].attemptNumber) }
+    package func health(at now: Instant) -> Health {
+        let voting = nodes.all.filter { nodes.isUsable($0, at: now) }
+        return Health(
+            voting: voting, hasQuorum: policy.quorum.isMet(by: voting), spare: policy.quorum.spare(among: voting),
+            leases: requests.locks.heldCount, waiting: requests.locks.waitingCount,
+            owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) })
     }
 
     /// The parts that are due, for the report of an engine that makes no progress: `a lock`, `node 2`.
     package mutating func dueParts(at now: Instant) -> [String] {
         var parts: [String] = []
-        if isLockDue(at: now) { parts.append("a lock") }
-        if contentions.deadline <= now { parts.append("a queue") }
-        if listenersDeadline <= now { parts.append("a subscription") }
-        for node in sessions.indices where sessions[node].deadline(isHolding: isHolding, policy) <= now {
+        if requests.deadline <= now { parts.append("a lock") }
+        if waiting.deadline <= now { parts.append("a queue") }
+        if nodes.subscriptionsDeadline <= now { parts.append("a subscription") }
+        for node in nodes.all where nodes.deadline(of: node, isHolding: requests.isHolding, policy) <= now {
             parts.append("node \(node)")
         }
         return parts

@@ -25,8 +25,8 @@ package enum Input: Sendable {
     case complained(node: Int, ConnectionID, String)
     /// The connection ended, or could not be made.
     case disconnected(node: Int, ConnectionID, reason: String, kind: Outage = .unreachable)
-    /// The replies to the oldest unanswered commands on this connection, as many as have come together.
-    case replies(node: Int, ConnectionID, [Reply])
+    /// The answers to the oldest unanswered commands on this connection, as many as have come together.
+    case answers(node: Int, ConnectionID, [Answer])
     /// A message or an answer on a subscription connection.
     case pushed(node: Int, ConnectionID, Push)
     /// ``Engine/nextDeadline`` has come.
@@ -52,7 +52,7 @@ package enum Directive: Sendable {
     case unsubscribe(key: [UInt8], node: Int)
     /// Parts of broadcasts are over: the nodes answered, failed or timed out.
     case endParts([BroadcastPart])
-    case answer(Answer)
+    case answer(CallerAnswer)
     case report(Report)
     /// The engine is shut down, and nothing follows.
     case closed
@@ -65,7 +65,7 @@ package struct BroadcastPart: Sendable {
 }
 
 /// An answer to a caller.
-package enum Answer: Sendable {
+package enum CallerAnswer: Sendable {
     case granted(LockID, Grant)
     case refused(LockID, Refusal)
     /// The lease is extended. There are no callers if it extended itself.

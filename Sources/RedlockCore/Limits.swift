@@ -4,10 +4,10 @@ package enum Limits {
     /// Nodes of one lock service. More nodes would add latency, and no availability worth having.
     package static let nodes = 15
 
-    /// Slots of one resource: as many clients can hold it at the same time.
+    /// Permits of one resource: as many clients can hold it at the same time.
     package static let permits = 256
 
-    /// Attempts that a request may make for different slots after the end of its wait.
+    /// Attempts that a request may make for different permits after the end of its wait.
     package static let permitTries: UInt32 = 4
 
     /// How long a node keeps readers out for a writer that waits: longer than the pauses between two of its attempts.
@@ -72,8 +72,8 @@ package enum Limits {
     /// How often a server is asked again what it is, at most.
     package static let lookInterval = Nanoseconds.seconds(1)
 
-    /// The longest gap between two signs that a server kept every write, or served nobody, for which the time between
-    /// them counts. Looks are 1 s apart, and so are dials of a node that is away.
+    /// The longest time between two checks of a server in which it still counts as durable. Looks are 1 s apart, and so are
+    /// dials of a node that is away.
     package static let durabilityGap = Nanoseconds.seconds(3)
 
     /// How many elements a reused array keeps room for after a large batch.
@@ -124,4 +124,31 @@ package enum Limits {
         let half = min(firstReconnectDelay * (1 << Int64(min(failures, 10))), lastReconnectDelay) / 2
         return half + Nanoseconds(Int64(random % UInt64(half.count + 1)))
     }
+}
+
+// MARK: - Fencing numbers
+
+extension Limits {
+    /// The highest fencing number, 2^52 + 2^51. Clients propose no higher one, and nodes store no higher one.
+    ///
+    /// It leaves 2^51 numbers for raises, which go up by one: at a million grants of one resource a second, these last
+    /// 71 years. It is below 2^53, so that Lua, JSON and JavaScript keep every digit.
+    package static let fencingNumber: Int64 = (1 << 52) + (1 << 51)
+
+    /// The highest number that is proposed from a clock: 2^52 µs, the year 2112. A clock with a higher reading is not
+    /// believed, because one broken clock would use up all numbers. Higher numbers are for raises, which go up by one.
+    package static let fencingProposal: Int64 = 1 << 52
+
+    /// How far a number above ``fencingProposal`` may be above the numbers that other nodes know. If those nodes have
+    /// missed more grants than this, a correct number counts as implausible.
+    package static let fencingNumbersMissed: Int64 = 65_536
+
+    /// Whether a number is above what clocks propose, or near enough to confirm such a number.
+    static func isNearClocksEnd(_ number: Int64) -> Bool { number > fencingProposal - fencingNumbersMissed }
+
+    /// The most raises of one attempt. One is enough unless a node answers late with a still higher number.
+    package static let fencingRaises: UInt32 = 3
+
+    /// The most keys whose highest number a client remembers. It forgets the older half first.
+    package static let fencingNumbersRemembered = 8_192
 }

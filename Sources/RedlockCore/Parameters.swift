@@ -23,8 +23,8 @@ package struct Parameters: Sendable {
     package var quarantine = Nanoseconds.zero
     /// If a server says that it keeps every write, believe that it did so before this client met it.
     package var trustsDurableNodes = false
-    /// How answers to a look are read, for each node. If empty, servers are not asked again after the greeting.
-    package var looks: [Looks] = []
+    /// Whether servers are asked again what they are, after the greeting.
+    package var looksAgain = false
     /// The longest ttl that any client of these nodes asks for.
     package var longestTTL = Nanoseconds.seconds(60)
     /// Whether to watch the nodes' wall clocks.
@@ -40,19 +40,5 @@ package struct Parameters: Sendable {
     package var quorum: Int {
         let rules = Rules()
         return Quorum(ofEach: rules.lists(self), rules.quorum).least
-    }
-
-    /// How to read answers to looks. The shell writes ``Command/Operation/look`` on the wire, so it also reads the
-    /// answers.
-    package struct Looks: Sendable {
-        /// How many replies answer one look.
-        package var replies: Int
-        /// Reads these replies; nil if the server cannot tell now.
-        package var read: @Sendable ([Reply]) -> Greeting?
-
-        package init(replies: Int, read: @escaping @Sendable ([Reply]) -> Greeting?) {
-            self.replies = replies
-            self.read = read
-        }
     }
 }

@@ -20,7 +20,7 @@ package struct ProgressWatch: Sendable {
     /// - Parameters:
     ///   - now: The time that the engine was given, or a time shortly before it.
     ///   - deadline: ``Engine/nextDeadline`` after the input.
-    package mutating func noteTimer(at now: Instant, nextDeadline deadline: Instant) -> Bool {
+    package mutating func countTimer(at now: Instant, nextDeadline deadline: Instant) -> Bool {
         guard deadline <= now else {
             idleTimers = 0
             pausedUntil = Instant(nanoseconds: .min)

@@ -1,32 +1,3 @@
-/// Names one lock request for as long as its engine serves it. Never reused.
-package struct LockID: Hashable, Sendable {
-    package let slot: Int32
-    let generation: UInt64
-}
-
-/// Names one call of extend.
-package struct ExtensionID: Hashable, Sendable {
-    package let number: UInt64
-
-    package init(number: UInt64) {
-        self.number = number
-    }
-}
-
-/// Names one connection to a node. A later connection has a higher number.
-package struct ConnectionID: Hashable, Sendable {
-    package let number: UInt64
-
-    package init(number: UInt64) {
-        self.number = number
-    }
-}
-
-/// Names one broadcast: an attempt, an extension, a release.
-package struct BroadcastID: Hashable, Sendable {
-    package let number: UInt64
-}
-
 /// A request for a lock.
 package struct AcquireRequest: Hashable, Sendable {
     package var key: [UInt8]
@@ -60,6 +31,46 @@ package struct AcquireRequest: Hashable, Sendable {
         self.extendsItself = extendsItself
         self.maximumHold = maximumHold
         self.wallClock = wallClock
+    }
+}
+
+/// The lease that a request adopts.
+package struct Adoption: Hashable, Sendable {
+    package let token: Token
+    /// The fencing token of the lease; nil for none.
+    package let fencingToken: Int64?
+
+    package init(_ token: Token, fencingToken: Int64?) {
+        self.token = token
+        self.fencingToken = fencingToken
+    }
+}
+
+/// How the work under a lease ended.
+package enum WorkEnd: Hashable, Sendable {
+    /// By itself, and with success.
+    case succeeded
+    case failed
+    /// It was asked to stop. It may have stopped half-way, even if it reports success.
+    case interrupted
+}
+
+/// A reading of a client's wall clock when it asked for a lock, in microseconds since 1970.
+///
+/// The core has no clock, so it computes later proposals from this reading and the monotonic time since.
+package struct WallClockReading: Hashable, Sendable {
+    package var microseconds: Int64
+    package var at: Instant
+
+    package init(microseconds: Int64, at: Instant) {
+        self.microseconds = microseconds
+        self.at = at
+    }
+
+    /// What the wall clock would read now if nobody had set it. A clock that is far off is believed within bounds only.
+    func microseconds(at now: Instant) -> Int64 {
+        let believed = min(max(microseconds, 1), Limits.fencingProposal)
+        return min(believed + max((now - at).count, 0) / 1_000, Limits.fencingProposal)
     }
 }
 
@@ -108,9 +119,9 @@ package struct Refusal: Hashable, Sendable {
     package var ahead: Ahead?
     /// Whether this process acquired the lock for another request after this one had come.
     package var changedHands = false
-    /// Whether another slot of the resource is free.
+    /// Whether another permit of the resource is free.
     package var hasFreePermit = false
-    /// The place of the name that another client holds, if the request was for several; nil if it is not known.
+    /// The position of the name that another client holds, if the request was for several; nil if it is not known.
     package var takenName: UInt8?
     /// The shortest time for which this process did not run during the attempt; nil if that did not matter. If such an
     /// attempt expired, ``votes`` only has votes on commands that were sent after the pause. The others are pending.

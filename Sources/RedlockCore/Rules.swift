@@ -314,9 +314,9 @@ package struct Rules: Sendable {
     /// Whether a server that may not be asked what it is goes into quarantine.
     package var barsUnknownServers: Bool { defect != .unknownVotes }
 
-    /// Whether the time between two signs that a server kept every write, or served nobody, counts as time in which it
-    /// did.
-    package func isSeenThrough(gap: Nanoseconds) -> Bool {
+    /// Whether two checks of a server are close enough in time. If both found it durable or serving nobody, it then counts as
+    /// durable in between.
+    package func isWatchedThroughout(gap: Nanoseconds) -> Bool {
         defect == .durabilityUnseen || gap <= Limits.durabilityGap
     }
 

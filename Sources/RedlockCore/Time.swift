@@ -8,6 +8,11 @@ package struct Nanoseconds: Hashable, Comparable, Sendable {
         self.count = count
     }
 
+    /// A time that a server reported, limited to the range from zero to ``forever``.
+    package init(clampingMilliseconds milliseconds: Int64) {
+        self = .milliseconds(min(max(milliseconds, 0), Self.forever.count / 1_000_000))
+    }
+
     package static let zero = Nanoseconds(0)
 
     /// Practically forever (146 years), but safe to add to any instant.

@@ -24,7 +24,7 @@ package enum Vote: Hashable, Sendable {
     }
 
     /// Why a node's vote does not count.
-    package enum Failure: Hashable, Sendable {
+    package enum Failure: Error, Hashable, Sendable {
         /// No answer within the node timeout.
         case timedOut
         /// Not asked, because it left earlier commands unanswered for longer than the node timeout.
@@ -72,6 +72,7 @@ package struct Tally: Sendable {
 
     /// Records a vote. A later vote of a node replaces an earlier one: an answer after the time-out is still news.
     mutating func record(_ vote: Vote, of node: Int) {
+        precondition(nodes.contains(node), "only a node of the list votes")
         let one = NodeSet(node)
         granted = granted.subtracting(one)
         refused = refused.subtracting(one)

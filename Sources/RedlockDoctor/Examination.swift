@@ -1,6 +1,7 @@
+package import NodeLinks
 internal import PosixLock
 package import RedlockCore
-package import RedlockRedis
+internal import RedlockRedis
 
 /// Examines all nodes at the same time, each on a thread of its own. It can be run repeatedly.
 package final class Examination: Sendable {

@@ -1,5 +1,5 @@
+import NodeLinks
 import RedlockCore
-import RedlockRedis
 
 /// The findings about one node. Each topic is a function of the report, and topics do not depend on each other.
 package enum NodeFindings {

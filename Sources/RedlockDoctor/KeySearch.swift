@@ -1,6 +1,7 @@
+package import NodeLinks
 package import PosixLock
 package import RedlockCore
-package import RedlockRedis
+internal import RedlockRedis
 
 /// Finds the names of locks on all nodes at the same time, by `SCAN`. It changes nothing.
 package struct KeySearch: Sendable {

@@ -31,12 +31,12 @@ package struct NodeAnswers: Sendable {
         /// This machine's wall clock when the question was sent, in microseconds.
         package var sentAt: Int64
         package var roundTrip: Nanoseconds
-        package var reply: Reply
+        package var answer: Answer
 
-        package init(sentAt: Int64, roundTrip: Nanoseconds, reply: Reply) {
+        package init(sentAt: Int64, roundTrip: Nanoseconds, answer: Answer) {
             self.sentAt = sentAt
             self.roundTrip = roundTrip
-            self.reply = reply
+            self.answer = answer
         }
     }
 

@@ -1,3 +1,4 @@
+package import NodeLinks
 package import RedlockCore
 package import RedlockRedis
 

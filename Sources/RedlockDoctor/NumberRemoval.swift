@@ -1,5 +1,6 @@
+package import NodeLinks
 package import RedlockCore
-package import RedlockRedis
+internal import RedlockRedis
 
 /// Deletes old fencing numbers on one node, step by step, for `redlock forget-numbers`.
 ///

@@ -1,3 +1,4 @@
+import NodeLinks
 import PrintableText
 import RedlockCore
 import RedlockRedis
@@ -54,7 +55,7 @@ enum Probe {
             let wall = WallClock.microseconds
             let sentAt = now
             let reply = try ask([["TIME"]], &connection)[0]
-            samples.append(.init(sentAt: wall, roundTrip: now - sentAt, reply: reply))
+            samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         }
         let keys = resources.map { Command.numberKey(of: $0) } + [[UInt8](Command.floorKey.utf8)]
         let numbers = resources.isEmpty ? [] : try ask(keys.map { [[UInt8]("GET".utf8), $0] }, &connection)

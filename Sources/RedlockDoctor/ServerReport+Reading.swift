@@ -21,8 +21,9 @@ extension ServerReport {
         if mode == .cluster { cluster = Cluster(answers.cluster, replicas: replicas ?? 0) }
         readNumbers(answers.numbers)
         locks = stride(from: 0, to: answers.locks.count - 1, by: 2).map { index in
-            // Nobody asked for the other two facets of a key.
-            try? KeyReport([answers.locks[index], answers.locks[index + 1], .null, .null])
+            // Nobody asked for the number and the subscribers.
+            let answer = Answer([answers.locks[index], answers.locks[index + 1], .null, .null], to: .key)
+            return if case .key(let report) = answer { report } else { nil }
         }
         security = Security(answers)
         greet(answers, parameters)
@@ -199,7 +200,7 @@ extension ServerReport.ClockOffset {
     /// round trip is the most precise. Nil if the node does not report its time.
     init?(_ samples: [NodeAnswers.ClockSample]) {
         let readings = samples.compactMap { sample in
-            sample.reply.wallClock.map { (wall: $0, sample: sample) }
+            if case .clock(let wall) = sample.answer { (wall: wall, sample: sample) } else { nil }
         }
         guard let best = readings.min(by: { $0.sample.roundTrip < $1.sample.roundTrip }) else { return nil }
         let half = best.sample.roundTrip / 2

@@ -1,7 +1,7 @@
-internal import PosixLock
+package import NodeLinks
 import PrintableText
 internal import RedlockCore
-package import RedlockRedis
+internal import RedlockRedis
 
 /// Makes the links to the nodes of any store.
 package typealias LinkMaker = @Sendable ([NodeAddress], EventLoop) -> any NodeLinks
@@ -16,58 +16,23 @@ struct StoreAnswers: Sendable {
     var clock: [NodeAnswers.ClockSample]
 }
 
-/// A link to one node that blocks. All methods may be called from one thread.
-private final class Conversation: @unchecked Sendable {
-    private let loop: EventLoop
-    /// Used in turns of the loop only.
-    private let links: any NodeLinks
-    private let events = Monitor<[LinkEvent]>([])
-
-    init(with address: NodeAddress, by makeLinks: LinkMaker) throws(EventLoop.SystemError) {
-        loop = try EventLoop()
-        links = makeLinks([address], loop)
-        try loop.start(
-            onTimer: { [links] in links.timer() },
-            onTurn: { [links, loop] in
-                links.flush()
-                if let deadline = links.deadline { loop.wake(at: deadline) }
-            })
-        loop.perform { self.links.connect(0) { event in self.events.update { $0.append(event) } } }
-    }
-
-    /// Waits for the next event; nil if the deadline comes first.
-    func next(until deadline: Int64) -> LinkEvent? {
-        events.wait(atMost: max(deadline - BootClock.nanoseconds, 0)) { $0.isEmpty ? nil : $0.removeFirst() }
-    }
-
-    func send(_ command: Command) { loop.perform { self.links.send(command, to: NodeSet(0)) } }
-
-    func end() {
-        loop.perform {
-            self.links.disconnect(0, discardUnsent: true)
-            self.loop.stop()
-            self.links.close()
-        }
-    }
-}
-
 extension Probe {
     /// Asks a node of another store than Redis. It blocks, and judges nothing.
     static func ask(
         _ address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64
     ) throws(ProbeFailure) -> StoreAnswers {
         let dialledAt = now
-        let conversation: Conversation
+        let link: BlockingLink
         do throws(EventLoop.SystemError) {
-            conversation = try Conversation(with: address, by: makeLinks)
+            link = try BlockingLink { makeLinks([address], $0) }
         } catch {
             throw .connection(.noDescriptor(error.description))
         }
-        defer { conversation.end() }
+        defer { link.end() }
         var answers = StoreAnswers(
             store: address.store, greeting: .unknown(""), dialledAt: dialledAt, answeredAt: dialledAt, clock: [])
         while true {
-            guard let event = conversation.next(until: deadline) else { throw .connection(.connectTimedOut) }
+            guard let event = link.next(until: deadline) else { throw .connection(.connectTimedOut) }
             if case .connected(let greeting) = event {
                 answers.greeting = greeting
                 break
@@ -77,11 +42,11 @@ extension Probe {
         answers.answeredAt = now
         for _ in 0..<clockSamples {
             let (wall, sentAt) = (WallClock.microseconds, now)
-            conversation.send(.readClock)
-            guard let event = conversation.next(until: deadline) else { throw .connection(.answerTimedOut) }
+            link.send([Command(asking: .clock)])
+            guard let event = link.next(until: deadline) else { throw .connection(.answerTimedOut) }
             try check(event)
-            guard case .replies(let replies) = event, let reply = replies.first else { continue }
-            answers.clock.append(.init(sentAt: wall, roundTrip: now - sentAt, reply: reply))
+            guard case .answers(let all) = event, let answer = all.first else { continue }
+            answers.clock.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: answer))
         }
         return answers
     }

@@ -1,5 +1,6 @@
 import PrintableText
-package import RedlockCore
+internal import RedlockCore
+package import RedlockRedis
 
 /// The value that a node has under the key of a fencing number.
 package enum StoredNumber: Hashable, Sendable {

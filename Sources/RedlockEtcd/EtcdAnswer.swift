@@ -4,11 +4,11 @@ internal import RedlockCore
 
 /// Why a request to etcd was not carried out.
 struct EtcdFailure: Error, Hashable, Sendable {
-    /// For an error reply, if ``isReply``. Otherwise for people.
+    /// For people.
     var text: String
     var kind = Outage.turnedAway
-    /// Whether etcd answered, so that nothing was done, and other requests may succeed.
-    var isReply = false
+    /// Nil unless etcd answered. Then nothing was done, and other requests may succeed.
+    var errorKind: NodeError.Kind?
     var isLeaseMissing = false
     /// The token of the client is over, or etcd has forgotten it.
     var isSignedOut = false
@@ -44,13 +44,13 @@ enum EtcdAnswer {
         case 3 where text.contains("revision of auth store is old"):
             return EtcdFailure(text: words, isSignedOut: true)
         case 4, 14: return EtcdFailure(text: words, kind: .notReady)
-        case 5: return EtcdFailure(text: "ERR \(words)", isReply: true, isLeaseMissing: true)
+        case 5: return EtcdFailure(text: words, errorKind: .other, isLeaseMissing: true)
         case 7:
             return EtcdFailure(
-                text: "NOPERM \(words); the user's role needs the right readwrite for the prefix \(EtcdKeys.prefix)",
-                isReply: true)
+                text: "\(words); the user's role needs the right readwrite for the prefix \(EtcdKeys.prefix)",
+                errorKind: .denied)
         case 16: return EtcdFailure(text: words, isSignedOut: true)
-        default: return EtcdFailure(text: "ERR \(words)", isReply: true)
+        default: return EtcdFailure(text: words, errorKind: .other)
         }
     }
 }

@@ -45,14 +45,4 @@ struct EtcdIdentity: Hashable, Sendable {
                 runID: name, uptime: .seconds(uptime), durability: .everyWrite,
                 lineage: isReplacement ? NodeFacts.Lineage(present: name, beforePromotion: "other data") : nil))
     }
-
-    /// A reply with the identity and the date, for ``greeting(_:)``.
-    func reply(at date: Int64) -> Reply { .list([.text(String(decoding: value, as: UTF8.self)), .integer(date)]) }
-
-    static func greeting(_ reply: Reply) -> Greeting? {
-        guard case .list(let parts) = reply, parts.count == 2, case .text(let value) = parts[0],
-            case .integer(let date) = parts[1]
-        else { return nil }
-        return EtcdIdentity([UInt8](value.utf8))?.greeting(at: date)
-    }
 }

@@ -2,7 +2,7 @@
 internal import JSONText
 internal import PrintableText
 internal import RedlockCore
-internal import RedlockRedis
+internal import NodeLinks
 
 /// The link for commands to one etcd cluster. What gathers while a transaction is under way is the next one.
 ///
@@ -23,16 +23,16 @@ final class EtcdLink {
     /// Commands that are carried out together.
     private struct Batch {
         var scripts: [EtcdScript]
-        var replies: [Reply?]
+        var answers: [Answer?]
         var repetitionsLeft = repetitions
 
         init(_ scripts: some Collection<EtcdScript>) {
             self.scripts = Array(scripts)
-            replies = Array(repeating: nil, count: scripts.count)
+            answers = Array(repeating: nil, count: scripts.count)
         }
 
-        /// The commands without a reply.
-        var open: [Int] { replies.indices.filter { replies[$0] == nil } }
+        /// The commands without an answer.
+        var open: [Int] { answers.indices.filter { answers[$0] == nil } }
     }
 
     private struct Lease {
@@ -82,10 +82,12 @@ final class EtcdLink {
         if phase == .idle || phase == .busy { queue.append(script) }
     }
 
+    var hasWork: Bool { phase == .idle && !queue.isEmpty }
+
     /// Begins a transaction with what was taken, unless one is under way.
     func flush() {
         // A batch that needs no transaction is over at once.
-        while phase == .idle, !queue.isEmpty {
+        while hasWork {
             let next = EtcdScript.withoutReleased(queue.prefix(Self.commandsPerBatch))
             var keys: Set<[UInt8]> = []
             // A release follows its acquire in the next transaction.
@@ -170,7 +172,7 @@ extension EtcdLink {
     private func run(_ batch: Batch) {
         var batch = batch
         for index in batch.open where batch.scripts[index].request == nil {
-            if case .reply(let reply) = batch.scripts[index].outcome(.null, 0) { batch.replies[index] = reply }
+            if case .answer(let answer) = batch.scripts[index].outcome(.null, 0) { batch.answers[index] = answer }
         }
         let open = batch.open
         guard !open.isEmpty else { return finish(batch) }
@@ -231,21 +233,21 @@ extension EtcdLink {
 
     /// Answers commands of the batch with the failure, and goes on with the others.
     private func fail(_ batch: Batch, _ commands: [Int], _ failure: EtcdFailure) {
-        guard failure.isReply else { return end(failure) }
+        guard let kind = failure.errorKind else { return end(failure) }
         var batch = batch
-        for index in commands { batch.replies[index] = .error(failure.text) }
+        for index in commands { batch.answers[index] = .failed(kind, failure.text) }
         run(batch)
     }
 
     private func take(_ results: [JSON], _ date: Int64, for open: [Int], _ batch: Batch) {
         var batch = batch
-        var questions: [(index: Int, lease: Int64, reply: @Sendable (Int64) -> Reply)] = []
+        var questions: [(index: Int, lease: Int64, answer: @Sendable (Int64) -> Answer)] = []
         for (index, result) in zip(open, results) {
             switch batch.scripts[index].outcome(result, date) {
-            case .reply(let reply): batch.replies[index] = reply
-            case .ask(let lease, let reply): questions.append((index, lease, reply))
+            case .answer(let answer): batch.answers[index] = answer
+            case .ask(let lease, let answer): questions.append((index, lease, answer))
             case .instead(let script) where batch.repetitionsLeft > 0: batch.scripts[index] = script
-            case .instead: batch.replies[index] = .error("ERR the key changes too often")
+            case .instead: batch.answers[index] = .failed(.other, "the key changes too often")
             }
         }
         askLeases(questions[...], [:], batch)
@@ -253,17 +255,18 @@ extension EtcdLink {
 
     /// Asks how much longer other clients have their locks, one lease after the other. Only waiting clients want to know.
     private func askLeases(
-        _ questions: ArraySlice<(index: Int, lease: Int64, reply: @Sendable (Int64) -> Reply)>, _ known: [Int64: Int64],
+        _ questions: ArraySlice<(index: Int, lease: Int64, answer: @Sendable (Int64) -> Answer)>,
+        _ known: [Int64: Int64],
         _ batch: Batch
     ) {
         var batch = batch
-        guard let (index, lease, reply) = questions.first else {
+        guard let (index, lease, answer) = questions.first else {
             guard !batch.open.isEmpty else { return finish(batch) }
             batch.repetitionsLeft -= 1
             return run(batch)
         }
         if let seconds = known[lease] {
-            batch.replies[index] = reply(seconds)
+            batch.answers[index] = answer(seconds)
             return askLeases(questions.dropFirst(), known, batch)
         }
         ask("/v3/lease/timetolive", .record(["ID": .string(String(lease))])) { [self] answer, _ in
@@ -273,7 +276,7 @@ extension EtcdLink {
 
     private func finish(_ batch: Batch) {
         phase = .idle
-        handler(.replies(batch.replies.map { $0! }))
+        handler(.answers(batch.answers.map { $0! }))
     }
 }
 #endif

@@ -1,6 +1,6 @@
 #if Etcd
 package import RedlockCore
-package import RedlockRedis
+package import NodeLinks
 
 /// The links to nodes that are etcd clusters.
 package final class EtcdLinks: NodeLinks {
@@ -25,10 +25,6 @@ package final class EtcdLinks: NodeLinks {
         label = identity.label
         client = HTTPClient(loop: loop)
         nodes = addresses.map { Node(address: $0) }
-    }
-
-    package func looks(at node: Int) -> Parameters.Looks {
-        Parameters.Looks(replies: 1) { EtcdIdentity.greeting($0[0]) }
     }
 
     // MARK: Opening and closing
@@ -78,7 +74,7 @@ package final class EtcdLinks: NodeLinks {
     }
 
     package func flush() {
-        // Answers may come at once, and lead to more commands.
+        // Answers may come at once, and lead to more commands or make room for the next transaction.
         repeat {
             isUnflushed = false
             for node in nodes.indices {
@@ -86,7 +82,7 @@ package final class EtcdLinks: NodeLinks {
                 nodes[node].listener?.flush()
             }
             client.work()
-        } while isUnflushed || client.isDue
+        } while isUnflushed || client.isDue || nodes.contains(where: { $0.link?.hasWork == true })
     }
 
     /// ``flush()`` does what is due then.

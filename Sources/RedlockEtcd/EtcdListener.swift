@@ -1,7 +1,7 @@
 #if Etcd
 internal import JSONText
 internal import RedlockCore
-internal import RedlockRedis
+internal import NodeLinks
 
 /// The link for subscriptions to one etcd cluster: one watch for the end of all locks. It hears of releases and of locks that have
 /// expired.
@@ -43,32 +43,31 @@ final class EtcdListener {
                 return handler(.connected(.unknown("not asked")))
             }
             let pushes = part.elements(of: "events").compactMap { push($0["kv"] ?? .null) }
-            if !pushes.isEmpty { handler(.replies(pushes)) }
+            if !pushes.isEmpty { handler(.pushes(pushes)) }
         } ended: { [self] in
             end($0)
         }
     }
 
-    private func push(_ deleted: JSON) -> Reply? {
+    private func push(_ deleted: JSON) -> Push? {
         guard let key = EtcdPair(deleted)?.key.dropFirst(EtcdKeys.locks.count), keys.contains(Array(key)) else {
             return nil
         }
-        return .push(.message(channel: Channel.name(of: Array(key)), payload: Channel.Message.free.payload))
+        return .message(.free, key: Array(key))
     }
 
     /// The watch is there already, so a subscription only says what this client wants to hear.
     func take(_ isWanted: Bool, _ key: [UInt8]) {
         guard isOpen else { return }
         if isWanted { keys.insert(key) } else { keys.remove(key) }
-        let channel = Channel.name(of: key)
-        answers.append(isWanted ? .subscribed(channel: channel) : .unsubscribed(channel: channel))
+        answers.append(isWanted ? .subscribed : .unsubscribed)
     }
 
     func flush() {
         guard !answers.isEmpty else { return }
-        let replies = answers.map { Reply.push($0) }
+        let pushes = answers
         answers = []
-        handler(.replies(replies))
+        handler(.pushes(pushes))
     }
 }
 #endif

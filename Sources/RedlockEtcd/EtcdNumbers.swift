@@ -2,7 +2,7 @@
 internal import JSONText
 internal import PosixLock
 package import RedlockCore
-package import RedlockRedis
+package import NodeLinks
 
 /// Deletes old fencing numbers of an etcd cluster. It blocks.
 package enum EtcdNumbers {

@@ -1,13 +1,13 @@
 internal import JSONText
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// How etcd carries out one command: a transaction within the transaction of a batch, and what its result means.
 struct EtcdScript: Sendable {
     enum Outcome: Sendable {
-        case reply(Reply)
-        /// The reply needs the time that is left of a lease.
-        case ask(lease: Int64, @Sendable (_ milliseconds: Int64) -> Reply)
+        case answer(Answer)
+        /// The answer needs the time that is left of a lease.
+        case ask(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
         /// Nothing was done, and this is to be done instead.
         case instead(EtcdScript)
     }
@@ -25,10 +25,8 @@ struct EtcdScript: Sendable {
 }
 
 extension EtcdScript {
-    /// The shortest ttl of a lock. etcd counts whole seconds, and looks for leases that are over twice a second.
-    static let shortestMilliseconds: Int64 = 5_000
-    /// How long a key is said to live whose lease is over, in milliseconds. etcd deletes it soon.
-    private static let overdueTime: Int64 = 100
+    /// How long a key is said to live whose lease is over. etcd deletes it soon.
+    private static let overdueTime = Nanoseconds.milliseconds(100)
 
     /// - Parameter label: Names this client as the holder of what it takes.
     init(_ command: Command, label: String = "") {
@@ -43,12 +41,13 @@ extension EtcdScript {
         var acquires: [Token: Int] = [:]
         for (index, command) in scripts.map(\.command).enumerated() {
             guard let command else { continue }
-            switch command.operation {
-            case .acquire, .acquireFenced, .contend: acquires[command.token] = index
-            case .release:
+            switch command.verb {
+            case .take: acquires[command.token] = index
+            case .release(.nothing):
                 guard let acquire = acquires[command.token] else { break }
-                scripts[acquire] = EtcdScript(answering: .error("ERR not sent, because the lock is released already"))
-                scripts[index] = EtcdScript(answering: .integer(0))
+                scripts[acquire] = EtcdScript(
+                    answering: .failed(.other, "not sent, because the lock is released already"))
+                scripts[index] = EtcdScript(answering: .missing)
             // It may set the key itself, as a repair does.
             default: acquires[command.token] = nil
             }
@@ -57,87 +56,72 @@ extension EtcdScript {
     }
 
     private init(of command: Command, _ label: String) {
-        let (key, token) = (command.key, command.token)
-        guard command.mode == .exclusive else {
-            self.init(answering: .error("ERR etcd has exclusive locks of one resource only"))
-            return
+        let identity: @Sendable (Int64) -> JSON = { _ in EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])
         }
+        switch (command.operation, Capabilities.etcd.refusal(of: command)) {
+        // The request shows that the node answers.
+        case (.ask(.clock), let refusal?): self.init([], request: identity) { _ in refusal }
+        case (_, let refusal?): self.init(answering: refusal)
+        case (.verb(let verb), nil): self.init(verb, of: command, label)
+        case (.ask(.key), nil): self.init(reading: command.key)
+        case (.ask(.identity), nil):
+            self.init(request: identity) { result, date in
+                let identity = result.responses.first?.pair.flatMap { EtcdIdentity($0.value) }
+                return .answer(
+                    identity.map { .identity($0.greeting(at: date)) } ?? .failed(.other, "its data has no identity"))
+            }
+        case (.ask(.clock), nil), (.announce, nil): preconditionFailure("etcd has no wall clock and no channels")
+        }
+    }
+
+    private init(_ verb: Verb, of command: Command, _ label: String) {
+        let (key, token) = (command.key, command.token)
         let place = EtcdKeys.lock(key)
         let value = [UInt8]("\(token) \(label)".utf8)
-        switch command.operation {
-        case .acquire(let milliseconds):
-            self.init(taking: key, value, milliseconds, then: [], granted: { _ in .ok }, refused: nil)
-        case .contend(let milliseconds):
-            self.init(taking: key, value, milliseconds, then: []) { _ in
-                .ok
-            } refused: {
-                .integer($0)
-            }
-        case .acquireFenced(let milliseconds, let number):
-            self.init(taking: key, value, milliseconds, then: [Self.raise(key, to: number)]) {
-                Self.raised(to: number, $0[1])
-            } refused: {
-                .pair(0, $0)
-            }
+        switch verb {
+        case .take(let milliseconds, let take):
+            self.init(taking: key, value, seconds: Self.seconds(milliseconds), take)
         case .raise(let number):
             self.init(key) { _ in
                 EtcdRequest.transaction(
                     if: Self.isHeld(place, by: token), [Self.raise(key, to: number)], else: [EtcdRequest.range(place)])
-            } reply: { result in
-                guard let response = result.responses.first else { return .unexpected("no response") }
-                guard result.succeeded else { return .pair(0, response.pair == nil ? -2 : 0) }
-                return Self.raised(to: number, response)
+            } answer: { result in
+                guard let response = result.responses.first else { return Self.tooFewResponses }
+                guard result.succeeded else { return response.pair == nil ? .missing : .refused() }
+                return Self.raised(response)
             }
         case .extend(let milliseconds):
             self.init(extending: key, token, seconds: Self.seconds(milliseconds))
         case .repair(let milliseconds):
             self.init(repairing: key, token, value, seconds: Self.seconds(milliseconds))
-        case .release:
-            let reply: Int64 = command.notice == .nothing ? 1 : -1
+        case .release(.nothing):
             self.init(key) { _ in
                 EtcdRequest.transaction(if: Self.isHeld(place, by: token), [EtcdRequest.delete(place)])
-            } reply: {
-                .integer($0.succeeded ? reply : 0)
+            } answer: {
+                $0.succeeded ? .released(subscribers: command.notice == .nothing ? 0 : nil) : .missing
             }
-        case .leave(.lock, let milliseconds):
-            self.init(key, seconds: Self.seconds(milliseconds)) { lease in
+        case .release(let remains):
+            self.init(key, seconds: Self.seconds(remains.milliseconds)) { lease in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(place, by: token), [EtcdRequest.put(place, nil, lease: lease)])
-            } reply: {
-                .integer($0.succeeded ? 1 : 0)
+                    if: Self.isHeld(place, by: token), [EtcdRequest.put(place, nil, lease: lease)],
+                    else: [EtcdRequest.range(place)])
+            } answer: {
+                $0.succeeded ? .granted : $0.responses.first?.pair == nil ? .missing : .refused()
             }
-        case .leave(.marker, _):
-            self.init(answering: .error("ERR etcd cannot remember that work is done"))
-        case .announce:
-            // All clients hear of it when a key is deleted.
-            self.init(answering: .error("NOPERM etcd passes on no messages"))
-        case .readClock:
-            // The engine reports this error to nobody. The request shows that the node answers.
-            self.init([]) { _ in
-                EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])
-            } reply: { _ in
-                .error("NOCLOCK the leases of etcd do not depend on a clock that can be set")
-            }
-        case .look:
-            self.init(request: { _ in EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)]) }) {
-                result, date in
-                let identity = result.responses.first?.pair.flatMap { EtcdIdentity($0.value) }
-                return .reply(identity?.reply(at: date) ?? .null)
-            }
-        case .read(let facet):
-            self.init(reading: facet, of: key)
         }
     }
 
-    private init(answering reply: Reply) {
-        self.init { _, _ in .reply(reply) }
+    private static let tooFewResponses = Answer.failed(.invalid, "too few responses")
+
+    private init(answering answer: Answer) {
+        self.init { _, _ in .answer(answer) }
     }
 
     private init(
         _ key: [UInt8], seconds: Int64? = nil, request: @escaping @Sendable (_ lease: Int64) -> JSON,
-        reply: @escaping @Sendable (JSON) -> Reply
+        answer: @escaping @Sendable (JSON) -> Answer
     ) {
-        self.init(key: key, seconds: seconds, request: request) { result, _ in .reply(reply(result)) }
+        self.init(key: key, seconds: seconds, request: request) { result, _ in .answer(answer(result)) }
     }
 
     private static func seconds(_ milliseconds: Int64) -> Int64 { (milliseconds + 999) / 1_000 }
@@ -156,34 +140,21 @@ extension EtcdScript {
 
 extension EtcdScript {
     /// Takes the key if it is free.
-    ///
-    /// - Parameters:
-    ///   - more: Operations that follow.
-    ///   - granted: Makes the reply from the responses.
-    ///   - refused: Makes the reply from the time that the key is still held, in milliseconds; -1 for a key without an end. Nil for
-    ///     a reply without that time.
-    private init(
-        taking key: [UInt8], _ value: [UInt8], _ milliseconds: Int64, then more: [JSON],
-        granted: @escaping @Sendable ([JSON]) -> Reply, refused: (@Sendable (Int64) -> Reply)?
-    ) {
-        guard milliseconds >= Self.shortestMilliseconds else {
-            let shortest = Self.shortestMilliseconds / 1_000
-            self.init(
-                answering: .error(
-                    "ERR etcd ends locks by whole seconds, and up to 1 s late; the ttl must be \(shortest) s or more"))
-            return
-        }
+    private init(taking key: [UInt8], _ value: [UInt8], seconds: Int64, _ take: Verb.Take) {
         let place = EtcdKeys.lock(key)
-        self.init(key: key, seconds: Self.seconds(milliseconds)) { lease in
+        let raise = take.number.map { [Self.raise(key, to: $0)] } ?? []
+        self.init(key: key, seconds: seconds) { lease in
             EtcdRequest.transaction(
-                if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: lease)] + more,
+                if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: lease)] + raise,
                 else: [EtcdRequest.range(place)])
         } outcome: { result, _ in
             let responses = result.responses
-            if result.succeeded {
-                return .reply(responses.count == 1 + more.count ? granted(responses) : .unexpected("too few responses"))
+            guard result.succeeded else {
+                return take == .plain
+                    ? .answer(.refused()) : Self.remaining(of: responses.first?.pair) { .refused(remaining: $0) }
             }
-            return refused.map { Self.remaining(of: responses.first?.pair, $0) } ?? .reply(.null)
+            guard responses.count == 1 + raise.count else { return .answer(Self.tooFewResponses) }
+            return .answer(raise.isEmpty ? .granted : Self.raised(responses[1]))
         }
     }
 
@@ -195,9 +166,9 @@ extension EtcdScript {
                 if: Self.isHeld(place, by: token) + [Self.isNotLonger(place, than: seconds)],
                 [EtcdRequest.put(place, nil, lease: lease)], else: [EtcdRequest.range(place)])
         } outcome: { result, _ in
-            if result.succeeded { return .reply(.integer(1)) }
-            guard let pair = result.responses.first?.pair else { return .reply(.integer(0)) }
-            guard Self.isLonger(pair, token, than: seconds) else { return .reply(.integer(-1)) }
+            if result.succeeded { return .answer(.granted) }
+            guard let pair = result.responses.first?.pair else { return .answer(.missing) }
+            guard Self.isLonger(pair, token, than: seconds) else { return .answer(.refused()) }
             return .instead(EtcdScript(extending: key, token, seconds: EtcdLease.seconds(of: pair.lease)))
         }
     }
@@ -209,8 +180,8 @@ extension EtcdScript {
                 if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: lease)],
                 else: [EtcdRequest.range(place)])
         } outcome: { result, _ in
-            if result.succeeded { return .reply(.integer(1)) }
-            guard let pair = result.responses.first?.pair, pair.token == token else { return .reply(.integer(-1)) }
+            if result.succeeded { return .answer(.granted) }
+            guard let pair = result.responses.first?.pair, pair.token == token else { return .answer(.refused()) }
             return .instead(EtcdScript(extending: key, token, seconds: seconds))
         }
     }
@@ -224,12 +195,13 @@ extension EtcdScript {
         pair.token == token && EtcdLease.seconds(of: pair.lease) > seconds
     }
 
-    private static func remaining(of pair: EtcdPair?, _ reply: @escaping @Sendable (Int64) -> Reply) -> Outcome {
-        guard let pair else { return .reply(reply(overdueTime)) }
-        guard pair.lease != 0 else { return .reply(reply(-1)) }
+    private static func remaining(of pair: EtcdPair?, _ answer: @escaping @Sendable (Nanoseconds) -> Answer) -> Outcome
+    {
+        guard let pair else { return .answer(answer(overdueTime)) }
+        guard pair.lease != 0 else { return .answer(answer(.forever)) }
         // etcd says whole seconds, rounded down, and -1 for a lease that is over.
         return .ask(lease: pair.lease) { seconds in
-            reply(seconds < 0 ? overdueTime : (min(seconds, Int64(Int32.max)) + 1) * 1_000)
+            answer(seconds < 0 ? overdueTime : .seconds(min(seconds, Int64(Int32.max)) + 1))
         }
     }
 }
@@ -269,29 +241,30 @@ extension EtcdScript {
     }
 
     /// - Parameter response: That to ``raise(_:to:)``.
-    private static func raised(to number: Int64, _ response: JSON) -> Reply {
+    private static func raised(_ response: JSON) -> Answer {
         var response = response
         while let inner = response.transaction.responses.first { response = inner }
-        if response["response_put"] != nil { return .pair(1, number) }
+        if response["response_put"] != nil { return .granted }
         let stored = response.pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
-        return stored.map { .pair(2, $0) } ?? .error("FENCING the key of the number holds no whole number")
+        return stored.map { .tooLow($0) } ?? .failed(.other, "the key of the number holds no whole number")
     }
 }
 
 // MARK: - Reading
 
 extension EtcdScript {
-    /// Reads something that people want to know, and answers as Redis does.
-    private init(reading facet: Command.Facet, of key: [UInt8]) {
-        let place = facet == .number ? EtcdKeys.number(key) : EtcdKeys.lock(key)
-        self.init(request: { _ in EtcdRequest.transaction([EtcdRequest.range(place)]) }) { result, _ in
-            guard let pair = result.responses.first?.pair else {
-                return .reply(facet == .expiry ? .integer(-2) : .null)
+    private init(reading key: [UInt8]) {
+        let ranges = [EtcdRequest.range(EtcdKeys.lock(key)), EtcdRequest.range(EtcdKeys.number(key))]
+        self.init(request: { _ in EtcdRequest.transaction(ranges) }) { result, _ in
+            let responses = result.responses
+            guard responses.count == ranges.count else { return .answer(Self.tooFewResponses) }
+            let number = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
+            guard let pair = responses[0].pair else { return .answer(.key(KeyReport(fencingNumber: number))) }
+            return Self.remaining(of: pair) {
+                .key(
+                    KeyReport(
+                        value: StoredValue(pair.value), remaining: $0, fencingNumber: number, revision: pair.revision))
             }
-            guard facet != .subscribers else { return .reply(.integer(pair.revision)) }
-            guard facet != .expiry else { return Self.remaining(of: pair) { .integer($0) } }
-            let text = String(decoding: pair.value, as: UTF8.self)
-            return .reply(.text(facet == .number ? Int64(text).map { String($0) } ?? text : text))
         }
     }
 }

@@ -2,7 +2,7 @@
 internal import JSONText
 internal import PrintableText
 internal import RedlockCore
-internal import RedlockRedis
+internal import NodeLinks
 
 /// Requests to one etcd, signed in if the address has a user.
 final class EtcdSession {

@@ -1,6 +1,6 @@
 #if Etcd
 internal import CCurl
-internal import RedlockRedis
+internal import NodeLinks
 
 /// POST requests by libcurl, in turns of the event loop. Connections are kept and used again. Redirects are not followed, and no proxy
 /// is used.

@@ -1,5 +1,6 @@
 internal import Glibc
-package import RedlockCore
+package import NodeLinks
+internal import RedlockCore
 
 /// A connection to a node that blocks the calling thread, up to a deadline that covers all calls.
 ///

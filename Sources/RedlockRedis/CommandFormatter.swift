@@ -25,8 +25,7 @@ package struct CommandFormatter {
 
     /// Formats a command of the lock.
     package mutating func format(_ command: Command) -> WireCommand {
-        guard CommandLayout.isKept(for: command) else { return spell(command) }
-        let form = CommandLayout.Form(command)
+        guard let form = CommandLayout.Form(command) else { return spell(command) }
         for index in layouts.indices where layouts[index].form == form {
             layouts[index].layout.write(command, to: &written)
             return WireCommand(bytes: written)
@@ -47,14 +46,23 @@ package struct CommandFormatter {
         guard !command.mode.hasRows else { return spellRows(command) }
         guard command.mode != .several else { return spellSeveral(command) }
         switch command.operation {
-        case .acquire(let milliseconds):
+        case .verb(let verb): return spell(verb, of: command)
+        case .ask(let question): return spell(question, command.key)
+        case .announce:
+            return format([[UInt8]("PUBLISH".utf8), Channel.name(of: command.key), Channel.Message.released.payload])
+        }
+    }
+
+    private mutating func spell(_ verb: Verb, of command: Command) -> WireCommand {
+        switch verb {
+        case .take(let milliseconds, .plain):
             add("SET")
             add(key: command.key)
             addValue(command)
             add("NX")
             add("PX")
             add(String(milliseconds))
-        case .acquireFenced(let milliseconds, let number):
+        case .take(let milliseconds, .numbered(let number)):
             addScript(Script.acquireFenced, Script.acquireFencedDigest, command, withNumber: true)
             add(String(milliseconds))
             add(String(number))
@@ -62,7 +70,7 @@ package struct CommandFormatter {
         case .raise(let number):
             addScript(Script.raise, Script.raiseDigest, command, withNumber: true)
             add(String(number))
-        case .contend(let milliseconds):
+        case .take(let milliseconds, .contended):
             switch command.mode {
             case .exclusive: addScript(Script.contend, Script.contendDigest, command)
             case .once: addScript(Script.once, Script.onceDigest, command)
@@ -76,61 +84,47 @@ package struct CommandFormatter {
         case .repair(let milliseconds):
             addScript("EVAL", Script.repair, of: command)
             add(String(milliseconds))
-        case .release:
+        case .release(.nothing):
             addScript(Script.release, Script.releaseDigest, command)
             addNoticeOfRelease(command)
-        case .leave(let remains, let milliseconds):
+        case .release(let remains):
             addScript(Script.leave, Script.leaveDigest, command)
-            add(String(milliseconds))
-            if remains == .marker { add("done") }
-        case .announce:
-            add("PUBLISH")
-            add(Channel.name(of: command.key))
-            add(Channel.released)
-        case .readClock:
-            add("TIME")
-        case .look:
-            return formatLook()
-        case .read(let facet):
-            add(facet, of: command.key)
+            add(String(remains.milliseconds))
+            if remains.isMarker { add("done") }
         }
         return end()
     }
 
-    private mutating func add(_ facet: Command.Facet, of key: [UInt8]) {
-        switch facet {
-        case .value:
-            add("GET")
-            add(key)
-        case .expiry:
-            add("PTTL")
-            add(key)
-        case .number:
-            add("GET")
-            add(Command.numberKey(of: key))
-        case .subscribers:
-            add("PUBSUB")
-            add("NUMSUB")
-            add(Channel.name(of: key))
+    private mutating func spell(_ question: Question, _ key: [UInt8]) -> WireCommand {
+        switch question {
+        case .clock: return format(["TIME"])
+        case .identity: return WireCommand(bytes: NodeFactsReader.questions.flatMap { format($0).bytes })
+        case .key:
+            let commands = [
+                (["GET"], key), (["PTTL"], key), (["GET"], Command.numberKey(of: key)),
+                (["PUBSUB", "NUMSUB"], Channel.name(of: key)),
+            ]
+            return WireCommand(
+                bytes: commands.flatMap { words, key in format(words.map { [UInt8]($0.utf8) } + [key]).bytes })
         }
     }
 
     /// Formats a command on a key that has a row for each holder.
     private mutating func spellRows(_ command: Command) -> WireCommand {
         let (verb, milliseconds): (String, Int64) =
-            switch command.operation {
-            case .acquire(let ttl), .contend(let ttl): ("acquire", ttl)
+            switch command.verb {
+            case .take(let ttl, _): ("acquire", ttl)
             case .extend(let ttl): ("extend", ttl)
             case .repair(let ttl): ("repair", ttl)
-            case .release: ("release", 0)
-            case .acquireFenced, .raise, .leave, .announce, .readClock, .look, .read:
+            case .release(.nothing): ("release", 0)
+            case .raise, .release, nil:
                 preconditionFailure("\(command.operation) has no form for \(command.mode)")
             }
         addScript(Script.rows, Script.rowsDigest, command)
         add(command.mode.heading)
         add(verb)
         add(String(milliseconds))
-        if case .permit(let slot, _) = command.mode { add(String(slot)) } else { add("r") }
+        if case .permit(let permit, _) = command.mode { add(String(permit)) } else { add("r") }
         if command.notice == .nothing { add("quietly") }
         return end()
     }
@@ -139,14 +133,13 @@ package struct CommandFormatter {
     private mutating func spellSeveral(_ command: Command) -> WireCommand {
         let (verb, milliseconds, number): (String, Int64, Int64?) =
             switch command.operation {
-            case .acquire(let ttl), .contend(let ttl): ("acquire", ttl, nil)
-            case .acquireFenced(let ttl, let number): ("acquire", ttl, number)
-            case .raise(let number): ("raise", 0, number)
-            case .extend(let ttl): ("extend", ttl, nil)
-            case .repair(let ttl): ("repair", ttl, nil)
-            case .release: ("release", 0, nil)
+            case .verb(.take(let ttl, let take)): ("acquire", ttl, take.number)
+            case .verb(.raise(let number)): ("raise", 0, number)
+            case .verb(.extend(let ttl)): ("extend", ttl, nil)
+            case .verb(.repair(let ttl)): ("repair", ttl, nil)
+            case .verb(.release(.nothing)): ("release", 0, nil)
             case .announce: ("announce", 0, nil)
-            case .leave, .readClock, .look, .read:
+            case .verb(.release), .ask:
                 preconditionFailure("\(command.operation) has no form for \(command.mode)")
             }
         add(command.spelling == .digest ? "EVALSHA" : "EVAL")
@@ -159,9 +152,9 @@ package struct CommandFormatter {
         add(String(milliseconds))
         add(verb)
         add(number.map { String($0) } ?? "")
-        if command.operation.announcesKey {
+        if command.isTake {
             if command.notice != .nothing { add(String(milliseconds)) }
-        } else if command.operation == .release || command.operation == .announce {
+        } else if command.isRelease || command.operation == .announce {
             addNoticeOfRelease(command)
         }
         return end()
@@ -174,11 +167,6 @@ package struct CommandFormatter {
         case .node: add("0")
         case .everywhere: add(Channel.released)
         }
-    }
-
-    /// A look sends the same questions as a greeting.
-    private mutating func formatLook() -> WireCommand {
-        WireCommand(bytes: NodeFactsReader.questions.flatMap { format($0).bytes })
     }
 
     /// Formats a subscription to a key's channel, or the end of one.

@@ -16,20 +16,25 @@ final class CommandLayout {
 
     /// The properties that commands with the same layout share.
     struct Form: Equatable {
-        private let notice: Command.Notice
-        private let operation: Command.Operation
-
-        init(_ command: Command) {
-            notice = command.notice
-            operation = command.operation
+        private enum Shape {
+            case set, contend, extend, release
         }
-    }
 
-    /// Whether to keep a layout for this command: it is frequent, and contains key and token exactly once.
-    static func isKept(for command: Command) -> Bool {
-        switch command.operation {
-        case .acquire, .contend, .extend, .release: command.spelling == .digest && command.mode == .exclusive
-        case .acquireFenced, .raise, .repair, .leave, .announce, .readClock, .look, .read: false
+        private let shape: Shape
+        private let milliseconds: Int64
+        private let notice: Command.Notice
+
+        /// Nil unless the command is frequent, and contains key and token exactly once.
+        init?(_ command: Command) {
+            guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
+            switch command.operation {
+            case .verb(.take(let time, .plain)): (shape, milliseconds) = (.set, time)
+            case .verb(.take(let time, .contended)): (shape, milliseconds) = (.contend, time)
+            case .verb(.extend(let time)): (shape, milliseconds) = (.extend, time)
+            case .verb(.release(.nothing)): (shape, milliseconds) = (.release, 0)
+            case .verb, .announce, .ask: return nil
+            }
+            notice = command.notice
         }
     }
 

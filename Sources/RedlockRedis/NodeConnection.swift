@@ -1,4 +1,5 @@
 internal import Glibc
+internal import NodeLinks
 internal import PrintableText
 internal import RedlockCore
 
@@ -32,6 +33,9 @@ package final class NodeConnection {
     private var security: (any TransportSecurity)?
     private let handler: (LinkEvent) -> Void
     private let reader = ReplyReader()
+    private var answerReader = AnswerReader()
+    /// Whether it is for subscriptions.
+    private let isListener: Bool
     private var phase = Phase.resolving
     private var descriptor: Int32 = -1
     private var watch: EventLoop.WatchID?
@@ -40,15 +44,16 @@ package final class NodeConnection {
     private var sealed: [UInt8] = []
     private var waitsToWrite = false
     /// Always empty. Kept for its capacity.
-    private var spare: [Reply] = []
+    private var spare: [Answer] = []
 
     init(
         to address: NodeAddress, loop: EventLoop, resolver: Resolver, connector: TLSConnector? = nil,
-        name: String? = nil, handler: @escaping (LinkEvent) -> Void
+        name: String? = nil, isListener: Bool = false, handler: @escaping (LinkEvent) -> Void
     ) {
         self.address = address
         self.connector = connector
         self.name = name
+        self.isListener = isListener
         self.loop = loop
         self.resolver = resolver
         self.handler = handler
@@ -100,8 +105,9 @@ package final class NodeConnection {
     }
 
     /// Adds the bytes of commands, which ``flush()`` sends.
-    package func take(_ bytes: [UInt8]) {
+    func take(_ bytes: [UInt8], of operations: [Command.Operation]) {
         guard case .open = phase else { return }
+        answerReader.expect(operations)
         if output.isEmpty { output = bytes } else { output += bytes }
     }
 
@@ -326,25 +332,30 @@ extension NodeConnection {
     }
 
     private func parse(_ bytes: UnsafeRawBufferPointer) {
-        var replies: [Reply] = []
-        swap(&replies, &spare)
+        var pushes: [Push] = []
+        var answers: [Answer] = []
+        swap(&answers, &spare)
         var failure: ReplyReader.ProtocolError?
         do throws(ReplyReader.ProtocolError) {
             unsafe try reader.feed(bytes)
-            while let reply = try reader.next() {
+            replies: while let reply = try reader.next() {
                 switch phase {
                 case .greeting(let unanswered, let facts, let complaint):
                     greeted(reply, unanswered, facts, complaint)
-                case .open: replies.append(reply)
+                case .open where isListener: if let push = reply.push { pushes.append(push) }
+                case .open:
+                    try answerReader.read(reply, andAllOf: reader, into: &answers)
+                    break replies
                 case .resolving, .dialling, .securing, .closed: return
                 }
             }
         } catch {
             failure = error
         }
-        if !replies.isEmpty { handler(.replies(replies)) }
-        replies.empty()
-        swap(&replies, &spare)
+        if !pushes.isEmpty { handler(.pushes(pushes)) }
+        if !answers.isEmpty { handler(.answers(answers)) }
+        answers.empty()
+        swap(&answers, &spare)
         if let failure { end("protocol error: \(failure)", .turnedAway) }
     }
 

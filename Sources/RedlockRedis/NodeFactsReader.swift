@@ -12,9 +12,6 @@ package enum NodeFactsReader {
         ["INFO", "server"], ["INFO", "persistence"], ["INFO", "replication"], ["CONFIG", "GET", "*appendfsync*"],
     ]
 
-    /// Lets the engine ask a connected server the same questions again.
-    package static let looks = Parameters.Looks(replies: questions.count) { answers in try? greeting(answers) }
-
     /// Valid lengths of a run ID, in bytes. Those of Redis have 40.
     private static let runIDBytes = 1...128
 

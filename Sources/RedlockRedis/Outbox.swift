@@ -8,8 +8,10 @@ internal import RedlockCore
 struct Outbox {
     /// Nodes that are to get the same bytes.
     private struct Stream {
-        var nodes: NodeSet
-        var bytes: [UInt8]
+        var nodes = NodeSet()
+        var bytes: [UInt8] = []
+        /// What the bytes ask, for the reader of the replies.
+        var operations: [Command.Operation] = []
     }
 
     private var formatter: CommandFormatter
@@ -17,7 +19,7 @@ struct Outbox {
     private var streams: [Stream] = []
     /// Buffers that were handed out, kept for their capacity. There are as many as streams in one turn: at most one
     /// for each node.
-    private var spare: [[UInt8]] = []
+    private var spare: [Stream] = []
 
     /// - Parameter label: See ``CommandFormatter/init(label:)``.
     init(label: String = "") {
@@ -29,14 +31,14 @@ struct Outbox {
     /// Adds a command. It is formatted once for all its targets.
     mutating func add(_ command: Command, for targets: NodeSet) {
         guard !targets.isEmpty else { return }
-        add(formatter.format(command), for: targets)
+        add(formatter.format(command), command.operation, for: targets)
     }
 
     mutating func add(subscription isWanted: Bool, to key: [UInt8], for node: Int) {
-        add(formatter.format(subscription: isWanted, to: key), for: NodeSet(node))
+        add(formatter.format(subscription: isWanted, to: key), nil, for: NodeSet(node))
     }
 
-    private mutating func add(_ words: WireCommand, for targets: NodeSet) {
+    private mutating func add(_ words: WireCommand, _ operation: Command.Operation?, for targets: NodeSet) {
         var others = targets
         for index in streams.indices {
             let nodes = streams[index].nodes
@@ -47,19 +49,24 @@ struct Outbox {
                 streams[index].nodes = nodes.subtracting(apart)
                 begin(for: apart)
                 streams[streams.count - 1].bytes += streams[index].bytes
+                streams[streams.count - 1].operations += streams[index].operations
             }
             words.append(to: &streams[index].bytes)
+            if let operation { streams[index].operations.append(operation) }
         }
         guard !others.isEmpty else { return }
         begin(for: others)
         words.append(to: &streams[streams.count - 1].bytes)
+        if let operation { streams[streams.count - 1].operations.append(operation) }
     }
 
     private mutating func begin(for nodes: NodeSet) {
-        var bytes = spare.popLast() ?? []
+        var stream = spare.popLast() ?? Stream()
+        stream.nodes = nodes
         // Clear the buffer only now: while a connection still sent its bytes, clearing it would have copied it.
-        bytes.removeAll(keepingCapacity: true)
-        streams.append(Stream(nodes: nodes, bytes: bytes))
+        stream.bytes.removeAll(keepingCapacity: true)
+        stream.operations.removeAll(keepingCapacity: true)
+        streams.append(stream)
     }
 
     /// Drops the bytes for a node. Call it when the node gets a new connection: bytes for the old one must not reach
@@ -70,12 +77,12 @@ struct Outbox {
     }
 
     /// Passes each node its bytes. Returns the nodes that got some.
-    mutating func handOut(_ take: (_ node: Int, _ bytes: [UInt8]) -> Void) -> NodeSet {
+    mutating func handOut(_ take: (_ node: Int, _ bytes: [UInt8], [Command.Operation]) -> Void) -> NodeSet {
         var all = NodeSet()
         for stream in streams {
-            for node in stream.nodes { take(node, stream.bytes) }
+            for node in stream.nodes { take(node, stream.bytes, stream.operations) }
             all = all.union(stream.nodes)
-            if stream.bytes.capacity <= Limits.keptBytes { spare.append(stream.bytes) }
+            if stream.bytes.capacity <= Limits.keptBytes { spare.append(stream) }
         }
         streams.removeAll(keepingCapacity: true)
         return all

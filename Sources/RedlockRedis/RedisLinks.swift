@@ -1,3 +1,4 @@
+package import NodeLinks
 package import RedlockCore
 
 /// Links to Redis nodes over TCP, TLS or Unix sockets.
@@ -33,8 +34,6 @@ package final class RedisLinks: NodeLinks {
         }
     }
 
-    package func looks(at node: Int) -> Parameters.Looks { NodeFactsReader.looks }
-
     // MARK: Opening and closing
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
@@ -55,7 +54,7 @@ package final class RedisLinks: NodeLinks {
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         let listener = NodeConnection(
             to: nodes[node].address, loop: loop, resolver: nodes[node].listenerResolver,
-            connector: nodes[node].listenerConnector, name: identity.connectionName, handler: handler)
+            connector: nodes[node].listenerConnector, name: identity.connectionName, isListener: true, handler: handler)
         nodes[node].listener = listener
         listenerOutbox.drop(node)
         listener.open(attempt: nodes[node].dials)
@@ -86,8 +85,8 @@ package final class RedisLinks: NodeLinks {
     package func flush() {
         // A failed write ends the connection, and the engine may then send more commands.
         while !outbox.isEmpty || !listenerOutbox.isEmpty {
-            let written = outbox.handOut { nodes[$0].connection?.take($1) }
-            let listenersWritten = listenerOutbox.handOut { nodes[$0].listener?.take($1) }
+            let written = outbox.handOut { nodes[$0].connection?.take($1, of: $2) }
+            let listenersWritten = listenerOutbox.handOut { nodes[$0].listener?.take($1, of: $2) }
             for node in written { nodes[node].connection?.flush() }
             for node in listenersWritten { nodes[node].listener?.flush() }
         }

@@ -1,6 +1,6 @@
 internal import CHiredis
 internal import PrintableText
-package import RedlockCore
+internal import RedlockCore
 
 /// Parses replies from a stream of bytes with hiredis, and limits their size.
 @safe package final class ReplyReader {
@@ -274,10 +274,12 @@ extension Push {
         else { return nil }
         switch String(decoding: kind, as: UTF8.self) {
         case "message":
-            guard let payload = unsafe Push.bytes(elements[2]) else { return nil }
-            self = .message(channel: channel, payload: payload)
-        case "subscribe": self = .subscribed(channel: channel)
-        case "unsubscribe": self = .unsubscribed(channel: channel)
+            guard let payload = unsafe Push.bytes(elements[2]), let message = Channel.Message(payload),
+                let key = Channel.key(of: channel)
+            else { return nil }
+            self = .message(message, key: key)
+        case "subscribe": self = .subscribed
+        case "unsubscribe": self = .unsubscribed
         default: return nil
         }
     }

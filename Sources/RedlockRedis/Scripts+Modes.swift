@@ -9,14 +9,15 @@ extension Script {
         local done=redis.call('set',KEYS[1],ARGV[1],'NX','PX',ARGV[2]) \
         if not done then \
         local left=redis.call('pttl',KEYS[1]) \
-        local held=redis.pcall('get',KEYS[1]) \
+        \(writer) \
         if type(held)=='string' and string.sub(held,1,\(Command.markerPrefix.utf8.count))=='\(Command.markerPrefix)' \
         then return {\(Reply.done),left} end \
-        return left end \
+        if left~=-2 then return left end \
+        done=redis.call('set',KEYS[1],ARGV[1],'PX',ARGV[2]) end \
         if not ARGV[3] then redis.pcall('publish','redlock:'..KEYS[1],ARGV[2]) end \
         return done
         """
-    package static let onceDigest = "feb101e5c5c038c566f4107c2d3c6b15f11c39b3"
+    package static let onceDigest = "49d146b03ddd376cfb275a37a9256f18edee40df"
 
     /// Releases the lock, and leaves the key for a time. ARGV: the token, the time in ms, and optionally any third
     /// argument, to leave a marker that the work is done in place of the lock. The marker is also set if the key is
@@ -37,22 +38,22 @@ extension Script {
 
     /// Acquires, extends, repairs or releases a lock whose key has a row for each holder; see ``Mode/heading``. It drops the
     /// rows whose time is over. ARGV: the token, with the label if the key may be set; the heading; the name of the operation;
-    /// the ttl in ms; the slot, or `r` for a reader; and optionally any sixth argument, to publish nothing.
+    /// the ttl in ms; the permit, or `r` for a reader; and optionally any sixth argument, to publish nothing.
     ///
-    /// The answers are those of ``contend``, ``extend``, ``repair`` and ``release``. If the slot is taken, acquiring returns how
-    /// long the first of the holders still has it, and the slots as a text, with a `1` for each that is free.
+    /// The answers are those of ``contend``, ``extend``, ``repair`` and ``release``. If the permit is taken, acquiring returns how
+    /// long the first of the holders still has it, and the permits as a text, with a `1` for each that is free.
     package static let rows = """
         local time=redis.call('time') \
         local now=time[1]*1000+math.floor(time[2]/1000) \
         local me,label=string.sub(ARGV[1],1,\(Token.digits)),string.sub(ARGV[1],\(Token.digits + 1)) \
-        local heading,verb,slot=ARGV[2],ARGV[3],ARGV[5] \
-        if slot~='r' and tonumber(slot)>=tonumber(string.match(heading,'%d+')) then return {err='ERR no such permit'} end \
+        local heading,verb,permit=ARGV[2],ARGV[3],ARGV[5] \
+        if permit~='r' and tonumber(permit)>=tonumber(string.match(heading,'%d+')) then return {err='ERR no such permit'} end \
         local held=redis.call('get',KEYS[1]) \
         if held and string.sub(held,1,#heading)~=heading then \
         if verb=='release' then return 0 end \
         if verb~='acquire' then return -1 end \
         local count=string.match(held,'^\(Mode.permitsHeading)(%d+)') \
-        if slot~='r' and count then return {err='PERMITS the resource has '..count..' permits'} end \
+        if permit~='r' and count then return {err='PERMITS the resource has '..count..' permits'} end \
         return redis.call('pttl',KEYS[1]) end \
         local rows,used,mine,writer,first,last={},{},nil,0,nil,0 \
         for row in string.gmatch(held or '','[^\\n]+') do \
@@ -66,23 +67,23 @@ extension Script {
         if verb=='release' then \
         if not mine then return 0 end mine=nil \
         elseif verb=='acquire' then \
-        if slot=='r' then if writer>0 then return writer-now end \
-        elseif used[slot] then \
+        if permit=='r' then if writer>0 then return writer-now end \
+        elseif used[permit] then \
         local free='' for other=0,string.match(heading,'%d+')-1 do free=free..(used[tostring(other)] and '0' or '1') end \
         return {first-now,free} end \
         mine=now+ARGV[4] \
-        elseif mine or verb=='repair' and (slot=='r' or not used[slot]) then mine=math.max(mine or 0,now+ARGV[4]) \
-        else return slot~='r' and used[slot] and -1 or 0 end \
-        if mine then rows[#rows+1]=string.format('%.0f %s %s%s',mine,me,slot,label) \
+        elseif mine or verb=='repair' and (permit=='r' or not used[permit]) then mine=math.max(mine or 0,now+ARGV[4]) \
+        else return permit~='r' and used[permit] and -1 or 0 end \
+        if mine then rows[#rows+1]=string.format('%.0f %s %s%s',mine,me,permit,label) \
         last=math.max(last,mine) end \
         if #rows==0 then redis.call('del',KEYS[1]) \
         else redis.call('set',KEYS[1],heading..table.concat(rows,'\\n'),'PX',math.max(last-now,1)) end \
         if verb=='acquire' then return redis.status_reply('OK') end \
-        if verb~='release' or ARGV[6] or slot=='r' and first then return 1 end \
+        if verb~='release' or ARGV[6] or permit=='r' and first then return 1 end \
         local count=redis.pcall('publish','redlock:'..KEYS[1],'0') \
         return type(count)=='number' and 1+count or -1
         """
-    package static let rowsDigest = "da087b48f0060bce8094dddd9bd57fcaed1c7a56"
+    package static let rowsDigest = "c577e450a964ac2c005660e3e7534f6346c1d159"
 
     /// Checks whether readers have the key `held`, for a writer that found it taken: a part of other scripts. If all of their
     /// time is over, it sets `left` to -2, as if there were no key. Otherwise it sets `left` to the rest of that time, and adds

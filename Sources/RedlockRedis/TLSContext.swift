@@ -1,4 +1,5 @@
 #if TLS
+internal import NodeLinks
 internal import COpenSSL
 internal import Glibc
 internal import PrintableText

@@ -1,3 +1,5 @@
+package import NodeLinks
+
 extension NodeAddress {
     /// Whether a server that closes plain connections speaks TLS: it is sent the first message of a handshake. Works without the
     /// package trait TLS.

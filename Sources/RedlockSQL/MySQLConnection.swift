@@ -1,7 +1,7 @@
 #if MySQL
 internal import CMariaDB
 internal import RedlockCore
-internal import RedlockRedis
+internal import NodeLinks
 
 /// A connection by MariaDB's client library and its non-blocking calls. A transaction is one text with many statements, which costs
 /// one round trip.
@@ -178,7 +178,7 @@ extension MySQLConnection {
                 unsafe isStart
                 ? mysql_store_result_start(&rows, connection) : mysql_store_result_cont(&rows, connection, waited)
             guard status == 0, let rows = unsafe rows else { return (status, true) }
-            unsafe note(SQLResult(rows))
+            unsafe keep(SQLResult(rows))
             unsafe mysql_free_result(rows)
             return (status, false)
         }
@@ -188,12 +188,12 @@ extension MySQLConnection {
     private func next(after call: Call, _ connection: UnsafeMutablePointer<MYSQL>) -> Call? {
         if call != .storeResult {
             if unsafe mysql_field_count(connection) > 0 { return .storeResult }
-            note(SQLResult(changed: Int(UInt32(exactly: unsafe mysql_affected_rows(connection)) ?? 0)))
+            keep(SQLResult(changed: Int(UInt32(exactly: unsafe mysql_affected_rows(connection)) ?? 0)))
         }
         return unsafe mysql_more_results(connection) != 0 ? .nextResult : nil
     }
 
-    private func note(_ result: SQLResult) {
+    private func keep(_ result: SQLResult) {
         guard let owner = owners.popFirst().flatMap({ $0 }) else { return }
         results[owner].row += result.row
         results[owner].changed += result.changed

@@ -29,22 +29,22 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
 
     func failure(of statement: Int?) -> SQLFailure {
         let text = description
-        func failure(_ scope: SQLFailure.Scope, _ text: String) -> SQLFailure {
-            SQLFailure(scope: scope, statement: statement, text: text)
+        func failure(_ scope: SQLFailure.Scope, _ text: String, _ kind: NodeError.Kind = .other) -> SQLFailure {
+            SQLFailure(scope: scope, statement: statement, reason: text, kind: kind)
         }
-        if isReadOnly { return failure(.server, "READONLY \(text)") }
+        if isReadOnly { return failure(.server, text, .replica) }
         switch code {
         // A deadlock; a row that was changed meanwhile.
-        case 1_020, 1_213: return failure(.passing, "ERR \(text)")
+        case 1_020, 1_213: return failure(.passing, text)
         case 1_205:
-            return failure(.statement, "ERR MySQL error \(code): another transaction has locked the row for too long")
-        case 1_044, 1_142, 1_143: return failure(.server, "NOPERM \(text); \(MySQLStatements.grant)")
-        case 1_146: return failure(.server, "ERR \(text); make the table by `redlock init`")
-        case 1_054, 1_136: return failure(.server, "ERR \(text); the table redlock is of another version")
+            return failure(.statement, "MySQL error \(code): another transaction has locked the row for too long")
+        case 1_044, 1_142, 1_143: return failure(.server, "\(text); \(MySQLStatements.grant)", .denied)
+        case 1_146: return failure(.server, "\(text); make the table by `redlock init`")
+        case 1_054, 1_136: return failure(.server, "\(text); the table redlock is of another version")
         // Values that do not fit.
-        case 1_062, 1_264, 1_292, 1_406: return failure(.statement, "ERR \(text)")
-        case 1_665: return failure(.server, "ERR \(text); set binlog_format to MIXED or ROW")
-        default: return failure(.server, "ERR \(text)")
+        case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)
+        case 1_665: return failure(.server, "\(text); set binlog_format to MIXED or ROW")
+        default: return failure(.server, text)
         }
     }
 }

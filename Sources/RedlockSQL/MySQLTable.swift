@@ -1,7 +1,7 @@
 #if MySQL
 internal import CMariaDB
 internal import RedlockCore
-internal import RedlockRedis
+internal import NodeLinks
 
 /// Makes the table over a connection that blocks.
 enum MySQLTable {

@@ -1,7 +1,7 @@
 #if PostgreSQL
 internal import CPostgreSQL
 internal import RedlockCore
-internal import RedlockRedis
+internal import NodeLinks
 
 /// A connection by libpq, in its pipeline mode: all statements of a transaction are sent at once.
 @safe final class PostgreSQLConnection: SQLConnection {
@@ -247,7 +247,7 @@ extension PostgreSQLConnection {
 
     private func endRunning() {
         guard phase != .closed else { return }
-        let text = failure?.text ?? (unsafe String(cString: PQerrorMessage(connection)))
+        let text = failure?.reason ?? (unsafe String(cString: PQerrorMessage(connection)))
         let (reason, kind) = PostgreSQLMessage.outage(text)
         end(reason, kind)
     }

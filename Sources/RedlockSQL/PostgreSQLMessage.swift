@@ -37,22 +37,22 @@ enum PostgreSQLMessage {
 
     static func failure(code: String, message: String, statement: Int?) -> SQLFailure {
         let text = "\(message.excerpt()) (\(code.excerpt(5)))"
-        func failure(_ scope: SQLFailure.Scope, _ text: String) -> SQLFailure {
-            SQLFailure(scope: scope, statement: statement, text: text)
+        func failure(_ scope: SQLFailure.Scope, _ text: String, _ kind: NodeError.Kind = .other) -> SQLFailure {
+            SQLFailure(scope: scope, statement: statement, reason: text, kind: kind)
         }
         switch code {
         // A deadlock; a conflict of transactions.
-        case "40P01", "40001": return failure(.passing, "ERR PostgreSQL: \(text)")
+        case "40P01", "40001": return failure(.passing, "PostgreSQL: \(text)")
         case "55P03":
-            return failure(.statement, "ERR PostgreSQL: another transaction has locked the row for too long (\(code))")
-        case "25006": return failure(.server, "READONLY PostgreSQL: \(text)")
+            return failure(.statement, "PostgreSQL: another transaction has locked the row for too long (\(code))")
+        case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
         case "42501":
-            return failure(.server, "NOPERM PostgreSQL: \(text); \(PostgreSQLStatements.grant)")
-        case "42P01": return failure(.server, "ERR PostgreSQL: \(text); make the table by `redlock init`")
-        case "42703": return failure(.server, "ERR PostgreSQL: \(text); the table redlock is of another version")
+            return failure(.server, "PostgreSQL: \(text); \(PostgreSQLStatements.grant)", .denied)
+        case "42P01": return failure(.server, "PostgreSQL: \(text); make the table by `redlock init`")
+        case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock is of another version")
         default:
             let isOfStatement = code.hasPrefix("22") || code.hasPrefix("23")
-            return failure(isOfStatement ? .statement : .server, "ERR PostgreSQL: \(text)")
+            return failure(isOfStatement ? .statement : .server, "PostgreSQL: \(text)")
         }
     }
 }

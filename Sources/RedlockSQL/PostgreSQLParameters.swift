@@ -1,5 +1,5 @@
 #if PostgreSQL
-internal import RedlockRedis
+internal import NodeLinks
 
 /// What libpq is told about a connection.
 enum PostgreSQLParameters {

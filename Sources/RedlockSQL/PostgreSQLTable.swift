@@ -1,7 +1,7 @@
 #if PostgreSQL
 internal import CPostgreSQL
 internal import RedlockCore
-internal import RedlockRedis
+internal import NodeLinks
 
 /// Makes the table over a connection that blocks.
 enum PostgreSQLTable {
@@ -58,7 +58,7 @@ enum PostgreSQLTable {
 
     private static func failure(_ result: OpaquePointer?) -> String {
         guard let result = unsafe result else { return "the connection was lost" }
-        return unsafe PostgreSQLMessage.failure(result, statement: nil).text
+        return unsafe PostgreSQLMessage.failure(result, statement: nil).reason
     }
 
     private static func firstValue(_ result: OpaquePointer?) -> String? {

@@ -2,22 +2,22 @@ internal import RedlockCore
 
 /// Commands that are carried out in one transaction, with one commit for all.
 ///
-/// If the transaction fails, it is tried again without the command that failed, so that each command gets a reply of its own.
+/// If the transaction fails, it is tried again without the command that failed, so that each command gets an answer of its own.
 struct SQLBatch {
     /// How often a transaction is repeated that failed for a passing reason, before its statement counts as failed. Also how often a
     /// command is repeated that met a key in change, before the key counts as held.
     static let repetitions = 3
 
     private let scripts: [SQLScript]
-    private var replies: [Reply?]
-    /// Commands without a reply, sorted by key. Commands with the same key keep their order: a release follows its acquire.
+    private var answers: [Answer?]
+    /// Commands without an answer, sorted by key. Commands with the same key keep their order: a release follows its acquire.
     private var open: [Int]
     private var repetitionsLeft = repetitions
     private var decisionsLeft = repetitions
 
     init(_ scripts: [SQLScript]) {
         self.scripts = scripts
-        replies = Array(repeating: nil, count: scripts.count)
+        answers = Array(repeating: nil, count: scripts.count)
         open = scripts.indices.sorted { one, other in
             let (first, second) = (scripts[one].key, scripts[other].key)
             return first == second ? one < other : first.lexicographicallyPrecedes(second)
@@ -27,8 +27,8 @@ struct SQLBatch {
     /// The statements of the transaction that is to be made next.
     var statements: [SQLStatement] { open.flatMap { scripts[$0].statements } }
 
-    /// All replies, in the order of the commands; nil while one is missing.
-    var result: [Reply]? { open.isEmpty ? replies.map { $0! } : nil }
+    /// All answers, in the order of the commands; nil while one is missing.
+    var result: [Answer]? { open.isEmpty ? answers.map { $0! } : nil }
 
     /// The transaction was committed.
     mutating func succeeded(_ results: [SQLResult]) {
@@ -43,7 +43,7 @@ struct SQLBatch {
             if decisionsLeft > 0, isLast, script.isUndecided(own) {
                 undecided.append(index)
             } else {
-                replies[index] = script.reply(own)
+                answers[index] = script.answer(own)
             }
         }
         open = undecided
@@ -57,11 +57,11 @@ struct SQLBatch {
             return
         }
         guard failure.scope != .server, let place = failure.statement.flatMap(place(of:)) else {
-            for index in open { replies[index] = .error(failure.text) }
+            for index in open { answers[index] = .failed(failure.kind, failure.reason) }
             open = []
             return
         }
-        replies[open.remove(at: place)] = .error(failure.text)
+        answers[open.remove(at: place)] = .failed(failure.kind, failure.reason)
         repetitionsLeft = Self.repetitions
     }
 

@@ -1,5 +1,5 @@
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// The link to one SQL node, for commands or for subscriptions. What gathers while a transaction is under way is the next one.
 final class SQLLink {
@@ -19,7 +19,6 @@ final class SQLLink {
     }
 
     private let connection: any SQLConnection
-    private let store: Store
     private let time: TimeSource
     private let handler: (LinkEvent) -> Void
     private var phase = Phase.connecting
@@ -29,10 +28,9 @@ final class SQLLink {
 
     /// - Parameter connect: Makes the connection, which passes its events to this function.
     init(
-        to store: Store, loop: EventLoop, by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
+        loop: EventLoop, by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
         handler: @escaping (LinkEvent) -> Void
     ) {
-        self.store = store
         self.handler = handler
         time = loop.time
         cleanedAt = loop.time.nanoseconds
@@ -63,14 +61,17 @@ final class SQLLink {
         }
     }
 
+    var hasWork: Bool { if case .idle = phase { !queue.isEmpty } else { false } }
+
     /// Begins a transaction with what was taken, unless one is under way.
     func flush() {
-        guard case .idle = phase else { return }
-        guard queue.isEmpty else {
+        // A fast server ends a transaction at once.
+        while hasWork {
             let batch = SQLBatch(Array(queue.prefix(Self.commandsPerBatch)))
             queue.removeFirst(min(queue.count, Self.commandsPerBatch))
-            return run(batch)
+            run(batch)
         }
+        guard case .idle = phase else { return }
         guard isWorthCleaning, time.nanoseconds >= cleanedAt + Self.cleaningInterval else { return }
         isWorthCleaning = false
         cleanedAt = time.nanoseconds
@@ -85,9 +86,9 @@ final class SQLLink {
         var batch = batch
         // Commands that need no statement, or that have failed.
         if batch.statements.isEmpty { batch.succeeded([]) }
-        if let replies = batch.result {
+        if let answers = batch.result {
             phase = .idle
-            return handler(.replies(replies))
+            return handler(.answers(answers))
         }
         phase = .busy(batch)
         connection.run(batch.statements)
@@ -101,7 +102,7 @@ final class SQLLink {
             phase = .greeting
             connection.run(SQLScript.facts.statements)
         case (.committed(let results), .greeting):
-            greeted(SQLScript.facts.reply(results))
+            greeted(results[0].row)
         case (.rolledBack(let failure), .greeting):
             end(failure.reason, .turnedAway)
         case (.committed(let results), .busy(var batch)):
@@ -117,7 +118,7 @@ final class SQLLink {
         case (.rolledBack, .cleaning):
             phase = .idle
         case (.message(let key, let payload), _):
-            handler(.replies([.push(.message(channel: Channel.name(of: key), payload: payload))]))
+            if let message = Channel.Message(payload) { handler(.pushes([.message(message, key: key)])) }
         case (.closed(let reason, let kind), _):
             phase = .closed
             handler(.closed(reason: reason, kind: kind))
@@ -126,9 +127,9 @@ final class SQLLink {
         }
     }
 
-    private func greeted(_ facts: Reply) {
+    private func greeted(_ facts: [String?]) {
         do throws(SQLServer.Unfit) {
-            let greeting = try SQLServer.greeting(facts, of: store)
+            let greeting = try SQLServer.greeting(facts)
             phase = .idle
             handler(.connected(greeting))
         } catch {

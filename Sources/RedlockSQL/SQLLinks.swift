@@ -1,5 +1,5 @@
+package import NodeLinks
 package import RedlockCore
-package import RedlockRedis
 
 /// The links to nodes that are SQL servers.
 package final class SQLLinks: NodeLinks {
@@ -31,17 +31,12 @@ package final class SQLLinks: NodeLinks {
         }
     }
 
-    package func looks(at node: Int) -> Parameters.Looks {
-        let store = nodes[node].server.store
-        return Parameters.Looks(replies: 1) { try? SQLServer.greeting($0[0], of: store) }
-    }
-
     // MARK: Opening and closing
 
     private static func link(
         to server: SQLServer, _ loop: EventLoop, _ handler: @escaping (LinkEvent) -> Void
     ) -> SQLLink {
-        SQLLink(to: server.store, loop: loop, by: { server.connection(loop, $0) }, handler: handler)
+        SQLLink(loop: loop, by: { server.connection(loop, $0) }, handler: handler)
     }
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
@@ -57,8 +52,8 @@ package final class SQLLinks: NodeLinks {
 
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         let server = nodes[node].listenerServer
-        let poller = server.notifies ? nil : SQLPoller(of: server.store, handler: handler)
-        let listener = Self.link(to: server, loop, poller?.handle ?? handler)
+        let poller = server.notifies ? nil : SQLPoller(handler: handler)
+        let listener = Self.link(to: server, loop, poller?.handle ?? { handler($0.ofListener) })
         nodes[node].listener = listener
         nodes[node].poller = poller
         nodes[node].subscriptions = 0
@@ -85,7 +80,7 @@ package final class SQLLinks: NodeLinks {
         for node in nodes {
             if command.setsKey { self.nodes[node].poller?.assumeHeld(command.key) }
             let server = self.nodes[node].server
-            self.nodes[node].link?.take(SQLScript(command, of: server.store, notifies: server.notifies, label: label))
+            self.nodes[node].link?.take(SQLScript(command, of: server.store.capabilities, label: label))
         }
     }
 
@@ -100,6 +95,11 @@ package final class SQLLinks: NodeLinks {
     }
 
     package func flush() {
+        // Answers may come at once, and lead to more commands for a node that has had its turn.
+        repeat { flushEach() } while nodes.contains(where: { $0.link?.hasWork == true || $0.listener?.hasWork == true })
+    }
+
+    private func flushEach() {
         for node in nodes.indices {
             nodes[node].link?.flush()
             for script in nodes[node].poller?.questions(at: loop.time.nanoseconds) ?? [] {

@@ -1,5 +1,5 @@
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// Notices releases on a server that tells nobody of them: it reads the keys that this client waits for again and again, and passes
 /// on what other stores would have sent.
@@ -17,16 +17,14 @@ final class SQLPoller {
         var isWanted = true
     }
 
-    private let store: Store
     private let handler: (LinkEvent) -> Void
     /// In the order of the subscriptions, because they are answered in this order. Those at the beginning are being read.
     private var keys: [Key] = []
     private var isReading = false
     private var nextRead: Int64 = 0
 
-    /// - Parameter handler: Gets the events of the link, with pushes in place of the replies.
-    init(of store: Store, handler: @escaping (LinkEvent) -> Void) {
-        self.store = store
+    /// - Parameter handler: Gets the events of the link, with pushes in place of the answers.
+    init(handler: @escaping (LinkEvent) -> Void) {
         self.handler = handler
     }
 
@@ -49,30 +47,27 @@ final class SQLPoller {
         }
     }
 
-    /// The questions that are due. Their replies come together, as an event of the link.
+    /// The questions that are due. Their answers come together, as an event of the link.
     func questions(at now: Int64) -> [SQLScript] {
         guard let deadline, deadline <= now else { return [] }
         keys.removeAll { !$0.isWanted && $0.isHeld != nil }
         isReading = !keys.isEmpty
         nextRead = now + Self.interval
-        return keys.map { key in
-            SQLScript(Command(.read(.expiry), key: key.name, token: Token(number: 0)), of: store, notifies: false)
-        }
+        return keys.map { .holder(of: $0.name) }
     }
 
     func handle(_ event: LinkEvent) {
-        guard case .replies(let replies) = event else { return handler(event) }
+        guard case .answers(let answers) = event else { return handler(event) }
         isReading = false
-        let pushes = zip(keys.indices, replies).flatMap { note($1, of: $0) }
-        if !pushes.isEmpty { handler(.replies(pushes.map { .push($0) })) }
+        let pushes = zip(keys.indices, answers).flatMap { update($1, of: $0) }
+        if !pushes.isEmpty { handler(.pushes(pushes)) }
     }
 
-    /// - Parameter reply: The time until the key expires, or an error.
-    private func note(_ reply: Reply, of index: Int) -> [Push] {
-        let channel = Channel.name(of: keys[index].name)
+    /// Stores whether a key is held, and returns the pushes that follow from a change.
+    private func update(_ answer: Answer, of index: Int) -> [Push] {
         let wasHeld = keys[index].isHeld
-        if case .integer(let milliseconds) = reply {
-            keys[index].isHeld = milliseconds > 0
+        if case .key(let report) = answer {
+            keys[index].isHeld = report.remaining > .zero
         } else {
             keys[index].isHeld = wasHeld ?? true
         }
@@ -80,8 +75,8 @@ final class SQLPoller {
             keys[index].isWanted = false
             return [.refused("more than \(Self.keys) subscriptions")]
         }
-        if wasHeld == nil { return [.subscribed(channel: channel)] }
+        if wasHeld == nil { return [.subscribed] }
         guard wasHeld == true, keys[index].isHeld == false, keys[index].isWanted else { return [] }
-        return [.message(channel: channel, payload: Channel.Message.free.payload)]
+        return [.message(.free, key: keys[index].name)]
     }
 }

@@ -1,13 +1,13 @@
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// How a SQL server carries out one command: statements of one transaction, and what their results mean.
 struct SQLScript: Sendable {
     /// Scripts are carried out in the order of their keys, so that two clients never wait for each other.
     var key: [UInt8] = []
     var statements: [SQLStatement] = []
-    /// Makes the reply from the results, one for each statement.
-    var reply: @Sendable ([SQLResult]) -> Reply
+    /// Makes the answer from the results, one for each statement.
+    var answer: @Sendable ([SQLResult]) -> Answer
     /// Whether the key was neither free nor held: another client was taking it, or deleting its row. A moment later it is known what
     /// became of it.
     var isUndecided: @Sendable ([SQLResult]) -> Bool = { _ in false }
@@ -17,157 +17,128 @@ struct SQLScript: Sendable {
 }
 
 extension SQLScript {
-    /// - Parameters:
-    ///   - notifies: Whether the store can tell clients of a release.
-    ///   - label: Names this client as the holder of what it takes.
-    init(_ command: Command, of store: Store, notifies: Bool, label: String = "") {
-        let (key, token) = (command.key, command.token)
-        guard command.mode == .exclusive else {
-            let refusal = Reply.error("ERR \(store.name) has exclusive locks of one resource only")
+    /// - Parameter label: Names this client as the holder of what it takes.
+    init(_ command: Command, of store: Capabilities, label: String = "") {
+        if let refusal = store.refusal(of: command) {
             self.init { _ in refusal }
             return
         }
         switch command.operation {
-        case .acquire(let milliseconds):
-            self.init(taking: key, token, milliseconds, label, then: []) { _, _ in
-                .ok
-            } refused: { _ in
-                .null
+        case .verb(let verb): self.init(verb, of: command, notifies: store.hasChannels, label)
+        case .announce:
+            self.init(command.key, [.announce(key: command.key, message: Channel.Message.released.payload)]) { _ in
+                .granted
             }
-        case .contend(let milliseconds):
-            self.init(taking: key, token, milliseconds, label, then: []) { _, _ in
-                .ok
-            } refused: {
-                .integer($0)
-            }
-            announceTaken(command, milliseconds, notifies)
-        case .acquireFenced(let milliseconds, let number):
-            let raise = SQLStatement.raise(key: key, token: token, number: number)
-            self.init(taking: key, token, milliseconds, label, then: [raise]) { results, state in
-                results[1].changed > 0 ? .pair(1, number) : .pair(2, state?.number ?? Limits.fencingNumber)
-            } refused: {
-                .pair(0, $0)
-            }
-            announceTaken(command, milliseconds, notifies)
+        case .ask(.clock): self.init(statements: [.clock]) { .clock(microseconds: $0[0][0]) }
+        case .ask(.identity): self = .facts
+        case .ask(.key): self.init(reading: command.key, notifies: store.hasChannels)
+        }
+    }
+
+    private init(_ verb: Verb, of command: Command, notifies: Bool, _ label: String) {
+        let (key, token) = (command.key, command.token)
+        let state = SQLStatement.state(key: key, token: token)
+        switch verb {
+        case .take(let milliseconds, let take):
+            self.init(taking: key, token, milliseconds, take, label)
+            guard notifies, take != .plain, command.notice != .nothing else { return }
+            let message = Channel.Message.taken(.milliseconds(milliseconds)).payload
+            statements.append(.announceTaken(key: key, token: token, message: message))
         case .raise(let number):
-            self.init(
-                key, [.raise(key: key, token: token, number: number), .state(key: key, token: token)]
-            ) { results in
-                guard let state = KeyState(results[1]) else { return .pair(0, -2) }
-                guard state.isOurs else { return .pair(0, state.milliseconds) }
-                return results[0].changed > 0 ? .pair(1, number) : .pair(2, state.number)
+            self.init(key, [.raise(key: key, token: token, number: number), state]) { results in
+                guard let state = KeyState(results[1]) else { return .missing }
+                guard state.isOurs else { return .refused() }
+                return results[0].changed > 0 ? .granted : .tooLow(state.number)
             }
         case .extend(let milliseconds):
-            self.init(
-                key,
-                [.extend(key: key, token: token, milliseconds: milliseconds), .state(key: key, token: token)]
-            ) { results in
-                KeyState(results[1]).map { .integer($0.isOurs ? 1 : -1) } ?? .integer(0)
+            self.init(key, [.extend(key: key, token: token, milliseconds: milliseconds), state]) { results in
+                KeyState(results[1]).map { $0.isOurs ? .granted : .refused() } ?? .missing
             }
         case .repair(let milliseconds):
-            self.init(
-                key,
-                [
-                    .take(key: key, token: token, milliseconds: milliseconds, label: label),
-                    .extend(key: key, token: token, milliseconds: milliseconds), .state(key: key, token: token),
-                ]
-            ) { .integer(KeyState($0[2])?.isOurs == true ? 1 : -1) }
-        case .release:
+            let take = SQLStatement.take(key: key, token: token, milliseconds: milliseconds, label: label)
+            self.init(key, [take, .extend(key: key, token: token, milliseconds: milliseconds), state]) {
+                KeyState($0[2])?.isOurs == true ? .granted : .refused()
+            }
+        case .release(.nothing):
             let notice = SQLStatement.Notice(command.notice)
             self.init(key, [.free(key: key, token: token, notifies ? notice : .nothing)]) { results in
-                guard results[0].changed > 0 else { return .integer(0) }
-                return .integer(
-                    notifies ? 1 + Int64(UInt32(clamping: results[0][0] ?? 0)) : command.notice == .nothing ? 1 : -1)
+                guard results[0].changed > 0 else { return .missing }
+                guard notifies else { return .released(subscribers: notice == .nothing ? 0 : nil) }
+                return .released(subscribers: Int(UInt32(clamping: results[0][0] ?? 0)))
             }
-        case .leave(.lock, let milliseconds):
-            self.init(key, [.shorten(key: key, token: token, milliseconds: milliseconds)]) {
-                .integer($0[0].changed > 0 ? 1 : 0)
+        case .release(let remains):
+            self.init(key, [.shorten(key: key, token: token, milliseconds: remains.milliseconds), state]) {
+                $0[0].changed > 0 ? .granted : KeyState($0[1]) == nil ? .missing : .refused()
             }
-        case .leave(.marker, _):
-            let refusal = Reply.error("ERR \(store.name) cannot remember that work is done")
-            self.init { _ in refusal }
-        case .announce:
-            guard notifies else {
-                let refusal = Reply.error("NOPERM \(store.name) cannot tell waiting clients of a release")
-                self.init { _ in refusal }
-                return
-            }
-            let message = command.notice == .everywhere ? Channel.Message.released : .free
-            self.init(key, [.announce(key: key, message: message.payload)]) { .integer($0[0][0] ?? 0) }
-        case .readClock:
-            self.init(statements: [.clock]) { results in
-                let (seconds, microseconds) = (results[0][0] ?? -1).quotientAndRemainder(dividingBy: 1_000_000)
-                return .list([.text(String(seconds)), .text(String(microseconds))])
-            }
-        case .look:
-            self = .facts
-        case .read(let facet):
-            self.init(reading: facet, of: key, notifies)
         }
     }
 
-    /// Reads something that people want to know, and answers as Redis does.
-    private init(reading facet: Command.Facet, of key: [UInt8], _ notifies: Bool) {
-        switch facet {
-        case .value:
-            self.init(key, [.holder(key: key)]) { $0[0].row.first.flatMap { $0 }.map { .text($0) } ?? .null }
-        case .expiry:
-            self.init(key, [.holder(key: key)]) { .integer($0[0][1] ?? -2) }
-        case .number:
-            self.init(key, [.number(key: key)]) { $0[0][0].map { .text(String($0)) } ?? .null }
-        case .subscribers where !notifies:
-            self.init { _ in .null }
-        case .subscribers:
-            let channel = Reply.text(String(decoding: Channel.name(of: key), as: UTF8.self))
-            self.init(key, [.subscribers(key: key)]) { .list([channel, .integer($0[0][0] ?? 0)]) }
+    private init(taking key: [UInt8], _ token: Token, _ milliseconds: Int64, _ take: Verb.Take, _ label: String) {
+        var statements = [SQLStatement.take(key: key, token: token, milliseconds: milliseconds, label: label)]
+        if let number = take.number { statements.append(.raise(key: key, token: token, number: number)) }
+        let last = statements.count
+        self.init(key, statements + [.state(key: key, token: token)]) { results in
+            let state = KeyState(results[last])
+            guard results[0].changed > 0 else {
+                return take == .plain ? .refused() : .refused(milliseconds: state?.milliseconds ?? Self.undecidedTime)
+            }
+            return take.number == nil || results[1].changed > 0
+                ? .granted : .tooLow(state?.number ?? Limits.fencingNumber)
+        }
+        isUndecided = { $0[0].changed == 0 && KeyState($0[last]) == nil }
+    }
+
+    private init(reading key: [UInt8], notifies: Bool) {
+        self.init(key, [.holder(key: key), .number(key: key)] + (notifies ? [.subscribers(key: key)] : [])) { results in
+            var report = Self.report(results[0])
+            report.fencingNumber = results[1][0]
+            report.subscribers = notifies ? Int(results[2][0] ?? 0) : nil
+            return .key(report)
         }
     }
 
-    /// Takes the key if it is free.
-    ///
-    /// - Parameters:
-    ///   - more: Statements after the first one.
-    ///   - refused: Makes the reply from the time that the key is still held, in milliseconds.
-    private init(
-        taking key: [UInt8], _ token: Token, _ milliseconds: Int64, _ label: String, then more: [SQLStatement],
-        granted: @escaping @Sendable ([SQLResult], KeyState?) -> Reply, refused: @escaping @Sendable (Int64) -> Reply
-    ) {
-        let take = SQLStatement.take(key: key, token: token, milliseconds: milliseconds, label: label)
-        let place = more.count + 1
-        self.init(key, [take] + more + [.state(key: key, token: token)]) { results in
-            let state = KeyState(results[place])
-            return results[0].changed > 0
-                ? granted(results, state) : refused(state?.milliseconds ?? Self.undecidedTime)
-        }
-        isUndecided = { $0[0].changed == 0 && KeyState($0[place]) == nil }
+    private static func report(_ holder: SQLResult) -> KeyReport {
+        guard case let value?? = holder.row.first, let time = holder[1] else { return KeyReport() }
+        return KeyReport(stored: value.utf8, remaining: Nanoseconds(clampingMilliseconds: time))
     }
 
-    private init(_ key: [UInt8], _ statements: [SQLStatement], reply: @escaping @Sendable ([SQLResult]) -> Reply) {
-        self.init(key: key, statements: statements, reply: reply)
+    private init(_ key: [UInt8], _ statements: [SQLStatement], answer: @escaping @Sendable ([SQLResult]) -> Answer) {
+        self.init(key: key, statements: statements, answer: answer)
     }
 
-    /// Tells waiting clients for how long the key is taken, as the scripts of Redis nodes do.
-    private mutating func announceTaken(_ command: Command, _ milliseconds: Int64, _ notifies: Bool) {
-        guard notifies, command.notice != .nothing else { return }
-        let message = Channel.Message.taken(.milliseconds(milliseconds)).payload
-        statements.append(.announceTaken(key: command.key, token: command.token, message: message))
-    }
+    /// Reads only the holder of a key, and its remaining time.
+    static func holder(of key: [UInt8]) -> SQLScript { SQLScript(key, [.holder(key: key)]) { .key(report($0[0])) } }
 
-    /// The reply is a list of the values, for the store to read.
     static let facts = SQLScript(statements: [.facts]) { results in
-        .list(results[0].row.map { $0.map { .text($0) } ?? .null })
-    }
-
-    /// A subscription to the channel of a key, or its end.
-    static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLScript {
-        let channel = Channel.name(of: key)
-        return SQLScript(statements: [isWanted ? .subscribe(key: key) : .unsubscribe(key: key)]) { _ in
-            .push(isWanted ? .subscribed(channel: channel) : .unsubscribed(channel: channel))
+        do throws(SQLServer.Unfit) {
+            return .identity(try SQLServer.greeting(results[0].row))
+        } catch {
+            return .failed(.other, error.reason)
         }
     }
 
-    static func refusedSubscription(_ reason: String) -> SQLScript {
-        SQLScript { _ in .push(.refused(reason)) }
+    /// A subscription to the channel of a key, or its end. ``LinkEvent/ofListener`` reads the answer.
+    static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLScript {
+        SQLScript(statements: [isWanted ? .subscribe(key: key) : .unsubscribe(key: key)]) { _ in
+            isWanted ? .granted : .missing
+        }
+    }
+
+    static func refusedSubscription(_ reason: String) -> SQLScript { SQLScript { _ in .failed(.denied, reason) } }
+}
+
+extension LinkEvent {
+    /// The event with pushes in place of the answers to subscriptions.
+    var ofListener: LinkEvent {
+        guard case .answers(let answers) = self else { return self }
+        return .pushes(
+            answers.map { answer in
+                if case .failed(let error) = answer {
+                    .refused(error.text)
+                } else {
+                    answer == .granted ? .subscribed : .unsubscribed
+                }
+            })
     }
 }
 

@@ -1,5 +1,5 @@
+internal import NodeLinks
 internal import RedlockCore
-internal import RedlockRedis
 
 /// A SQL server that is a node, and what differs between stores.
 struct SQLServer {
@@ -28,7 +28,7 @@ struct SQLServer {
     var store: Store { address.store }
 
     /// Whether it tells clients of a release.
-    var notifies: Bool { store == .postgreSQL }
+    var notifies: Bool { store.capabilities.hasChannels }
 
     func connection(_ loop: EventLoop, _ handler: @escaping (SQLEvent) -> Void) -> any SQLConnection {
         #if PostgreSQL
@@ -47,13 +47,13 @@ struct SQLServer {
         let reason: String
     }
 
-    static func greeting(_ facts: Reply, of store: Store) throws(Unfit) -> Greeting {
-        guard case .list(let values) = facts, case .text(let version)? = values.first else {
+    static func greeting(_ values: [String?]) throws(Unfit) -> Greeting {
+        guard case let version?? = values.first else {
             throw Unfit(reason: "the table redlock lacks its first line; drop it, and make it by `redlock init`")
         }
         guard version == tableVersion else {
             throw Unfit(reason: "the table redlock is of another version; this client needs '\(tableVersion)'")
         }
-        return try SQLFacts.greeting(values.dropFirst().map { if case .text(let text) = $0 { text } else { nil } })
+        return try SQLFacts.greeting(Array(values.dropFirst()))
     }
 }

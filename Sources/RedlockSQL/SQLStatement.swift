@@ -69,9 +69,7 @@ struct SQLFailure: Error, Hashable, Sendable {
     var scope: Scope
     /// The statement that failed; nil if the transaction failed when it was committed.
     var statement: Int?
-    /// For an error reply. It begins with `READONLY` if the server takes no writes, and with `NOPERM` if a right is missing.
-    var text: String
-
-    /// The text without its first word, for people.
-    var reason: String { String(text.drop { $0 != " " }.dropFirst()) }
+    /// For people.
+    var reason: String
+    var kind = NodeError.Kind.other
 }

@@ -1,8 +1,8 @@
+internal import NodeLinks
 internal import NodeModel
 internal import PosixLock
 public import Redlock
 internal import RedlockCore
-internal import RedlockRedis
 
 /// The links of one `Redlock` to nodes in memory. Used in turns of its loop, but for ``nodesChanged()``.
 final class InMemoryLinks: NodeLinks, @unchecked Sendable {
@@ -47,8 +47,6 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             state.links.append(InMemoryNodes.WeakLinks(links: self))
         }
     }
-
-    func looks(at node: Int) -> Parameters.Looks { Parameters.Looks(replies: 1) { Greeting(look: $0[0]) } }
 
     private func index(_ node: Int, _ kind: Kind) -> Int { node * Kind.allCases.count + kind.rawValue }
 
@@ -155,8 +153,9 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         var requests: [(request: Request, due: Int64)] = []
         swap(&requests, &links[place]!.requests)
         var answered = 0
-        var replies: [Reply] = []
-        replies.reserveCapacity(requests.count)
+        var answers: [Answer] = []
+        answers.reserveCapacity(requests.count)
+        var pushes: [Push] = []
         var greeting: Greeting?
         var messages: [(Channel.Message, [UInt8], [InMemoryLinks])] = []
         var hasWaiters = false
@@ -177,23 +176,23 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
                 switch requests[answered].request {
                 case .greet:
                     greeting = state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)
-                case .command(let command, _) where command.operation == .look:
-                    replies.append(
-                        state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys).look)
+                case .command(let command, _) where command.operation == .ask(.identity):
+                    answers.append(
+                        .identity(state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)))
                 case .command(let command, let key):
-                    let (reply, message) = state.nodes[node].execute(command, on: key, now, client: client)
-                    replies.append(
-                        command.operation == .read(.value) ? state.labelled(reply, key, node) : reply)
+                    let (answer, message) = state.nodes[node].execute(command, on: key, now, client: client)
+                    answers.append(
+                        command.verb == nil ? state.labelled(answer, key, node) : answer)
                     if let message, !state.nodes[node].subscribers.isEmpty {
                         for name in command.names {
                             let channel = Channel.name(of: name)
                             let listeners = state.nodes[node].subscribers[channel]?.compactMap(\.links) ?? []
-                            if !listeners.isEmpty { messages.append((message, channel, listeners)) }
+                            if !listeners.isEmpty { messages.append((message, name, listeners)) }
                         }
                     }
                 case .subscribe(let isWanted, let channel):
                     state.nodes[node].subscribe(isWanted, self, to: channel)
-                    replies.append(.push(isWanted ? .subscribed(channel: channel) : .unsubscribed(channel: channel)))
+                    pushes.append(isWanted ? .subscribed : .unsubscribed)
                 }
                 answered += 1
             }
@@ -204,10 +203,11 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         defer { if hasWaiters { shared.checkWaiters() } }
         if isOver { return end(node, kind) }
         if let greeting { opened(node, kind, greeting) }
-        if !replies.isEmpty { links[index(node, kind)]?.handler(.replies(replies)) }
-        for (message, channel, listeners) in messages {
+        if !answers.isEmpty { links[index(node, kind)]?.handler(.answers(answers)) }
+        if !pushes.isEmpty { links[place]?.handler(.pushes(pushes)) }
+        for (message, name, listeners) in messages {
             for listener in listeners {
-                listener.deliver(.message(channel: channel, payload: message.payload), from: node)
+                listener.deliver(.message(message, key: name), from: node)
             }
         }
     }
@@ -228,7 +228,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     private func deliver(_ push: Push, from node: Int) {
         loop.perform { [weak self] in
             guard let self, let link = self.links[self.index(node, .subscriptions)], link.isOpen else { return }
-            link.handler(.replies([.push(push)]))
+            link.handler(.pushes([push]))
         }
     }
 
@@ -250,10 +250,18 @@ extension InMemoryNodes.State {
     }
 
     /// The value of a key as a server stores it: the token and the label.
-    func labelled(_ token: Reply, _ key: ResourceKey, _ node: Int) -> Reply {
+    func labelled(_ answer: Answer, _ key: ResourceKey, _ node: Int) -> Answer {
+        guard case .key(var report) = answer else { return answer }
         let label = labels[nodes[node].client(of: key)]
-        guard case .text(let digits) = token, !label.isEmpty else { return token }
-        return .text("\(digits) \(label)")
+        switch report.value {
+        case .lock(let token, _): report.value = .lock(token, label: label)
+        case .done(let token, _): report.value = .done(token, label: label)
+        case .rows(let permits, var rows) where !rows.isEmpty:
+            rows[rows.count - 1].label = label
+            report.value = .rows(permits: permits, rows)
+        case .rows, .other, nil: break
+        }
+        return .key(report)
     }
 }
 

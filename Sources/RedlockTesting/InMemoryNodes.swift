@@ -1,8 +1,8 @@
+internal import NodeLinks
 internal import NodeModel
 internal import PosixLock
 public import Redlock
 internal import RedlockCore
-internal import RedlockRedis
 
 /// Nodes in this process, for tests of code that locks: no server, no socket.
 ///
@@ -214,7 +214,7 @@ extension InMemoryNodes.Node {
         _ key: [UInt8], _ token: Token, for time: Duration, _ now: InMemoryNodes.Moment
     ) {
         let milliseconds = Nanoseconds(time).millisecondsRoundedUp
-        let command = Command(.acquire(milliseconds: milliseconds), key: key, token: token, notice: .nothing)
+        let command = Command(.verb(.take(milliseconds: milliseconds)), key: key, token: token, notice: .nothing)
         _ = execute(command, on: ResourceKey(bytes: key), now)
     }
 }
@@ -384,43 +384,43 @@ extension InMemoryNodes.Node {
                 durability: keepsKeys ? .everyWrite : .no))
     }
 
-    /// Executes a command. Returns its reply, and the message to publish with the links to get it.
+    /// Executes a command. Returns its answer, and the message to publish with the links to get it.
     ///
     /// - Parameters:
     ///   - key: The command's key, hashed once for all nodes.
     ///   - client: The number of the client's label.
     mutating func execute(
         _ command: Command, on key: ResourceKey, _ now: InMemoryNodes.Moment, client: UInt32 = 0
-    ) -> (reply: Reply, message: Channel.Message?) {
+    ) -> (answer: Answer, message: Channel.Message?) {
         guard !command.key.isEmpty else {
-            return (stored.execute(command, on: -1, at: now.wall + clockLead).reply, nil)
+            return (stored.execute(command, on: -1, at: now.wall + clockLead).answer, nil)
         }
         guard command.mode != .several else { return execute(command, now, client) }
         let resource = resource(of: key)
         var listening = 0
-        if !subscribers.isEmpty, command.isRelease || command.operation == .announce || command.operation.isRead {
+        if !subscribers.isEmpty, command.isRelease || command.verb == nil {
             listening = self.listening(to: command.key)
         }
-        let (reply, effect) = stored.execute(
+        let (answer, effect) = stored.execute(
             command, on: resource, origin: StoredKeys.Origin(connection: client), subscribers: listening,
             at: now.wall + clockLead)
         stored.forgetChanges()
         tidy(resource, key)
-        return (reply, Channel.Message(publishedBy: command, effect))
+        return (answer, Channel.Message(publishedBy: command, effect))
     }
 
     /// Executes a command for several names.
     private mutating func execute(
         _ command: Command, _ now: InMemoryNodes.Moment, _ client: UInt32
-    ) -> (reply: Reply, message: Channel.Message?) {
+    ) -> (answer: Answer, message: Channel.Message?) {
         let names = command.names
         let resources = names.map { resource(of: ResourceKey(bytes: $0)) }
-        let (reply, effect) = stored.execute(
+        let (answer, effect) = stored.execute(
             command, on: resources, origin: StoredKeys.Origin(connection: client),
             subscribers: names.reduce(0) { $0 + listening(to: $1) }, at: now.wall + clockLead)
         stored.forgetChanges()
         for (name, resource) in zip(names, resources) { tidy(resource, ResourceKey(bytes: name)) }
-        return (reply, Channel.Message(publishedBy: command, effect))
+        return (answer, Channel.Message(publishedBy: command, effect))
     }
 
     private func listening(to key: [UInt8]) -> Int {

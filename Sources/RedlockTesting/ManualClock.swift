@@ -1,6 +1,6 @@
+package import NodeLinks
 internal import Redlock
 internal import RedlockCore
-package import RedlockRedis
 
 /// A clock that a test moves by hand, for ``InMemoryNodes`` and every `Redlock` on them.
 ///

@@ -1,6 +1,6 @@
-internal import CHiredis
+internal import CLinux
 internal import Glibc
-internal import RedlockRedis
+internal import NodeLinks
 internal import SeededRandom
 
 /// What happens once to the connections of some links.

@@ -1,4 +1,4 @@
-internal import RedlockRedis
+internal import NodeLinks
 
 /// The certificate with which a proxy ends the TLS connections of its clients: PEM files.
 package struct ProxyCertificate: Hashable, Sendable {

@@ -1,5 +1,5 @@
 internal import Glibc
-internal import RedlockRedis
+internal import NodeLinks
 
 /// Sockets that never block.
 package enum Sockets {

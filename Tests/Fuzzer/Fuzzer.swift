@@ -1,5 +1,6 @@
 import CommandSupport
 import JSONText
+import NodeLinks
 import PrintableText
 import RedlockRedis
 
@@ -45,7 +46,9 @@ private func show(_ text: String) { precondition(text == text.printable, "not pr
 
 private func readKeys(_ replies: [Reply]) {
     let results = (0..<4).map { node in
-        Result { () throws(KeyReport.Failure) in try KeyReport(replies.dropFirst(4 * node).prefix(4)) }
+        let answer = Answer(Array(replies.dropFirst(4 * node).prefix(4)), to: .key)
+        guard case .key(let report) = answer else { return Result<KeyReport, Vote.Failure>.failure(.timedOut) }
+        return .success(report)
     }
     let keys = results.map { try? $0.get() }
     for lists in [[], [NodeSet(first: 3), NodeSet(3)]] {
@@ -75,13 +78,10 @@ private func readWire(_ bytes: [UInt8]) {
     let reader = ReplyReader()
     try? bytes.withUnsafeBytes { try reader.feed($0) }
     while let reply = try? reader.next() {
-        for operation in [
-            Command.Operation.contend(milliseconds: 1), .acquireFenced(milliseconds: 1, number: 1), .release,
-        ] {
-            _ = (reply.vote(on: operation), reply.remaining(on: operation), reply.subscribers(on: operation))
+        for verb in [Verb.take(milliseconds: 1, .contended), .take(milliseconds: 1, .numbered(1)), .release()] {
+            _ = Answer(reply, to: verb).vote
         }
-        _ = (reply.doneFor, reply.otherPermits, reply.freePermits, reply.takenName, reply.wallClock)
-        if case .message(_, let payload) = reply.push { _ = Channel.Message(payload) }
+        _ = Answer([reply], to: .clock)
     }
 }
 

@@ -53,7 +53,7 @@ struct CancellationTests {
         #expect(nodes.values(of: "resource") == [other, other, other])
     }
 
-    @Test("after the votes are in, before the caller runs", arguments: Store.links)
+    @Test("after the votes are in, before the caller runs", arguments: Store.all)
     func afterVotes(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()

@@ -1,4 +1,4 @@
-import ChildProcesses
+import HostSystem
 import Testing
 
 /// How both commands check their arguments, before any work.

@@ -1,5 +1,5 @@
-import ChildProcesses
 import Glibc
+import HostSystem
 import Testing
 
 /// The scripts of `redlock completion`, each run by its own shell.

@@ -1,6 +1,6 @@
-import ChildProcesses
 import FoundationEssentials
 import Glibc
+import HostSystem
 import LocalCluster
 import RedlockDoctor
 import TestSupport

@@ -1,9 +1,7 @@
 #if Etcd
-import ChildProcesses
-import Folders
+import HostSystem
 import JSONText
 import LocalCluster
-import LocalStores
 import PosixLock
 import Redlock
 import TestSupport

@@ -149,7 +149,7 @@ struct FaultTests {
     }
 
     @Test(
-        "If a majority fails later, acquire also fails and leaves no key", arguments: Fault.whileConnected, Store.links)
+        "If a majority fails later, acquire also fails and leaves no key", arguments: Fault.whileConnected, Store.all)
     func majorityLater(_ fault: Fault, on store: Store) async throws {
         let nodes = try await startNodes(on: store)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = .milliseconds(100) }

@@ -1,4 +1,4 @@
-import ChildProcesses
+import HostSystem
 import LocalCluster
 import PosixLock
 import Redlock
@@ -59,7 +59,7 @@ struct FencingTests {
         #expect(nodes.allSatisfy { $0.fencingNumber(of: "r") == nil })
     }
 
-    @Test("If a node knows a higher number, the token is above it", arguments: Store.links)
+    @Test("If a node knows a higher number, the token is above it", arguments: Store.all)
     func raised(on store: Store) async throws {
         let nodes = try await startNodes(on: store)
         for node in nodes[1...] { node.setFencingNumber(of: "r", to: 3_000_000_000_000_000) }
@@ -259,7 +259,7 @@ struct FencingTests {
         #expect(try await Programs.run(doctor).status == .exited(0))
     }
 
-    @Test("Clients with tokens and clients without exclude each other", arguments: [true, false], Store.links)
+    @Test("Clients with tokens and clients without exclude each other", arguments: [true, false], Store.all)
     func mixed(fencedHolds: Bool, on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (with, _) = try fenced(nodes)

@@ -93,7 +93,7 @@ struct HealthyTests {
 
     @Test(
         "withLock returns the body's result, extends the lease while the body runs, and leaves no key",
-        arguments: Store.links)
+        arguments: Store.all)
     func withLock(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let (redlock, events) = try nodes.observed()
@@ -122,7 +122,7 @@ struct HealthyTests {
 
     @Test(
         "A manual extension moves the end of validity and the expiry on the nodes; a shorter one shortens nothing",
-        arguments: Store.links)
+        arguments: Store.all)
     func extendByHand(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.patient()

@@ -1,6 +1,5 @@
-import ChildProcesses
-import Folders
 import Glibc
+import HostSystem
 import Testing
 
 /// Manual pages, and what `make install` does with the built command.

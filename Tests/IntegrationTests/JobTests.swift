@@ -1,6 +1,5 @@
-import ChildProcesses
-import Folders
 import Glibc
+import HostSystem
 import LocalCluster
 import Redlock
 import TestSupport

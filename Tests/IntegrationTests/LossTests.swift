@@ -51,7 +51,7 @@ struct LossTests {
 
     @Test(
         "If a quorum has lost the key, the next extension reports the loss, long before the end",
-        arguments: Store.links)
+        arguments: Store.all)
     func taken(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let redlock = try nodes.patient()

@@ -1,5 +1,5 @@
-import ChildProcesses
 import Glibc
+import HostSystem
 import LocalCluster
 import PosixLock
 import Redlock
@@ -14,7 +14,9 @@ struct OnceTests {
     func minimumHold(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
-        try await one.withLock("job", ttl: .seconds(5), waitingUpTo: .seconds(60), holdingAtLeast: .seconds(600)) { _ in
+        try await one.withLock(
+            "job", .exclusive(holdingAtLeast: .seconds(600)), ttl: .seconds(5), waitingUpTo: .seconds(60)
+        ) { _ in
         }
         // The release is over when a quorum has confirmed it.
         #expect(nodes.count { $0.lifetime(of: "job") > .seconds(300) } >= 2)
@@ -26,18 +28,18 @@ struct OnceTests {
             #expect(error?.code == .heldByAnother)
         }
         // A hold that was longer than the minimum leaves nothing.
-        try await one.withLock("other", ttl: .seconds(5), holdingAtLeast: .zero) { _ in }
+        try await one.withLock("other", .exclusive(holdingAtLeast: .zero), ttl: .seconds(5)) { _ in }
         #expect(nodes.values(of: "other").count { $0 == nil } >= 2)
         await one.shutdown()
         await other.shutdown()
     }
 
-    @Test("A minimum hold that is over lets a waiting client in", arguments: Store.links)
+    @Test("A minimum hold that is over lets a waiting client in", arguments: Store.all)
     func minimumHoldEnds(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
         try await one.withLock(
-            "job", ttl: .seconds(5), waitingUpTo: .seconds(60), holdingAtLeast: .milliseconds(600)
+            "job", .exclusive(holdingAtLeast: .milliseconds(600)), ttl: .seconds(5), waitingUpTo: .seconds(60)
         ) { _ in }
         try await other.withLock("job", ttl: .seconds(5), waitingUpTo: .seconds(60)) { _ in }
         await one.shutdown()
@@ -153,7 +155,7 @@ struct OnceTests {
         for body in [
             { _ = try await redlock.once("a", slot: Slot(""), ttl: .seconds(5)) { _ in } },
             { _ = try await redlock.once("a", slot: Slot("b"), ttl: .seconds(5), rememberedFor: .zero) { _ in } },
-            { try await redlock.withLock("a", ttl: .seconds(5), holdingAtLeast: .seconds(-1)) { _ in } },
+            { try await redlock.withLock("a", .exclusive(holdingAtLeast: .seconds(-1)), ttl: .seconds(5)) { _ in } },
         ] as [@Sendable () async throws -> Void] {
             let error = await #expect(throws: RedlockError.self) { try await body() }
             #expect(error?.code == .invalidArgument)

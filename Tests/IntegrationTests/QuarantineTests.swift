@@ -1,5 +1,4 @@
 import LocalCluster
-import LocalStores
 import Redlock
 import RedlockTesting
 import TestSupport

@@ -44,7 +44,7 @@ struct RepairTests {
         #expect(!nodes.hasKey("resource"))
     }
 
-    @Test("A minority that lost its keys has them again after the next extension", arguments: Store.links)
+    @Test("A minority that lost its keys has them again after the next extension", arguments: Store.all)
     func flushed(on store: Store) async throws {
         let nodes = try await startNodes(on: store, hasOwnTime: true)
         let (redlock, events) = try nodes.observed { $0.nodeTimeout = Self.nodeTimeout }
@@ -118,7 +118,7 @@ struct RepairTests {
         #expect(!events.events.contains { $0.kind == .repaired })
     }
 
-    @Test("A lease that cannot be extended is at risk until an extension succeeds", arguments: Store.links)
+    @Test("A lease that cannot be extended is at risk until an extension succeeds", arguments: Store.all)
     func extensionFails(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (redlock, events) = try nodes.observed()

@@ -1,4 +1,4 @@
-import ChildProcesses
+import HostSystem
 import LocalCluster
 import PosixLock
 import Redlock
@@ -68,13 +68,13 @@ struct SeveralTests {
     func readers() async throws {
         let nodes = try await startNodes(3, on: .redis)
         let (reader, writer) = (try nodes.patient(), try nodes.patient())
-        try await reader.withLock("b", mode: .shared, ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in
+        try await reader.withLock("b", .shared, ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in
             let error = await #expect(throws: RedlockError.self) {
                 try await writer.acquire(["a", "b"], ttl: .seconds(10))
             }
             #expect(error?.code == .heldByAnother)
             let other = await #expect(throws: RedlockError.self) {
-                try await writer.withLock("b", mode: .shared, ttl: .seconds(10)) { _ in }
+                try await writer.withLock("b", .shared, ttl: .seconds(10)) { _ in }
             }
             #expect(other?.code == .heldByAnother)
         }

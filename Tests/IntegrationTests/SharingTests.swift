@@ -1,5 +1,5 @@
-import ChildProcesses
 import Glibc
+import HostSystem
 import LocalCluster
 import PosixLock
 import Redlock
@@ -42,18 +42,18 @@ struct SharedLockTests {
     func readers(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
-        try await one.withLock("r", mode: .shared, ttl: .seconds(10)) { _ in
-            try await other.withLock("r", mode: .shared, ttl: .seconds(10)) { _ in }
+        try await one.withLock("r", .shared, ttl: .seconds(10)) { _ in
+            try await other.withLock("r", .shared, ttl: .seconds(10)) { _ in }
             // In the same process too.
             try await Task.detached {
-                try await one.withLock("r", mode: .shared, ttl: .seconds(10)) { _ in }
+                try await one.withLock("r", .shared, ttl: .seconds(10)) { _ in }
             }.value
             let error = await #expect(throws: RedlockError.self) { try await other.acquire("r", ttl: .seconds(10)) }
             #expect(error?.code == .heldByAnother)
         }
-        try await other.withLock("r", mode: .exclusive, ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in
+        try await other.withLock("r", .exclusive, ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in
             let error = await #expect(throws: RedlockError.self) {
-                try await one.withLock("r", mode: .shared, ttl: .seconds(10)) { _ in }
+                try await one.withLock("r", .shared, ttl: .seconds(10)) { _ in }
             }
             #expect(error?.code == .heldByAnother)
         }
@@ -64,7 +64,7 @@ struct SharedLockTests {
     func upgrade(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.patient()
-        try await redlock.withLock("r", mode: .shared, ttl: .seconds(10)) { _ in
+        try await redlock.withLock("r", .shared, ttl: .seconds(10)) { _ in
             for reentrant in [false, true] {
                 let error = await #expect(throws: RedlockError.self) {
                     try await redlock.withLock(
@@ -88,7 +88,7 @@ struct SharedLockTests {
                     for turn in 0..<8 {
                         let isWriter = (number + turn) % 4 == 0
                         try await redlock.withLock(
-                            "r", mode: isWriter ? .exclusive : .shared, ttl: .seconds(10), waitingUpTo: .seconds(300)
+                            "r", isWriter ? .exclusive : .shared, ttl: .seconds(10), waitingUpTo: .seconds(300)
                         ) { _ in
                             try await room.visit(isWriter ? "writer" : "reader") {
                                 try await Task.sleep(for: .milliseconds(5))
@@ -110,7 +110,7 @@ struct SharedLockTests {
         let dead = "redlock:shared\n\((time(nil) + 2) * 1_000) \(String(repeating: "d", count: 40)) r"
         for node in cluster.nodes { node.command("SET", "r", dead, "PX", "600000") }
         let redlock = try Redlock.patient(cluster.urls)
-        let lease = try await redlock.withLock("r", mode: .shared, ttl: .seconds(10)) { lease in
+        let lease = try await redlock.withLock("r", .shared, ttl: .seconds(10)) { lease in
             try await Task.sleep(for: .seconds(3))
             try await lease.extend()
             return lease
@@ -125,14 +125,14 @@ struct SharedLockTests {
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.patient(cluster.urls)
-        try await redlock.withLock("r", mode: .shared, ttl: .seconds(10)) { _ in
+        try await redlock.withLock("r", .shared, ttl: .seconds(10)) { _ in
             // One node may not have answered yet.
             let refusals = cluster.nodes.count { $0.command("SET", "r", "other", "NX", "PX", "1000") == .null }
             #expect(refusals >= 2)
         }
         for node in cluster.nodes { node.command("SET", "r", "other", "NX", "PX", "600000") }
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("r", mode: .shared, ttl: .seconds(10)) { _ in }
+            try await redlock.withLock("r", .shared, ttl: .seconds(10)) { _ in }
         }
         #expect(error?.code == .heldByAnother)
         await redlock.shutdown()
@@ -223,7 +223,7 @@ struct PermitTests {
 extension Redlock {
     fileprivate func acquirePermit(_ name: Resource, of count: Int) async throws -> Lease {
         var wait = try wait(upTo: .zero, for: name)
-        return try await acquire(name, ttl: .seconds(60), &wait, extendingItself: false, try .permit(of: count))
+        return try await acquire(name, .permit(of: count), ttl: .seconds(60), &wait, extendingItself: false)
     }
 }
 

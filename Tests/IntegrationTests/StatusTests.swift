@@ -1,5 +1,5 @@
-import ChildProcesses
 import FoundationEssentials
+import HostSystem
 import LocalCluster
 import Redlock
 import TestSupport
@@ -50,7 +50,7 @@ struct StatusTests {
         let (one, other) = (try nodes.patient(), try nodes.patient())
         func read(_ redlock: Redlock) async throws -> Lease {
             var wait = try redlock.wait(upTo: .seconds(60), for: "r")
-            return try await redlock.acquire("r", ttl: .seconds(60), &wait, extendingItself: false, .shared)
+            return try await redlock.acquire("r", .shared, ttl: .seconds(60), &wait, extendingItself: false)
         }
         let (first, second) = (try await read(one), try await read(other))
         try await eventually("both are known") { try await one.status(of: "r").holders.count == 2 }

@@ -1,9 +1,8 @@
 #if PostgreSQL || MySQL || Etcd
-import ChildProcesses
+import HostSystem
 import LocalCluster
-import LocalStores
 import Redlock
-import RedlockRedis
+import NodeLinks
 import Testing
 
 #if PostgreSQL || MySQL

@@ -1,5 +1,5 @@
 #if PostgreSQL || MySQL || Etcd
-import LocalStores
+import LocalCluster
 import PosixLock
 import Redlock
 import TestSupport

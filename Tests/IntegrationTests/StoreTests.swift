@@ -1,10 +1,9 @@
 #if PostgreSQL || MySQL || Etcd
-import Folders
+import HostSystem
 import LocalCluster
-import LocalStores
 import PosixLock
 import Redlock
-import RedlockRedis
+import NodeLinks
 import TestSupport
 import Testing
 

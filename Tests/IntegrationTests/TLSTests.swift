@@ -1,5 +1,5 @@
-import Folders
 import Glibc
+import HostSystem
 import LocalCluster
 import PosixLock
 import Redlock

@@ -1,5 +1,5 @@
-import ChildProcesses
 import FoundationEssentials
+import HostSystem
 import LocalCluster
 import Redlock
 import TestSupport
@@ -8,7 +8,7 @@ import Testing
 /// Leases that pass from one process to another.
 @Suite("Tickets")
 struct TicketTests {
-    @Test("another client adopts a detached lease, with its fencing token", arguments: Store.links)
+    @Test("another client adopts a detached lease, with its fencing token", arguments: Store.all)
     func handOn(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let first = try nodes.observed { $0.fencing = true }.redlock

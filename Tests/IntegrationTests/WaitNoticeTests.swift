@@ -13,7 +13,7 @@ struct WaitNoticeTests {
             var event = Redlock.Event(kind: .retry)
             event.code = failure(second) == nil ? .heldByAnother : .unavailable
             event.votes = failure(second).map { [NodeVote(node: "a", kind: .unreachable, detail: $0)] } ?? []
-            return notice.note(event, at: start + .seconds(second)) != nil
+            return notice.line(after: event, at: start + .seconds(second)) != nil
         }
     }
 

@@ -1,6 +1,5 @@
-import ChildProcesses
-import Folders
 import Glibc
+import HostSystem
 import JSONText
 import TestSupport
 import Testing

@@ -1,5 +1,5 @@
 #if PostgreSQL && MySQL && Etcd
-import ChildProcesses
+import HostSystem
 import TestSupport
 import Testing
 

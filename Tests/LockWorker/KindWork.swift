@@ -1,5 +1,5 @@
-import ChildProcesses
 import Glibc
+import HostSystem
 import LocalCluster
 import PosixLock
 import Redlock
@@ -62,7 +62,7 @@ struct KindWork: Sendable {
     private func visit(_ kind: Kind) async throws {
         switch kind {
         case .reader:
-            try await redlock.withLock("shared", mode: .shared, ttl: Self.ttl, waitingUpTo: Self.wait) { _ in
+            try await redlock.withLock("shared", .shared, ttl: Self.ttl, waitingUpTo: Self.wait) { _ in
                 await work(with: ["shared"], besideOthers: true)
             }
         case .writer:
@@ -79,7 +79,7 @@ struct KindWork: Sendable {
             try await redlock.withLock(resource, ttl: Self.ttl, waitingUpTo: Self.wait) { _ in await work(with: names) }
         case .kept:
             // It does not wait, because two others could get the lock in a second at most.
-            try await redlock.withLock("kept", ttl: Self.ttl, holdingAtLeast: .milliseconds(400)) { _ in
+            try await redlock.withLock("kept", .exclusive(holdingAtLeast: .milliseconds(400)), ttl: Self.ttl) { _ in
                 // The hold began before this body, by a few milliseconds on a quiet machine.
                 let now = SelfReport.monotonic()
                 if now - NumberFile.read("\(folder)/kept") < 200_000_000 { note("a minimum hold was cut short") }

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -14,9 +15,9 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         play(nodes: nodes) { script in
             let start = script.now
             let lock = script.acquire(ttl: .seconds(10))
-            script.reply(0..<quorum - 1, .ok)
+            script.reply(0..<quorum - 1, .granted)
             #expect(script.news() == [])
-            script.reply(quorum - 1, .ok)
+            script.reply(quorum - 1, .granted)
             let grant = Grant(
                 validUntil: start + .milliseconds(9_898), attempts: 1,
                 votes: .counts((.granted, quorum), (.pending, nodes - quorum)))
@@ -29,9 +30,9 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         let vetoes = try #require(vetoes[nodes])
         play(nodes: nodes) { script in
             let lock = script.acquire()
-            script.reply(0..<vetoes - 1, .null)
+            script.reply(0..<vetoes - 1, .refused())
             #expect(script.news() == [])
-            script.reply(vetoes - 1, .null)
+            script.reply(vetoes - 1, .refused())
             let refusal = Refusal(
                 reason: .heldByAnother, attempts: 1,
                 votes: .counts((.heldByAnother, vetoes), (.pending, nodes - vetoes)))
@@ -44,8 +45,8 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         let quorum = try #require(quorums[nodes])
         play(nodes: nodes) { script in
             let lock = script.acquire()
-            for node in quorum..<nodes { script.reply(node, node.isMultiple(of: 2) ? .null : .error("OOM")) }
-            script.reply(0..<quorum, .ok)
+            for node in quorum..<nodes { script.reply(node, node.isMultiple(of: 2) ? .refused() : .error("OOM")) }
+            script.reply(0..<quorum, .granted)
             guard case .granted(lock, _) = script.news().last else {
                 Issue.record("not granted")
                 return
@@ -58,7 +59,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         play(nodes: 3) { script in
             script.acquire("invoice:42", ttl: .microseconds(10_500_001))
             let command = script.sent(0)[0]
-            #expect(command.operation == .acquire(milliseconds: 10_501), "a part of a millisecond counts as one")
+            #expect(command.operation == .verb(.take(milliseconds: 10_501)), "a part of a millisecond counts as one")
             #expect(command.key == [UInt8]("invoice:42".utf8))
             #expect(script.sent(1) == [command])
             #expect(script.sent(2) == [command])
@@ -78,7 +79,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         play { script in
             let start = script.now
             let lock = script.acquire(ttl: ttl)
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             let grant = Grant(validUntil: start + validity, attempts: 1, votes: [.granted, .granted, .pending])
             #expect(script.news() == [.granted(lock, grant)])
         }
@@ -91,7 +92,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         } script: { script in
             let start = script.now
             let lock = script.acquire(ttl: .seconds(10))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             let grant = Grant(validUntil: start + .milliseconds(9_998), attempts: 1, votes: [.granted])
             #expect(script.news() == [.granted(lock, grant)])
         }
@@ -103,9 +104,9 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
             let start = script.now
             let lock = script.acquire(ttl: .seconds(10))
             script.advance(by: .milliseconds(60))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             script.advance(by: .milliseconds(30))
-            script.reply(1, .ok)
+            script.reply(1, .granted)
             let grant = Grant(
                 validUntil: start + .milliseconds(9_898), attempts: 1, votes: [.granted, .granted, .pending])
             #expect(script.news() == [.granted(lock, grant)])
@@ -118,7 +119,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
             let start = script.now
             let lock = script.acquire(ttl: .milliseconds(50))
             script.pause(for: .microseconds(47_500) - Nanoseconds(1))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             let grant = Grant(validUntil: start + .microseconds(47_500), attempts: 1, votes: [.granted])
             #expect(script.news() == [.granted(lock, grant)])
         }
@@ -130,7 +131,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
             let lock = script.acquire(ttl: .milliseconds(50))
             // The process does not run, so the timer that would expire the attempt has not fired yet.
             script.pause(for: .microseconds(47_500))
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             let refusal = Refusal(reason: .expired, attempts: 1, votes: [.granted, .granted, .pending])
             #expect(script.news() == [.refused(lock, refusal)])
             #expect(script.sent(2).last?.isRelease == true)
@@ -141,7 +142,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
     func attemptExpiry() {
         play(nodes: 3) { script in
             let lock = script.acquire(ttl: .milliseconds(50))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             script.advance(by: .microseconds(47_499))
             #expect(script.news() == [])
             script.advance(by: .microseconds(1))
@@ -155,7 +156,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         play(nodes: 1) { script in
             let lock = script.acquire(ttl: .seconds(10), maximumHold: .milliseconds(20))
             script.pause(for: .milliseconds(20))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             #expect(script.news() == [.refused(lock, Refusal(reason: .expired, attempts: 1, votes: [.granted]))])
         }
     }

@@ -40,7 +40,7 @@ import Testing
             let token = try detached(script)
             script.advance(by: .seconds(9))
             let lock = script.adopt(token, fencingToken: 42)
-            #expect(script.unanswered(0).map(\.operation) == [.extend(milliseconds: 10_000)])
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 10_000))])
             script.serve(0)
             #expect(!isGranted(lock, script))
             script.serve(1)
@@ -85,7 +85,7 @@ import Testing
             #expect(refusal(of: first, script)?.reason == .unavailable)
             for node in 1..<3 { script.serve(node) }
             #expect((0..<3).allSatisfy { script.hasKey($0) })
-            #expect(!script.operations(0).contains(.release))
+            #expect(!script.operations(0).contains(.verb(.release())))
             let second = script.adopt(token)
             serve(script)
             #expect(isGranted(second, script))
@@ -130,7 +130,7 @@ import Testing
             let lock = script.adopt(token)
             script.shutdown()
             #expect(refusal(of: lock, script)?.reason == .shutDown)
-            #expect(!script.operations(0).contains(.release))
+            #expect(!script.operations(0).contains(.verb(.release())))
         }
     }
 }

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -9,7 +10,7 @@ import Testing
     private func answer(_ script: Script, _ nodes: some Sequence<Int>, _ answer: (Int) -> Void) {
         for node in nodes {
             while let command = script.unanswered(node).first {
-                if command.isRelease { script.reply(node, .integer(0)) } else { answer(node) }
+                if command.isRelease { script.reply(node, .missing) } else { answer(node) }
             }
         }
     }
@@ -18,9 +19,9 @@ import Testing
     private func take(_ script: Script, over node: Int) {
         script.tell(node, .released)
         script.advance(by: .milliseconds(10))
-        script.reply(node, .ok)
+        script.reply(node, .granted)
         script.tell(node, .taken(.seconds(10)))
-        script.reply((0..<5).filter { $0 != node }, .ok)
+        script.reply((0..<5).filter { $0 != node }, .granted)
     }
 
     @Test("An arbiter that refuses every attempt does not keep a waiter from a free lock")
@@ -31,7 +32,7 @@ import Testing
                 script.tell(3, .released)
                 while script.unanswered(3).isEmpty { script.advance(by: .milliseconds(1)) }
                 script.refuse(3)
-                answer(script, [0, 1, 2, 4]) { script.reply($0, .ok) }
+                answer(script, [0, 1, 2, 4]) { script.reply($0, .granted) }
             }
             #expect(script.isGranted(lock))
         }
@@ -60,7 +61,7 @@ import Testing
             for _ in 0..<200 {
                 script.advance(by: .milliseconds(10))
                 answer(script, [3]) { script.refuse($0, for: 60_000_000) }
-                answer(script, [0, 1, 2, 4]) { script.reply($0, .ok) }
+                answer(script, [0, 1, 2, 4]) { script.reply($0, .granted) }
             }
             #expect(script.isGranted(lock))
         }
@@ -71,7 +72,7 @@ import Testing
         playWaiter(fallback: .seconds(1), listening: 0..<4) { script, lock in
             take(script, over: 3)
             script.release(lock)
-            script.reply(0..<5, .integer(1))
+            script.reply(0..<5, .granted)
             let before = script.asked
             script.acquire(wait: .seconds(60))
             for _ in 0..<1_000 {
@@ -118,8 +119,8 @@ import Testing
             script.advance(by: .milliseconds(10))
             script.reply(3, .error("NOSCRIPT No matching script"))
             #expect(script.asked == [2, 2, 2, 4, 2])
-            script.reply(3, .ok)
-            script.reply(0...1, .ok)
+            script.reply(3, .granted)
+            script.reply(0...1, .granted)
             #expect(script.isGranted(lock))
         }
     }
@@ -132,7 +133,7 @@ import Testing
             script.cancel(lock)
             script.reply(3, .error("NOSCRIPT No matching script"))
             #expect(script.asked == [2, 2, 2, 3, 2])
-            #expect(script.operations(3).last == .release)
+            #expect(script.operations(3).last == .verb(.release()))
         }
     }
 
@@ -141,10 +142,10 @@ import Testing
         playWaiter { script, lock in
             script.tell(3, .released)
             script.advance(by: .milliseconds(110))
-            script.reply(0...2, .ok)
-            script.reply(3, .ok)
+            script.reply(0...2, .granted)
+            script.reply(3, .granted)
             script.release(lock)
-            #expect((0..<5).allSatisfy { script.operations($0).last == .release })
+            #expect((0..<5).allSatisfy { script.operations($0).last == .verb(.release()) })
         }
     }
 
@@ -168,9 +169,9 @@ import Testing
             script.advance(by: .milliseconds(10))
             script.tell(4, .released)
             script.advance(by: .milliseconds(1))
-            script.reply(3, .ok)
+            script.reply(3, .granted)
             script.refuse([0, 1, 2, 4], for: 30_000)
-            answer(script, 0..<5) { script.reply($0, .integer(1)) }
+            answer(script, 0..<5) { script.reply($0, .granted) }
             let before = script.asked
             script.advance(by: .seconds(20))
             #expect(script.asked == before)
@@ -187,8 +188,8 @@ import Testing
             var before = script.asked
             script.release(lock)
             #expect(script.asked == before.map { $0 + 1 })
-            script.reply(0..<5, .integer(1))
-            for node in [3, 4, 0, 1, 2] { script.reply(node, .ok) }
+            script.reply(0..<5, .granted)
+            for node in [3, 4, 0, 1, 2] { script.reply(node, .granted) }
             script.acquire(wait: .seconds(100_000))
             before = script.asked
             script.release(next)
@@ -198,14 +199,14 @@ import Testing
 
     @Test(
         "A new request asks all nodes at once unless other processes wait",
-        arguments: [(subscribers: Int64(2), first: 5), (3, 1)])
-    func newRequest(subscribers: Int64, first: Int) {
+        arguments: [(subscribers: 1, first: 5), (2, 1)])
+    func newRequest(subscribers: Int, first: Int) {
         playWaiter { script, lock in
             take(script, over: 4)
             script.release(lock)
             script.tell(4, .released)
-            script.reply(0...3, .integer(1))
-            script.reply(4, .integer(subscribers))
+            script.reply(0...3, .granted)
+            script.reply(4, .released(subscribers: subscribers))
             script.advance(by: .milliseconds(900))
             script.acquire(wait: .seconds(60))
             #expect((0..<5).count { !script.unanswered($0).isEmpty } == first)
@@ -219,8 +220,8 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.hold()
             script.release(lock)
-            script.reply(0...1, .integer(1))
-            script.reply(2, .integer(-1))
+            script.reply(0...1, .granted)
+            script.reply(2, .released(subscribers: nil))
             script.reply(1, .error("NOPERM this user has no permissions to run the 'publish' command"))
             #expect(script.operations(0).last == .announce)
         }
@@ -232,13 +233,13 @@ import Testing
         play(nodes: 3) { script in
             var lock = script.hold()
             script.release(lock)
-            script.reply(0...1, .integer(1))
-            script.reply(2, .integer(0))
+            script.reply(0...1, .granted)
+            script.reply(2, .missing)
             #expect(script.operations(1).last == .announce)
             script.reply(1, .error("LOADING Redis is loading the dataset in memory"))
             script.disconnect(2)
             lock = script.acquire()
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             script.release(lock)
             #expect(script.sent(1).last?.notice == .everywhere)
         }
@@ -253,9 +254,9 @@ import Testing
                 script.release(held)
                 for node in 0..<3 {
                     let isCounting = script.unanswered(node).first?.notice == .count
-                    script.reply(node, .integer(isCounting ? -1 : 1))
+                    script.reply(node, .released(subscribers: isCounting ? nil : 0))
                 }
-                script.reply(0..<3, .ok)
+                script.reply(0..<3, .granted)
                 held = next
             }
             script.release(held)
@@ -270,7 +271,7 @@ import Testing
             script.advance(by: .seconds(2))
             script.release(lock)
             #expect((0..<5).allSatisfy { script.sent($0).last?.notice == .node })
-            script.reply(0...4, .integer(0))
+            script.reply(0...4, .missing)
             #expect(!(0..<5).contains { script.operations($0).contains(.announce) })
         }
     }
@@ -283,11 +284,11 @@ import Testing
             let lock = script.hold()
             script.release(lock)
             script.shutdown()
-            script.reply(0...1, .integer(1))
+            script.reply(0...1, .granted)
             script.advance(by: .milliseconds(100))
             #expect(script.operations(1).last == .announce)
             #expect(!script.isClosed)
-            script.reply(1, .integer(0))
+            script.reply(1, .missing)
             #expect(script.isClosed)
         }
     }

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -26,8 +27,8 @@ import Testing
     func announcerChoice() {
         play(nodes: 5) { script in
             let lock = script.acquire()
-            script.reply(0...2, .ok)
-            script.reply(3...4, .null)
+            script.reply(0...2, .granted)
+            script.reply(3...4, .refused())
             script.disconnect(2)
             script.release(lock)
             #expect([0, 1, 3, 4].map { script.sent($0).last?.notice } == [.nothing, .everywhere, .nothing, .nothing])
@@ -38,8 +39,8 @@ import Testing
     func failedAttempt() {
         play(nodes: 3) { script in
             script.acquire()
-            script.reply(0, .ok)
-            script.reply(1...2, .null)
+            script.reply(0, .granted)
+            script.reply(1...2, .refused())
             #expect((0..<3).map { script.sent($0).last?.notice } == [.node, .node, .node])
         }
     }
@@ -54,15 +55,15 @@ import Testing
         } script: { script in
             let lock = script.hold()
             script.release(lock)
-            script.reply(0...1, .integer(1))
+            script.reply(0...1, .granted)
             switch why {
             case "silence": script.advance(by: .milliseconds(100))
             case "the end of the connection": script.disconnect(2)
-            case "no right to publish": script.reply(2, .integer(-1))
-            default: script.reply(2, .integer(0))
+            case "no right to publish": script.reply(2, .released(subscribers: nil))
+            default: script.reply(2, .missing)
             }
             #expect(script.operations(1).last == .announce)
-            #expect(script.operations(0).last == .release)
+            #expect(script.operations(0).last == .verb(.release()))
             // If that node does not answer either, the next one announces.
             if why == "silence" {
                 script.advance(by: .milliseconds(100))
@@ -76,7 +77,7 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.hold()
             script.release(lock)
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             script.advance(by: .seconds(1))
             #expect(!script.operations(0).contains(.announce) && !script.operations(1).contains(.announce))
         }
@@ -89,10 +90,10 @@ import Testing
         playWaiter { script, lock in
             wake(script, over: 3)
             #expect(script.asked == [2, 2, 2, 3, 2])
-            script.reply(3, .ok)
+            script.reply(3, .granted)
             #expect(script.asked == [3, 3, 3, 3, 3])
             #expect((0..<5).map { script.sent($0).last?.notice } == [.nothing, .nothing, .nothing, .node, .nothing])
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             #expect(script.isGranted(lock))
         }
     }
@@ -104,9 +105,9 @@ import Testing
             while script.asked[3] < 3 { script.advance(by: .microseconds(10)) }
             let asked = script.now
             script.advance(by: .milliseconds(50))
-            script.reply(3, .ok)
+            script.reply(3, .granted)
             script.advance(by: .milliseconds(50))
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             guard case .granted(lock, let grant) = script.news().last else {
                 Issue.record("not granted")
                 return
@@ -143,7 +144,7 @@ import Testing
             default: script.disconnect(3)
             }
             #expect(script.asked == [3, 3, 3, 3, 3])
-            script.reply(0...2, .ok)
+            script.reply(0...2, .granted)
             #expect(script.isGranted(lock))
         }
     }
@@ -186,9 +187,9 @@ import Testing
     func cancellation() throws {
         try playWaiter { script, lock in
             wake(script, over: 3)
-            let releases = (0..<5).map { script.operations($0).count(where: { $0 == .release }) }
+            let releases = (0..<5).map { script.operations($0).count(where: { $0 == .verb(.release()) }) }
             script.cancel(lock)
-            let more = (0..<5).map { script.operations($0).count(where: { $0 == .release }) - releases[$0] }
+            let more = (0..<5).map { script.operations($0).count(where: { $0 == .verb(.release()) }) - releases[$0] }
             #expect(more == [0, 0, 0, 1, 0])
             let refusal = try #require(script.refusal(of: lock))
             #expect(refusal.votes == [.notAsked, .notAsked, .notAsked, .pending, .notAsked])
@@ -199,7 +200,7 @@ import Testing
     func fencing() {
         playWaiter(wallClock: 1_000) { script, lock in
             wake(script, over: 3)
-            guard case .acquireFenced(_, let number) = script.operations(3).last else {
+            guard case .verb(.take(_, .numbered)) = script.operations(3).last else {
                 Issue.record("node 3 was not asked")
                 return
             }
@@ -207,9 +208,9 @@ import Testing
                 (0..<5).map { script.operations($0).last == script.operations(3).last } == [
                     false, false, false, true, false,
                 ])
-            script.reply(3, .pair(1, number))
+            script.reply(3, .granted)
             #expect((0..<5).allSatisfy { script.operations($0).last == script.operations(3).last })
-            script.reply(0...1, .pair(1, number))
+            script.reply(0...1, .granted)
             #expect(script.isGranted(lock))
         }
     }

@@ -28,7 +28,7 @@ struct ClientClocksTests {
         Self.play { script, lock in
             Self.gain(script, .seconds(20))
             #expect(script.doubts == [script.now])
-            #expect(script.unanswered(0).map(\.operation) == [.extend(milliseconds: 9_000)])
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 9_000))])
             guard case .atRisk(let report)? = script.risks.last else { return script.complain("no risk") }
             #expect(report.risk == .clockGained && report.clockGain == .seconds(20))
             // The wall clock was only set; the nodes still have the keys.
@@ -88,8 +88,8 @@ struct ClientClocksTests {
             let caller = script.extend(lock)
             Self.gain(script, .seconds(20))
             for node in 0..<3 {
-                script.reply(node, script.execute(.readClock, on: node))
-                script.reply(node, .integer(1))
+                script.reply(node, script.execute(Command(asking: .clock), on: node))
+                script.reply(node, .granted)
             }
             #expect(!script.news().contains { if case .extended = $0 { true } else { false } })
             for node in 0..<3 { script.serve(node) }

@@ -1,3 +1,4 @@
+import NodeModel
 import SeededRandom
 import Testing
 
@@ -26,10 +27,10 @@ struct ClockWatchTests {
     @Test("The clock is read on connecting, and then only when needed")
     func firstReading() {
         Self.play { script in
-            #expect(script.operations(0) == [.readClock])
+            #expect(script.operations(0) == [.ask(.clock)])
             Self.settle(script)
             script.advance(by: .seconds(100))
-            #expect(script.operations(0) == [.readClock])
+            #expect(script.operations(0) == [.ask(.clock)])
         }
     }
 
@@ -42,10 +43,10 @@ struct ClockWatchTests {
                 Self.settle(script)
                 script.advance(by: .milliseconds(10))
             }
-            #expect(script.operations(0).count { $0 == .readClock } == 1)
+            #expect(script.operations(0).count { $0 == .ask(.clock) } == 1)
             script.advance(by: .seconds(1))
             let lock = Self.hold(script)
-            #expect(script.operations(0).suffix(2) == [.readClock, .acquire(milliseconds: 10_000)])
+            #expect(script.operations(0).suffix(2) == [.ask(.clock), .verb(.take(milliseconds: 10_000))])
             script.release(lock)
             Self.settle(script)
         }
@@ -60,11 +61,11 @@ struct ClockWatchTests {
                 script.advance(by: .seconds(1))
                 Self.settle(script)
             }
-            #expect(script.operations(0).count { $0 == .readClock } == 6)
+            #expect(script.operations(0).count { $0 == .ask(.clock) } == 6)
             script.release(lock)
             Self.settle(script)
             script.advance(by: .seconds(5))
-            #expect(script.operations(0).count { $0 == .readClock } == 6)
+            #expect(script.operations(0).count { $0 == .ask(.clock) } == 6)
         }
     }
 
@@ -74,7 +75,7 @@ struct ClockWatchTests {
             Self.settle(script)
             let lock = Self.hold(script)
             script.advance(by: .milliseconds(2_500))
-            #expect(script.unanswered(0) == [.readClock])
+            #expect(script.unanswered(0) == [Command(asking: .clock)])
             Self.settle(script)
             script.release(lock)
             Self.settle(script)
@@ -88,8 +89,8 @@ struct ClockWatchTests {
         Self.play { script in
             Self.settle(script)
             let lock = script.acquire()
-            script.reply([0, 1], .ok)
-            script.reply(2, .null)
+            script.reply([0, 1], .granted)
+            script.reply(2, .refused())
             _ = script.news()
             script.setClock(0, by: .seconds(5))
             script.advance(by: .seconds(1))
@@ -160,10 +161,10 @@ struct ClockWatchTests {
             Self.settle(script)
             let lock = Self.hold(script)
             script.extend(lock)
-            script.reply([0, 1], .integer(1))
+            script.reply([0, 1], .granted)
             _ = script.news()
             // A late vote adds one more node.
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             script.setClock(0, by: .seconds(5))
             script.advance(by: .seconds(1))
             Self.settle(script)
@@ -273,18 +274,10 @@ struct ClockWatchTests {
         }
     }
 
-    @Test(
-        "An invalid reply to TIME is reported, and is not taken for a time",
-        arguments: [
-            Reply.null, .ok, .integer(5), .list([]), .list([.text("1"), .text("2"), .text("3")]),
-            .list([.text("-1"), .text("0")]), .list([.text("99999999999999999999"), .text("0")]),
-            .list([.text("4102444800"), .text("0")]), .list([.text("1"), .text("1000000")]),
-            .list([.text(""), .text("x")]),
-        ])
-    func invalidTime(reply: Reply) {
-        #expect(reply.wallClock == nil)
+    @Test("A clock without a valid time is reported")
+    func invalidTime() {
         Self.play(nodes: 1) { script in
-            script.reply(0, reply)
+            script.reply(0, .clock(microseconds: -1))
             let told = script.reports.contains { if case .unverified(node: 0, _) = $0 { true } else { false } }
             #expect(told)
         }
@@ -310,7 +303,7 @@ struct ClockWatchTests {
             let read = sent + Int64(random.next() % UInt64(slowest))
             let received = read + Int64(random.next() % UInt64(slowest))
             let wall = 1_700_000_000_000_000_000 + read + read / 1_000_000 * gainPerMillion
-            let jump = guardian.note(
+            let jump = guardian.detectJump(
                 wall: Nanoseconds(wall / 1_000 * 1_000), sentAt: Instant(nanoseconds: sent),
                 at: Moment(now: Instant(nanoseconds: received), policy: policy))
             if jump != nil { return second }
@@ -343,7 +336,7 @@ struct ClockWatchTests {
             let now = Instant(nanoseconds: second * 1_000_000_000)
             let jumped = Nanoseconds.seconds(1_700_000_000 + second + (second >= 10 ? 3_600 : 0))
             let wall = jumped + .microseconds(second * gainPerMillion)
-            if let jump = guardian.note(wall: wall, sentAt: now, at: Moment(now: now, policy: Self.policy)) {
+            if let jump = guardian.detectJump(wall: wall, sentAt: now, at: Moment(now: now, policy: Self.policy)) {
                 until = max(until, now + jump.lasting)
             }
         }
@@ -355,7 +348,7 @@ struct ClockWatchTests {
         var guardian = ClockWatch()
         func sample(_ second: Int64, _ gain: Nanoseconds) -> ClockWatch.Jump? {
             let now = Instant(nanoseconds: second * 1_000_000_000)
-            return guardian.note(
+            return guardian.detectJump(
                 wall: .seconds(1_700_000_000 + second) + gain, sentAt: now, at: Moment(now: now, policy: Self.policy))
         }
         #expect(sample(0, .zero) == nil)

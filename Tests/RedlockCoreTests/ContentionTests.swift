@@ -30,8 +30,8 @@ import Testing
             return steps
         }
 
-        mutating func join(_ slot: Int, until deadline: Instant = later) -> [Contention.Step] {
-            tell(.joined(slot: slot, deadline: deadline))
+        mutating func join(_ place: Int, until deadline: Instant = later) -> [Contention.Step] {
+            tell(.joined(place: place, deadline: deadline))
         }
 
         mutating func refuse(
@@ -70,25 +70,25 @@ import Testing
     @Test("vacant: the first request asks all nodes at once, with a plain SET")
     func vacantToAcquiring() {
         var scene = Scene()
-        #expect(scene.join(7) == [.attempt(slot: 7, approach())])
+        #expect(scene.join(7) == [.attempt(place: 7, approach())])
         guard case .acquiring(let front, triesFree: false) = scene.state else { return #expect(Bool(false)) }
-        #expect(front.slot == 7 && front.hasTried)
+        #expect(front.place == 7 && front.hasTried)
     }
 
     @Test("vacant: the second request is queued, and asks no node")
     func queued() {
         var scene = Scene()
         _ = scene.join(1)
-        #expect(scene.join(2) == [.queued(slot: 2, 0)])
-        #expect(scene.contention.front?.slot == 1)
+        #expect(scene.join(2) == [.queued(place: 2, 0)])
+        #expect(scene.contention.front?.place == 1)
     }
 
     @Test("vacant: after enough turns in a row, the next request waits first if other processes wait")
     func vacantToWaiting() {
         var scene = Scene()
         _ = scene.tell(.rivals(true))
-        for slot in 0..<Limits.grantsInARow {
-            _ = scene.join(slot)
+        for place in 0..<Limits.grantsInARow {
+            _ = scene.join(place)
             _ = scene.tell(.granted)
             _ = scene.tell(.released(token()))
             _ = scene.tell(.advance)
@@ -96,7 +96,7 @@ import Testing
         let steps = scene.join(9)
         #expect(steps.first == .watch)
         guard case .waiting(let front, _) = scene.state else { return #expect(Bool(false)) }
-        #expect(front.slot == 9 && scene.next > scene.now)
+        #expect(front.place == 9 && scene.next > scene.now)
         #expect(!steps.contains { if case .attempt = $0 { true } else { false } })
     }
 
@@ -127,8 +127,8 @@ import Testing
         _ = scene.join(1)
         let steps = scene.refuse()
         guard case .waiting(let front, _) = scene.state else { return #expect(Bool(false)) }
-        #expect(front.slot == 1 && scene.next > scene.now)
-        #expect(steps == [.watch, .wait(slot: 1, until: scene.next)])
+        #expect(front.place == 1 && scene.next > scene.now)
+        #expect(steps == [.watch, .wait(place: 1, until: scene.next)])
     }
 
     @Test(
@@ -151,8 +151,8 @@ import Testing
         guard case .vacant(.asPlanned) = scene.state else { return #expect(Bool(false)) }
         let steps = scene.tell(.advance)
         guard case .waiting(let front, _) = scene.state else { return #expect(Bool(false)) }
-        #expect(front.slot == 2 && scene.next > scene.now)
-        #expect(steps == [.wait(slot: 2, until: scene.next)])
+        #expect(front.place == 2 && scene.next > scene.now)
+        #expect(steps == [.wait(place: 2, until: scene.next)])
     }
 
     @Test("acquiring: after the final refusal nothing is planned if the queue is empty")
@@ -168,8 +168,8 @@ import Testing
         var scene = Scene()
         _ = scene.join(1)
         _ = scene.join(2)
-        #expect(scene.tell(.left(slot: 1, nil)) == [.vacated])
-        #expect(scene.tell(.advance) == [.attempt(slot: 2, approach())])
+        #expect(scene.tell(.left(place: 1, nil)) == [.vacated])
+        #expect(scene.tell(.advance) == [.attempt(place: 2, approach())])
     }
 
     @Test("acquiring: a grant changes the state to held")
@@ -187,7 +187,7 @@ import Testing
         var scene = Scene()
         _ = scene.join(1)
         _ = scene.refuse()
-        #expect(scene.tell(.due) == [.attempt(slot: 1, approach(isContended: true))])
+        #expect(scene.tell(.due) == [.attempt(place: 1, approach(isContended: true))])
         guard case .acquiring = scene.state else { return #expect(Bool(false)) }
     }
 
@@ -204,7 +204,7 @@ import Testing
         guard case .waiting = scene.state else { return #expect(Bool(false)) }
         let before = scene.next
         let steps = scene.tell(.heard(.released, node: 2))
-        let expected: Contention.Step = .attempt(slot: 1, approach(isContended: true, asksFirst: 2))
+        let expected: Contention.Step = .attempt(place: 1, approach(isContended: true, asksFirst: 2))
         if case .waiting = scene.state {
             let next = scene.next
             #expect(next < before && next <= scene.now + .milliseconds(1))
@@ -223,8 +223,8 @@ import Testing
         _ = scene.refuse()
         guard case .waiting = scene.state else { return #expect(Bool(false)) }
         let until = scene.next
-        #expect(scene.tell(.left(slot: 1, nil)) == [.vacated])
-        #expect(scene.tell(.advance) == [.wait(slot: 2, until: until)])
+        #expect(scene.tell(.left(place: 1, nil)) == [.vacated])
+        #expect(scene.tell(.advance) == [.wait(place: 2, until: until)])
     }
 
     // MARK: Held
@@ -238,14 +238,14 @@ import Testing
         let token = token()
         #expect(scene.tell(.released(token)) == [.vacated])
         #expect(scene.contention.handsOver)
-        #expect(scene.tell(.advance) == [.attempt(slot: 2, approach(takingOverFrom: token))])
+        #expect(scene.tell(.advance) == [.attempt(place: 2, approach(takingOverFrom: token))])
     }
 
     @Test("held: after enough turns in a row the next request lets other processes go first")
     func heldGivesWay() {
         var scene = Scene()
         _ = scene.tell(.rivals(true))
-        for slot in 0...Limits.grantsInARow { _ = scene.join(slot) }
+        for place in 0...Limits.grantsInARow { _ = scene.join(place) }
         for _ in 0..<Limits.grantsInARow {
             _ = scene.tell(.granted)
             _ = scene.tell(.released(token()))
@@ -274,9 +274,9 @@ import Testing
         _ = scene.join(2)
         _ = scene.tell(.granted)
         _ = scene.tell(.lost)
-        #expect(scene.tell(.advance) == [.attempt(slot: 2, approach())])
+        #expect(scene.tell(.advance) == [.attempt(place: 2, approach())])
         var refusal = Refusal(reason: .heldByAnother, attempts: 1, votes: [])
-        scene.contention.noteAhead(&refusal, nil)
+        scene.contention.addAhead(&refusal, nil)
         #expect(refusal.ahead == .lostHolder && refusal.changedHands)
     }
 
@@ -286,10 +286,10 @@ import Testing
     func waitOver() {
         var scene = Scene()
         _ = scene.join(1)
-        #expect(scene.join(2, until: scene.now) == [.queued(slot: 2, 0), .overdue(slot: 2)])
-        #expect(scene.tell(.granted) == [.refuse(slot: 2, nil)])
-        #expect(scene.tell(.left(slot: 2, 0)) == [])
-        #expect(scene.join(3, until: scene.now) == [.queued(slot: 3, 0), .refuse(slot: 3, nil)])
+        #expect(scene.join(2, until: scene.now) == [.queued(place: 2, 0), .overdue(place: 2)])
+        #expect(scene.tell(.granted) == [.refuse(place: 2, nil)])
+        #expect(scene.tell(.left(place: 2, 0)) == [])
+        #expect(scene.join(3, until: scene.now) == [.queued(place: 3, 0), .refuse(place: 3, nil)])
     }
 
     @Test("An overdue request gets the result of the attempt in progress, and only once")
@@ -300,10 +300,10 @@ import Testing
         _ = scene.join(3)
         let votes: [Vote] = [.failed(.timedOut), .failed(.timedOut), .granted]
         let told = Refusal(reason: .unavailable, attempts: 0, votes: votes)
-        #expect(scene.refuse(.unavailable, isFinal: true, votes: votes) == [.refuse(slot: 2, told), .vacated])
-        #expect(scene.tell(.left(slot: 2, 0)) == [])
+        #expect(scene.refuse(.unavailable, isFinal: true, votes: votes) == [.refuse(place: 2, told), .vacated])
+        #expect(scene.tell(.left(place: 2, 0)) == [])
         _ = scene.tell(.advance)
-        #expect(scene.contention.front?.slot == 3)
+        #expect(scene.contention.front?.place == 3)
     }
 
     @Test("A request whose wait ends is refused at once if the front of the queue only waits")
@@ -322,7 +322,7 @@ import Testing
             _ = scene.tell(.granted)
         }
         guard case .waiting = scene.state else { return #expect(Bool(false), "it never gave way") }
-        #expect(scene.join(2, until: scene.now).last == .refuse(slot: 2, told))
+        #expect(scene.join(2, until: scene.now).last == .refuse(place: 2, told))
     }
 
     @Test("An overdue request that reaches the front asks for itself")
@@ -330,38 +330,38 @@ import Testing
         var scene = Scene()
         _ = scene.join(1)
         _ = scene.join(2, until: scene.now)
-        _ = scene.tell(.left(slot: 1, nil))
-        #expect(scene.tell(.advance) == [.attempt(slot: 2, approach())])
+        _ = scene.tell(.left(place: 1, nil))
+        #expect(scene.tell(.advance) == [.attempt(place: 2, approach())])
         #expect(scene.tell(.granted) == [])
     }
 }
 
 /// Requests wait in order, and can leave from any place.
 @Suite("The queue of waiters") struct WaiterQueueTests {
-    private func waiter(_ slot: Int) -> Waiter {
-        Waiter(slot: slot, deadline: .distantFuture, grantsBefore: 0)
+    private func waiter(_ place: Int) -> Waiter {
+        Waiter(place: place, deadline: .distantFuture, grantsBefore: 0)
     }
 
-    private func slots(_ queue: WaiterQueue) -> [Int] {
-        var slots: [Int] = []
-        queue.forEach { slots.append(queue[$0].slot) }
-        return slots
+    private func places(_ queue: WaiterQueue) -> [Int] {
+        var places: [Int] = []
+        queue.forEach { places.append(queue[$0].place) }
+        return places
     }
 
     @Test("behaves like an array for random joins and departures", arguments: 0..<20)
     func agrees(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var queue = WaiterQueue()
-        var model: [(slot: Int, place: WaiterQueue.Index)] = []
-        for slot in 0..<300 {
+        var model: [(place: Int, index: WaiterQueue.Index)] = []
+        for place in 0..<300 {
             if model.isEmpty || random.next() % 5 < 3 {
-                model.append((slot, queue.append(waiter(slot))))
+                model.append((place, queue.append(waiter(place))))
             } else {
                 let leaving = model.remove(at: Int(random.next() % UInt64(model.count)))
-                #expect(queue.remove(leaving.place).slot == leaving.slot)
+                #expect(queue.remove(leaving.index).place == leaving.place)
             }
-            #expect(slots(queue) == model.map(\.slot))
-            #expect(queue.ends?.oldest == model.first?.place && queue.ends?.newest == model.last?.place)
+            #expect(places(queue) == model.map(\.place))
+            #expect(queue.ends?.oldest == model.first?.index && queue.ends?.newest == model.last?.index)
             #expect(queue.isEmpty == model.isEmpty)
         }
     }
@@ -370,8 +370,8 @@ import Testing
     func room() {
         var queue = WaiterQueue()
         let first = queue.append(waiter(0))
-        for slot in 1..<1_000 {
-            let place = queue.append(waiter(slot))
+        for place in 1..<1_000 {
+            let place = queue.append(waiter(place))
             #expect(place == 1)
             _ = queue.remove(place)
         }

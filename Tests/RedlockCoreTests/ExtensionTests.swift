@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -12,9 +13,9 @@ import Testing
             let start = script.now
             let caller = script.extend(lock)
             script.advance(by: .milliseconds(5))
-            script.reply(0..<quorum - 1, .integer(1))
+            script.reply(0..<quorum - 1, .granted)
             #expect(script.news() == [])
-            script.reply(quorum - 1, .integer(1))
+            script.reply(quorum - 1, .granted)
             #expect(script.news() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
         }
     }
@@ -27,7 +28,7 @@ import Testing
             let end = script.now + .milliseconds(9_898)
             script.advance(by: .seconds(4))
             let caller = script.extend(lock)
-            script.reply(0..<quorum - 1, .integer(1))
+            script.reply(0..<quorum - 1, .granted)
             script.reply(quorum - 1..<nodes, .error("OOM"))
             let votes: [Vote] = .counts((.granted, quorum - 1), (.error("OOM"), nodes - quorum + 1))
             // The extension is decided as soon as the quorum is out of reach; it does not wait for the other errors.
@@ -59,7 +60,7 @@ import Testing
             // Two nodes are unreachable, so the result is known before the third can answer.
             let refusal = ExtensionRefusal(reason: .notExtended, votes: [away, away, .pending])
             #expect(script.news() == [.notExtended(lock, refusal, [caller])])
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             script.advance(to: end - .seconds(1))
             let loss = Loss(reason: .notExtended, validUntil: end, votes: [away, away, .granted])
             #expect(script.news() == [.lost(lock, loss)])
@@ -71,8 +72,8 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.acquire()
             let end = script.now + .milliseconds(9_898)
-            script.reply(0...1, .ok)
-            script.reply(2, .null)
+            script.reply(0...1, .granted)
+            script.reply(2, .refused())
             _ = script.news()
             script.advance(to: end - .seconds(1))
             let loss = Loss(
@@ -92,7 +93,7 @@ import Testing
             }
             script.advance(by: .milliseconds(100))
             // This answers the first extension; the answer to the second never comes.
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             _ = script.news()
             script.advance(to: end - .seconds(1))
             let loss = Loss(
@@ -106,12 +107,12 @@ import Testing
     func allNodes() {
         play(nodes: 3) { script in
             let lock = script.acquire()
-            script.reply(0...1, .ok)
-            script.reply(2, .null)
+            script.reply(0...1, .granted)
+            script.reply(2, .refused())
             script.extend(lock, ttl: .seconds(20))
             for node in 0..<3 {
                 let command = script.sent(node).last
-                #expect(command?.operation == .extend(milliseconds: 20_000))
+                #expect(command?.operation == .verb(.extend(milliseconds: 20_000)))
                 #expect(command?.token == script.sent(node)[0].token)
                 #expect(command?.spelling == .digest)
             }
@@ -126,7 +127,7 @@ import Testing
             script.pause(for: .milliseconds(9_850))
             let caller = script.extend(lock)
             script.pause(until: end)
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             let refusal = ExtensionRefusal(reason: .expired, votes: [.granted])
             #expect(script.news() == [.notExtended(lock, refusal, [caller])])
             script.timer()
@@ -143,7 +144,7 @@ import Testing
             let start = script.now
             let caller = script.extend(lock)
             script.pause(until: end - Nanoseconds(1))
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
         }
     }
@@ -169,7 +170,7 @@ import Testing
             let lock = script.hold(ttl: .seconds(10))
             let end = script.now + .milliseconds(9_898)
             let caller = script.extend(lock, ttl: .seconds(1))
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.extended(lock, until: end, [caller])])
         }
     }
@@ -179,7 +180,7 @@ import Testing
         play(nodes: 1) { script in
             let lock = script.hold(ttl: .seconds(10))
             let caller = script.extend(lock, ttl: .seconds(100))
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(98_998), [caller])])
         }
     }
@@ -190,13 +191,13 @@ import Testing
             let lock = script.hold()
             let start = script.now
             let caller = script.extend(lock)
-            script.reply(0...1, .integer(1))
+            script.reply(0...1, .granted)
             script.advance(by: .milliseconds(50))
             // Node 4 does not know the script, so it gets more time than the others and keeps the round open.
             script.reply(4, .error("NOSCRIPT No matching script"))
             script.advance(by: .milliseconds(60))
             #expect(script.news() == [])
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             #expect(script.news() == [.extended(lock, until: start + .milliseconds(9_898), [caller])])
         }
     }
@@ -215,10 +216,10 @@ import Testing
                         [first])
                 ])
             let second = script.extend(lock)
-            script.reply(0, .integer(1))
-            script.reply(2, .integer(1))
+            script.reply(0, .granted)
+            script.reply(2, .granted)
             #expect(script.news() == [], "that was node 2's answer in the first round")
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(9_898), [second])])
         }
     }
@@ -239,12 +240,12 @@ extension ExtensionTests {
             #expect(script.broadcasts == before + 1)
             let start = script.now
             script.advance(by: .milliseconds(10))
-            script.reply(0...1, .integer(1))
+            script.reply(0...1, .granted)
             #expect(script.news() == [.extended(lock, until: start + .milliseconds(9_898), [first])])
             #expect(script.broadcasts == before + 2)
-            #expect(script.sent(0).last?.operation == .extend(milliseconds: 30_000), "the longest of them")
+            #expect(script.sent(0).last?.operation == .verb(.extend(milliseconds: 30_000)), "the longest of them")
             let again = script.now
-            script.reply(0...1, .integer(1))
+            script.reply(0...1, .granted)
             #expect(
                 script.news() == [.extended(lock, until: again + .milliseconds(29_698), [second, third, fourth])])
         }
@@ -261,7 +262,7 @@ extension ExtensionTests {
                 script.news() == [
                     .notExtended(lock, ExtensionRefusal(reason: .notExtended, votes: [.error("OOM")]), [first])
                 ])
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(9_898), [second])])
         }
     }
@@ -356,8 +357,8 @@ extension ExtensionTests {
                 script.advance(by: .seconds(3) - Nanoseconds(1))
                 #expect(script.unanswered(0) == [])
                 script.advance(by: Nanoseconds(1))
-                #expect(script.unanswered(0).map(\.operation) == [.extend(milliseconds: 9_000)])
-                for node in 0..<3 { script.reply(node, .integer(1)) }
+                #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 9_000))])
+                for node in 0..<3 { script.reply(node, .granted) }
                 #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(8_908), [])])
             }
         }
@@ -368,7 +369,7 @@ extension ExtensionTests {
         play(nodes: 1) { script in
             let lock = script.hold(ttl: .seconds(9))
             script.advance(by: .seconds(8))
-            #expect(script.operations(0) == [.acquire(milliseconds: 9_000)])
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 9_000))])
             _ = lock
         }
     }
@@ -386,7 +387,7 @@ extension ExtensionTests {
             #expect(again - failed >= .milliseconds(400))
             #expect(again - failed <= .milliseconds(800))
             script.advance(to: again)
-            #expect(script.unanswered(0).map(\.operation) == [.extend(milliseconds: 8_000)])
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 8_000))])
         }
     }
 
@@ -405,7 +406,7 @@ extension ExtensionTests {
             }
             #expect(loss.reason == .notExtended)
             #expect(loss.votes == [.error("MISCONF")])
-            #expect(script.operations(0).count { $0 != .release } >= 7)
+            #expect(script.operations(0).count { $0 != .verb(.release()) } >= 7)
         }
     }
 
@@ -426,7 +427,7 @@ extension ExtensionTests {
             let lock = script.hold(ttl: .seconds(9), extendsItself: true)
             script.advance(by: .seconds(2))
             script.extend(lock, ttl: .seconds(9))
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             script.advance(by: .seconds(3) - Nanoseconds(1))
             #expect(script.unanswered(0) == [])
             script.advance(by: Nanoseconds(1))
@@ -439,7 +440,7 @@ extension ExtensionTests {
         play(nodes: 1) { script in
             let start = script.now
             let lock = script.acquire(ttl: .seconds(10), maximumHold: .seconds(4))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             let grant = Grant(validUntil: start + .seconds(4), attempts: 1, votes: [.granted])
             #expect(script.news() == [.granted(lock, grant)])
         }
@@ -451,16 +452,16 @@ extension ExtensionTests {
             let start = script.now
             let lock = script.hold(ttl: .seconds(9), extendsItself: true, maximumHold: .seconds(14))
             script.advance(by: .seconds(3))
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.extended(lock, until: start + .milliseconds(11_908), [])])
             script.advance(by: .seconds(3))
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.extended(lock, until: start + .seconds(14), [])])
             // No extension goes beyond that end, whether automatic or requested by the caller.
             script.advance(by: .seconds(6))
             #expect(script.unanswered(0) == [])
             let caller = script.extend(lock)
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.extended(lock, until: start + .seconds(14), [caller])])
             script.advance(by: .milliseconds(1_100))
             let loss = Loss(reason: .maximumHold, validUntil: start + .seconds(14), votes: [.granted])

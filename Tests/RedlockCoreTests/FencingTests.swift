@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -19,10 +20,10 @@ import Testing
     func proposal() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(0) == [.acquireFenced(milliseconds: 10_000, number: 5_000)])
-            script.reply(0...1, .pair(1, 5_000))
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000, .numbered(5_000)))])
+            script.reply(0...1, .granted)
             #expect(token(script.news()) == 5_000)
-            script.reply(2, .pair(1, 5_000))
+            script.reply(2, .granted)
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
         }
     }
@@ -31,17 +32,17 @@ import Testing
     /// key, or reports a number that no clock explains.
     @Test(
         "A node that has lost the key when a number is offered does not guard the lease",
-        arguments: [Reply.pair(0, -2), .pair(0, 5_000), .pair(2, Limits.fencingNumber - 1)])
-    func missingKeyAtRaise(gone: Reply) {
+        arguments: [Answer.missing, .refused(milliseconds: 5_000), .tooLow(Limits.fencingNumber - 1)])
+    func missingKeyAtRaise(gone: Answer) {
         play(nodes: 3) { script in
             let lock = script.acquire(wallClock: 5_000)
-            script.reply(0...2, .pair(2, 7_000))
-            #expect(script.operations(2).last == .raise(to: 7_001))
+            script.reply(0...2, .tooLow(7_000))
+            #expect(script.operations(2).last == .verb(.raise(to: 7_001)))
             script.reply(2, gone)
-            script.reply(0...1, .pair(1, 7_001))
+            script.reply(0...1, .granted)
             #expect(token(script.news()) == 7_001)
             script.advance(by: .seconds(1))
-            let isRepaired = script.operations(2).contains { if case .repair = $0 { true } else { false } }
+            let isRepaired = script.operations(2).contains { if case .verb(.repair) = $0 { true } else { false } }
             #expect(isRepaired, "what guards a lease is not repaired")
             script.release(lock)
         }
@@ -63,7 +64,7 @@ import Testing
             for node in 0..<3 { script.setNumber(7_000, on: node) }
             let lock = script.acquire(wallClock: 5_000)
             for node in 0..<3 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
-            #expect(script.operations(2).last == .raise(to: 7_001))
+            #expect(script.operations(2).last == .verb(.raise(to: 7_001)))
             _ = script.news()
             script.setClock(2, by: .seconds(30))
             script.advance(by: .milliseconds(1_100))
@@ -85,8 +86,8 @@ import Testing
     func fencingOff() {
         play(nodes: 3) { script in
             let lock = script.acquire()
-            #expect(script.operations(0) == [.acquire(milliseconds: 10_000)])
-            script.reply(0...1, .ok)
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000))])
+            script.reply(0...1, .granted)
             let told = script.news()
             #expect(told.count == 1 && token(told) == nil)
             script.release(lock)
@@ -98,11 +99,11 @@ import Testing
         try play(nodes: 1) { script in
             script.acquire(wait: .seconds(1), wallClock: 5_000)
             script.advance(by: .milliseconds(1))
-            script.reply(0, .pair(0, 200))
-            script.reply(0, .integer(0))
+            script.reply(0, .refused(milliseconds: 200))
+            script.reply(0, .missing)
             script.advance(by: .milliseconds(250))
             let numbers = script.operations(0).compactMap {
-                if case .acquireFenced(_, let number) = $0 { number } else { nil }
+                if case .verb(.take(_, .numbered(let number))) = $0 { number } else { nil }
             }
             try #require(numbers.count == 2)
             #expect((101_000...201_000).contains(numbers[1] - 5_000))
@@ -118,7 +119,7 @@ import Testing
     func wrongWallClock(wallClock: Int64, number: Int64) {
         play(nodes: 1) { script in
             script.acquire(wallClock: wallClock)
-            #expect(script.operations(0) == [.acquireFenced(milliseconds: 10_000, number: number)])
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000, .numbered(number)))])
         }
     }
 
@@ -127,7 +128,7 @@ import Testing
         play(nodes: 1) { script in
             for expected in 7_000...7_003 as ClosedRange<Int64> {
                 let lock = script.acquire(wallClock: 7_000)
-                #expect(script.operations(0).last == .acquireFenced(milliseconds: 10_000, number: expected))
+                #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000, .numbered(expected))))
                 script.serve(0)
                 #expect(token(script.news()) == expected)
                 script.release(lock)
@@ -135,7 +136,7 @@ import Testing
                 _ = script.news()
             }
             script.acquire("other", wallClock: 7_000)
-            #expect(script.operations(0).last == .acquireFenced(milliseconds: 10_000, number: 7_000))
+            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000, .numbered(7_000))))
         }
     }
 
@@ -145,21 +146,21 @@ import Testing
     func raise() {
         play(nodes: 5) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0, .pair(1, 5_000))
-            script.reply(1, .pair(2, 9_000))
-            script.reply(2, .pair(0, 100))
+            script.reply(0, .granted)
+            script.reply(1, .tooLow(9_000))
+            script.reply(2, .refused(milliseconds: 100))
             #expect(script.news() == [])
-            script.reply(3, .pair(2, 8_000))
-            for node in [0, 1, 3] { #expect(script.operations(node).last == .raise(to: 9_001)) }
+            script.reply(3, .tooLow(8_000))
+            for node in [0, 1, 3] { #expect(script.operations(node).last == .verb(.raise(to: 9_001))) }
             for node in [2, 4] { #expect(script.sent(node).count == 1) }
             #expect(Set((0..<5).map { script.sent($0)[0].token }) == Set(script.sent(1).map(\.token)))
-            script.reply(0, .pair(1, 9_001))
-            script.reply(1, .pair(1, 9_001))
+            script.reply(0, .granted)
+            script.reply(1, .granted)
             #expect(script.news() == [])
-            script.reply(3, .pair(1, 9_001))
+            script.reply(3, .granted)
             #expect(token(script.news()) == 9_001)
             // The answer comes too late for a number, but the node is still a spare node.
-            script.reply(4, .pair(1, 5_000))
+            script.reply(4, .granted)
             #expect(script.sent(4).count == 1)
         }
     }
@@ -177,7 +178,7 @@ import Testing
             script.acquire(wallClock: 5_000)
             script.serve(0)
             #expect(token(script.news()) == 9_002)
-            #expect(script.operations(0).filter { if case .raise = $0 { true } else { false } }.count == 1)
+            #expect(script.operations(0).filter { if case .verb(.raise) = $0 { true } else { false } }.count == 1)
         }
     }
 
@@ -186,18 +187,18 @@ import Testing
     func mixedAcceptances() {
         play(nodes: 5) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0...1, .pair(1, 5_000))
-            script.reply(2, .pair(2, 9_000))
-            script.reply(2, .pair(1, 9_001))
-            script.reply(3...4, .pair(1, 5_000))
+            script.reply(0...1, .granted)
+            script.reply(2, .tooLow(9_000))
+            script.reply(2, .granted)
+            script.reply(3...4, .granted)
             #expect(script.news() == [])
             // The nodes that granted late are also offered the higher number.
-            for node in 0..<5 { #expect(script.operations(node).last == .raise(to: 9_001)) }
-            script.reply(3, .pair(1, 9_001))
+            for node in 0..<5 { #expect(script.operations(node).last == .verb(.raise(to: 9_001))) }
+            script.reply(3, .granted)
             #expect(script.news() == [])
-            script.reply(4, .pair(1, 9_001))
+            script.reply(4, .granted)
             #expect(token(script.news()) == 9_001)
-            script.reply(0...1, .pair(1, 9_001))
+            script.reply(0...1, .granted)
         }
     }
 
@@ -205,10 +206,10 @@ import Testing
     func equalNumber() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0, .pair(1, 5_000))
-            script.reply(1, .pair(2, 5_000))
+            script.reply(0, .granted)
+            script.reply(1, .tooLow(5_000))
             #expect(script.news() == [])
-            #expect(script.operations(1).last == .raise(to: 5_001))
+            #expect(script.operations(1).last == .verb(.raise(to: 5_001)))
         }
     }
 
@@ -216,15 +217,15 @@ import Testing
     func secondRaise() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0...1, .pair(2, 9_000))
-            script.reply(2, .pair(2, 9_500))
-            #expect(script.operations(2) == [.acquireFenced(milliseconds: 10_000, number: 5_000)])
-            script.reply(0, .pair(1, 9_001))
+            script.reply(0...1, .tooLow(9_000))
+            script.reply(2, .tooLow(9_500))
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000, .numbered(5_000)))])
+            script.reply(0, .granted)
             // A quorum has the key, but one of its nodes has not accepted the number.
-            for node in 0..<3 { #expect(script.operations(node).last == .raise(to: 9_501)) }
-            script.reply(1, .pair(1, 9_001))
+            for node in 0..<3 { #expect(script.operations(node).last == .verb(.raise(to: 9_501))) }
+            script.reply(1, .granted)
             #expect(script.news() == [])
-            script.reply(0...1, .pair(1, 9_501))
+            script.reply(0...1, .granted)
             #expect(token(script.news()) == 9_501)
         }
     }
@@ -235,13 +236,13 @@ import Testing
             script.acquire(wallClock: 5_000)
             var rounds: UInt32 = 0
             var highest: Int64 = 9_000
-            while case .acquireFenced? = script.unanswered(0).first?.operation {
-                script.reply(0...2, .pair(2, highest))
+            while case .verb(.take(_, .numbered))? = script.unanswered(0).first?.operation {
+                script.reply(0...2, .tooLow(highest))
             }
-            while case .raise? = script.unanswered(0).first?.operation, rounds < 100 {
+            while case .verb(.raise)? = script.unanswered(0).first?.operation, rounds < 100 {
                 rounds += 1
                 highest += 1_000
-                script.reply(0...2, .pair(2, highest))
+                script.reply(0...2, .tooLow(highest))
             }
             #expect(rounds == Limits.fencingRaises)
             let votes = refusal(script.news())?.votes
@@ -254,12 +255,12 @@ import Testing
     func highestNumber() {
         play(nodes: 1) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0, .pair(2, Limits.fencingNumber))
+            script.reply(0, .tooLow(Limits.fencingNumber))
             #expect(refusal(script.news())?.votes == [.failed(.implausibleNumber(Limits.fencingNumber))])
             script.acquire("other", wallClock: 5_000)
-            script.reply(0, .integer(1))
-            script.reply(0, .pair(2, Limits.fencingNumber - 1))
-            script.reply(0, .pair(1, Limits.fencingNumber))
+            script.reply(0, .granted)
+            script.reply(0, .tooLow(Limits.fencingNumber - 1))
+            script.reply(0, .granted)
             #expect(token(script.news()) == Limits.fencingNumber)
         }
     }
@@ -274,17 +275,17 @@ import Testing
     func implausibleNumber(number: Int64) {
         play(nodes: 5) { script in
             let lock = script.acquire(wallClock: 5_000)
-            script.reply(0...1, .pair(2, number))
-            script.reply(2...3, .pair(1, 5_000))
+            script.reply(0...1, .tooLow(number))
+            script.reply(2...3, .granted)
             #expect(script.news() == [])
-            script.reply(4, .pair(1, 5_000))
+            script.reply(4, .granted)
             #expect(token(script.news()) == 5_000)
             for node in 0..<5 { #expect(script.sent(node).count == 1) }
             script.release(lock)
             for node in 0..<5 { script.serve(node) }
             _ = script.news()
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(2).last == .acquireFenced(milliseconds: 10_000, number: 5_001))
+            #expect(script.operations(2).last == .verb(.take(milliseconds: 10_000, .numbered(5_001))))
         }
     }
 
@@ -294,8 +295,8 @@ import Testing
     func implausibleMajority() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0, .pair(2, Limits.fencingNumber))
-            script.reply(1, .pair(2, Limits.fencingProposal + 1))
+            script.reply(0, .tooLow(Limits.fencingNumber))
+            script.reply(1, .tooLow(Limits.fencingProposal + 1))
             let expected: [Vote] = [
                 .failed(.implausibleNumber(Limits.fencingNumber)),
                 .failed(.implausibleNumber(Limits.fencingProposal + 1)), .pending,
@@ -310,13 +311,13 @@ import Testing
         play(nodes: 5) { script in
             let number = Limits.fencingProposal + 7
             script.acquire(wallClock: 5_000)
-            script.reply(0, .pair(2, number))
-            script.reply(1, .pair(2, number - Limits.fencingNumbersMissed))
+            script.reply(0, .tooLow(number))
+            script.reply(1, .tooLow(number - Limits.fencingNumbersMissed))
             #expect(script.news() == [])
-            script.reply(2, .pair(2, number))
+            script.reply(2, .tooLow(number))
             // Nodes 1 and 2 confirm the number of node 0; no node confirms a number above that of node 1.
-            for node in 0...2 { #expect(script.operations(node).last == .raise(to: number + 1)) }
-            script.reply(0...2, .pair(1, number + 1))
+            for node in 0...2 { #expect(script.operations(node).last == .verb(.raise(to: number + 1))) }
+            script.reply(0...2, .granted)
             #expect(token(script.news()) == number + 1)
         }
     }
@@ -326,13 +327,13 @@ import Testing
         play(nodes: 5) { script in
             let number = Limits.fencingProposal + 7
             script.acquire(wallClock: 5_000)
-            script.reply(4, .pair(2, Limits.fencingNumber - 1))
-            script.reply(0...1, .pair(2, number))
+            script.reply(4, .tooLow(Limits.fencingNumber - 1))
+            script.reply(0...1, .tooLow(number))
             #expect(script.news() == [])
-            script.reply(2, .pair(2, number))
-            for node in 0...2 { #expect(script.operations(node).last == .raise(to: number + 1)) }
+            script.reply(2, .tooLow(number))
+            for node in 0...2 { #expect(script.operations(node).last == .verb(.raise(to: number + 1))) }
             #expect(script.operations(4).count == 1)
-            script.reply(0...2, .pair(1, number + 1))
+            script.reply(0...2, .granted)
             #expect(token(script.news()) == number + 1)
         }
     }
@@ -342,19 +343,19 @@ import Testing
         play(nodes: 3) { script in
             let number = Limits.fencingProposal + 7
             let lock = script.acquire(wallClock: 5_000)
-            script.reply(0...1, .pair(2, number))
-            script.reply(0...1, .pair(1, number + 1))
+            script.reply(0...1, .tooLow(number))
+            script.reply(0...1, .granted)
             #expect(token(script.news()) == number + 1)
-            script.reply(2, .pair(1, 5_000))
+            script.reply(2, .granted)
             script.release(lock)
             for node in [0, 1, 2, 0, 1, 2] { script.serve(node) }
             _ = script.news()
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(0).last == .acquireFenced(milliseconds: 10_000, number: number + 2))
+            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000, .numbered(number + 2))))
             #expect(script.unanswered(0).count == 1 && script.unanswered(1).count == 1)
-            script.reply(0, .pair(2, number + 4))
-            script.reply(1, .pair(1, number + 2))
-            #expect(script.operations(0).last == .raise(to: number + 5))
+            script.reply(0, .tooLow(number + 4))
+            script.reply(1, .granted)
+            #expect(script.operations(0).last == .verb(.raise(to: number + 5)))
         }
     }
 
@@ -363,16 +364,16 @@ import Testing
     @Test(
         "If no quorum accepts a raised number, the lock is refused and released on every node",
         arguments: [
-            (Reply.pair(0, -2), Vote.missing, Refusal.Reason.heldByAnother),
-            (.pair(0, 90), .heldByAnother, .heldByAnother),
+            (Answer.missing, Vote.missing, Refusal.Reason.heldByAnother),
+            (.refused(milliseconds: 90), .heldByAnother, .heldByAnother),
             (.error("OOM"), .error("OOM"), .unavailable),
         ])
     func failedRaise(
-        reply: Reply, vote: Vote, reason: Refusal.Reason
+        reply: Answer, vote: Vote, reason: Refusal.Reason
     ) {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0...1, .pair(2, 9_000))
+            script.reply(0...1, .tooLow(9_000))
             script.reply(0...1, reply)
             #expect(refusal(script.news()) == Refusal(reason: reason, attempts: 1, votes: [vote, vote, .pending]))
             for node in 0..<3 { #expect(script.sent(node).last?.isRelease == true) }
@@ -384,7 +385,7 @@ import Testing
         play(nodes: 1) { script in
             script.acquire(wallClock: 5_000)
             script.advance(by: .milliseconds(60))
-            script.reply(0, .pair(2, 9_000))
+            script.reply(0, .tooLow(9_000))
             script.advance(by: .milliseconds(99))
             #expect(script.news() == [])
             script.advance(by: .milliseconds(1))
@@ -397,9 +398,9 @@ import Testing
     func raiseTooLate() {
         play(nodes: 1) { script in
             script.acquire(ttl: .milliseconds(50), wallClock: 5_000)
-            script.reply(0, .pair(2, 9_000))
+            script.reply(0, .tooLow(9_000))
             script.pause(for: .microseconds(47_500))
-            script.reply(0, .pair(1, 9_001))
+            script.reply(0, .granted)
             #expect(refusal(script.news())?.reason == .expired)
             #expect(script.sent(0).last?.isRelease == true)
         }
@@ -409,12 +410,12 @@ import Testing
     func cancelledRaise() {
         play(nodes: 3) { script in
             let lock = script.acquire(wallClock: 5_000)
-            script.reply(0...1, .pair(2, 9_000))
+            script.reply(0...1, .tooLow(9_000))
             script.cancel(lock)
             #expect(refusal(script.news())?.reason == .cancelled)
             for node in 0..<3 { #expect(script.sent(node).last?.isRelease == true) }
             // The answer to the raise no longer matters.
-            script.reply(0...1, .pair(1, 9_001))
+            script.reply(0...1, .granted)
             #expect(script.news() == [])
         }
     }
@@ -423,17 +424,17 @@ import Testing
     func earlierRaise() {
         play(nodes: 1) { script in
             script.acquire(ttl: .seconds(10), wait: .seconds(5), wallClock: 5_000)
-            script.reply(0, .pair(2, 9_000))
-            #expect(script.unanswered(0).map(\.operation) == [.raise(to: 9_001)])
+            script.reply(0, .tooLow(9_000))
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.raise(to: 9_001))])
             script.advance(by: .milliseconds(100))
-            #expect(script.unanswered(0).map(\.operation) == [.raise(to: 9_001), .release])
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.raise(to: 9_001)), .verb(.release())])
             // The next attempt starts and fails before the node answers anything.
             script.advance(by: .milliseconds(250))
-            script.reply(0, .pair(1, 9_001))
+            script.reply(0, .granted)
             #expect(script.news() == [])
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             for _ in 0..<50 where script.unanswered(0).isEmpty { script.advance(by: .milliseconds(10)) }
-            guard case .acquireFenced(_, let number)? = script.unanswered(0).first?.operation else {
+            guard case .verb(.take(_, .numbered(let number)))? = script.unanswered(0).first?.operation else {
                 return script.complain("no other attempt")
             }
             #expect(number > 9_001)
@@ -446,11 +447,11 @@ import Testing
     func disconnectedNode() {
         play(nodes: 2) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0, .pair(2, 9_000))
+            script.reply(0, .tooLow(9_000))
             let gone = script.connection(0)
             #expect(gone != nil)
             script.disconnect(0)
-            script.reply(1, .pair(1, 5_000))
+            script.reply(1, .granted)
             let refusal = refusal(script.news())
             #expect(refusal?.reason == .unavailable)
             #expect(refusal?.votes.first == .failed(.unreachable("reset")))
@@ -465,10 +466,10 @@ import Testing
             script.acquire(wallClock: 5_000)
             script.reply(0, .error("NOSCRIPT No matching script"))
             #expect(script.unanswered(0).map(\.spelling) == [.source])
-            script.reply(0, .pair(2, 9_000))
+            script.reply(0, .tooLow(9_000))
             script.reply(0, .error("NOSCRIPT No matching script"))
             #expect(script.unanswered(0).map(\.spelling) == [.source])
-            script.reply(0, .pair(1, 9_001))
+            script.reply(0, .granted)
             #expect(token(script.news()) == 9_001)
         }
     }
@@ -480,7 +481,7 @@ import Testing
             let lock = script.acquire(wallClock: 5_000)
             script.cancel(lock)
             script.reply(0, .error("NOSCRIPT No matching script"))
-            #expect(script.unanswered(0).map(\.operation) == [.release])
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
             script.serve(0)
             #expect(!script.hasKey(0))
         }
@@ -491,47 +492,10 @@ import Testing
     func wonAcquire() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0...1, .pair(1, 5_000))
+            script.reply(0...1, .granted)
             script.reply(2, .error("NOSCRIPT No matching script"))
             #expect(script.unanswered(2).map(\.spelling) == [.source])
         }
-    }
-
-    // MARK: Votes
-
-    @Test(
-        "Each reply with a number is counted as its vote",
-        arguments: [
-            (Command.Operation.acquireFenced(milliseconds: 9, number: 5), Reply.pair(1, 5), Vote.granted),
-            (.acquireFenced(milliseconds: 9, number: 5), .pair(2, 5), .numberTooLow(5)),
-            (.acquireFenced(milliseconds: 9, number: 5), .pair(2, 3), .numberTooLow(3)),
-            (.acquireFenced(milliseconds: 9, number: 5), .pair(0, 100), .heldByAnother),
-            (.acquireFenced(milliseconds: 9, number: 5), .pair(0, -1), .heldByAnother),
-            (
-                .acquireFenced(milliseconds: 9, number: 5), .pair(1, 6),
-                .failed(.protocolViolation("the numbers 1 and 6"))
-            ),
-            (
-                .acquireFenced(milliseconds: 9, number: 5), .pair(2, 1 << 53),
-                .failed(.implausibleNumber(1 << 53))
-            ),
-            (
-                .acquireFenced(milliseconds: 9, number: 5), .pair(3, 5),
-                .failed(.protocolViolation("the numbers 3 and 5"))
-            ),
-            (.acquireFenced(milliseconds: 9, number: 5), .ok, .failed(.protocolViolation("a status"))),
-            (.acquireFenced(milliseconds: 9, number: 5), .integer(1), .failed(.protocolViolation("the number 1"))),
-            (.acquireFenced(milliseconds: 9, number: 5), .error("FENCING no"), .error("FENCING no")),
-            (.raise(to: 5), .pair(1, 5), .granted), (.raise(to: 5), .pair(2, 8), .numberTooLow(8)),
-            (.raise(to: 5), .pair(0, -2), .missing), (.raise(to: 5), .pair(0, 7), .heldByAnother),
-            (.raise(to: 5), .pair(0, -1), .heldByAnother),
-            (.raise(to: 5), .pair(1, 4), .failed(.protocolViolation("the numbers 1 and 4"))),
-            (.acquire(milliseconds: 9), .pair(1, 5), .failed(.protocolViolation("the numbers 1 and 5"))),
-            (.extend(milliseconds: 9), .pair(1, 5), .failed(.protocolViolation("the numbers 1 and 5"))),
-            (.release, .pair(1, 5), .failed(.protocolViolation("the numbers 1 and 5"))),
-        ])
-    func votes(operation: Command.Operation, reply: Reply, vote: Vote) {
-        #expect(reply.vote(on: operation) == vote)
     }
 
     // MARK: Numbers that a client remembers
@@ -542,7 +506,7 @@ import Testing
         func key(_ number: Int) -> [UInt8] { [UInt8](String(number).utf8) }
         let count = Limits.fencingNumbersRemembered * 2
         for number in 0..<count {
-            numbers.note(Int64(number) + 1, of: key(number))
+            numbers.remember(Int64(number) + 1, of: key(number))
             if numbers.count > Limits.fencingNumbersRemembered { Issue.record("\(numbers.count) numbers") }
         }
         for number in (count - Limits.fencingNumbersRemembered / 2)..<count
@@ -555,8 +519,8 @@ import Testing
     @Test("A lower number does not replace a higher one")
     func lowerNumber() {
         var numbers = FencingNumbers()
-        numbers.note(9, of: [1])
-        numbers.note(5, of: [1])
+        numbers.remember(9, of: [1])
+        numbers.remember(5, of: [1])
         #expect(numbers.highest(of: [1]) == 9)
         #expect(numbers.highest(of: [2]) == 0)
     }

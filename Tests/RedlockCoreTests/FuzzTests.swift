@@ -1,3 +1,4 @@
+import NodeModel
 import SeededRandom
 import TestSupport
 import Testing
@@ -218,7 +219,7 @@ private struct Fuzzer {
         switch Int.random(in: 0..<3, using: &random) {
         case 0: script.handle(.connected(node: node, stale, .unknown("nobody asks")))
         case 1: script.handle(.disconnected(node: node, stale, reason: "stale"))
-        default: script.handle(.replies(node: node, stale, [.ok]))
+        default: script.handle(.answers(node: node, stale, [.granted]))
         }
     }
 
@@ -226,9 +227,9 @@ private struct Fuzzer {
     private mutating func hearsay(_ node: Int) {
         let key = Self.keys.randomElement(using: &random)!
         switch Int.random(in: 0..<6, using: &random) {
-        case 0: script.push(node, .message(channel: [UInt8](key.utf8), payload: []))
+        case 0: script.push(node, .message(.free, key: []))
         case 1: script.push(node, .refused("NOPERM"))
-        case 2: script.push(node, .unsubscribed(channel: Channel.name(of: [UInt8](key.utf8))))
+        case 2: script.push(node, .unsubscribed)
         case 3: script.confirm(node)
         default: script.tell(node, chance(50) ? 0 : Int64.random(in: 1..<2_000, using: &random), key: key)
         }
@@ -240,21 +241,23 @@ private struct Fuzzer {
         script.reply(node, together: commands.map { reply(of: node, to: $0) })
     }
 
-    private mutating func reply(of node: Int, to command: Command) -> Reply {
+    private mutating func reply(of node: Int, to command: Command) -> Answer {
         if areHonest {
             // An unknown script or an error changes nothing on the node.
             if !command.isRelease, chance(3) { return .error("OOM command not allowed") }
-            if case .acquire = command.operation {
+            if case .verb(.take(_, .plain)) = command.operation {
             } else if command.spelling == .digest, chance(10) {
                 return .error("NOSCRIPT No matching script")
             }
             return script.execute(command, on: node)
         }
         guard chance(garbage) else { return script.execute(command, on: node) }
-        let replies: [Reply] = [
-            .ok, .null, .integer(1), .integer(0), .integer(-1), .integer(.max), .error(""), .error("OOM"),
-            .error("NOSCRIPT No matching script"), .unexpected("an array"), .pair(0, -2), .pair(0, 10), .pair(1, 1),
-            .pair(2, 0), .pair(2, .max), .pair(2, .min), .pair(2, 3_000_000), .pair(2, Limits.fencingNumber),
+        let replies: [Answer] = [
+            .granted, .refused(), .granted, .missing, .refused(), .refused(milliseconds: .max), .error(""),
+            .error("OOM"),
+            .error("NOSCRIPT No matching script"), .failed(.invalid, "an array"), .missing, .refused(milliseconds: 10),
+            .granted,
+            .tooLow(0), .tooLow(.max), .tooLow(.min), .tooLow(3_000_000), .tooLow(Limits.fencingNumber),
         ]
         return replies.randomElement(using: &random)!
     }

@@ -5,8 +5,8 @@ import Testing
 
 @Suite struct LimitsTests {
     private var moment: Moment { Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
-    private let acquire = Command(.acquire(milliseconds: 1_000), key: [1], token: Token(number: 1))
-    private let release = Command(.release, key: [1], token: Token(number: 1))
+    private let acquire = Command(.verb(.take(milliseconds: 1_000)), key: [1], token: Token(number: 1))
+    private let release = Command(.verb(.release()), key: [1], token: Token(number: 1))
     private let broadcast = BroadcastID(number: 1)
     private let connection = ConnectionID(number: 1)
 
@@ -61,7 +61,7 @@ import Testing
     func owedReleases() throws {
         var session = session(ready: false)
         func submit(_ number: Int) -> NodeSession.Submission {
-            let release = Command(.release, key: [1], token: Token(number: UInt64(number)))
+            let release = Command(.verb(.release()), key: [1], token: Token(number: UInt64(number)))
             return session.submit(.init(release, .none, broadcast, at: moment))
         }
         for number in 0..<Limits.owedReleasesPerNode {
@@ -81,7 +81,7 @@ import Testing
     @Test("The vote of an overloaded node fails at once")
     func overload() {
         play(nodes: 1) { script in
-            script.fill(0, with: .acquire(milliseconds: 1_000), times: Limits.commandsPerNode)
+            script.fill(0, with: .verb(.take(milliseconds: 1_000)), times: Limits.commandsPerNode)
             let lock = script.acquire()
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])
             #expect(script.news() == [.refused(lock, refusal)])
@@ -93,7 +93,7 @@ import Testing
         play(nodes: 1) { script in
             let lock = script.hold()
             script.disconnect(0)
-            script.fill(0, with: .release, times: Limits.owedReleasesPerNode)
+            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode)
             script.release(lock)
             let dropped = script.reports.count { if case .releaseDropped(0) = $0 { true } else { false } }
             #expect(dropped == 1)

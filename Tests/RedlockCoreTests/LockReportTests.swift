@@ -62,28 +62,4 @@ import Testing
         #expect(report.value == .lock(Token(number: 98), label: "label 2"))
         #expect(Array(report.nodes) == [2, 3])
     }
-
-    @Test("a node's replies become a report, or the reason why there is none")
-    func replies() throws {
-        let token = Token(number: 7)
-        let waiting = Reply.list([.text("redlock:k"), .integer(2)])
-        let full = try KeyReport([.text("\(token) web"), .integer(1_500), .text("42"), waiting])
-        #expect(
-            full
-                == KeyReport(
-                    value: .lock(token, label: "web"), remaining: .milliseconds(1_500), fencingNumber: 42,
-                    subscribers: 2))
-        #expect(try KeyReport([.text("x"), .integer(-1), .null, waiting]).remaining == .forever)
-        // The key expired between two answers.
-        #expect(try KeyReport([.text("x"), .integer(-2), .null, waiting]) == KeyReport(subscribers: 2))
-        #expect(try KeyReport([.null, .integer(900), .null, waiting]) == KeyReport(subscribers: 2))
-        #expect(try KeyReport([.null, .integer(-2), .null, .integer(7)]) == KeyReport(revision: 7))
-        // Numbers and waiters are no secret of the lock: without the right to read them, the rest is there.
-        let denied = Reply.error("NOPERM no")
-        #expect(try KeyReport([.null, .integer(-2), denied, denied]) == KeyReport())
-        #expect(throws: KeyReport.Failure(.errorReply("NOPERM no"))) {
-            try KeyReport([denied, .integer(-2), .null, waiting])
-        }
-        #expect(throws: KeyReport.Failure.self) { try KeyReport([.text("x"), denied, .null, waiting]) }
-    }
 }

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -6,21 +7,21 @@ import Testing
 struct LookTests {
     private typealias Base = QuarantineTests
 
-    /// Two replies answer a look: a text that names the answer, and OK.
+    /// The answers to looks, by name.
+    @TaskLocal private static var answers: [String: Greeting] = [:]
+
     private static func play(
         nodes: Int = 1, _ answers: [String: Greeting], _ change: (inout Parameters) -> Void = { _ in },
         script: (Script) throws -> Void
     ) rethrows {
-        try Base.play(
-            nodes: nodes,
-            {
-                let looks = Parameters.Looks(replies: 2) { replies in
-                    guard replies.count == 2, case .text(let name) = replies[0] else { return nil }
-                    return answers[name]
-                }
-                $0.looks = Array(repeating: looks, count: $0.nodes)
-                change(&$0)
-            }, script: script)
+        try $answers.withValue(answers) {
+            try Base.play(
+                nodes: nodes,
+                {
+                    $0.looksAgain = true
+                    change(&$0)
+                }, script: script)
+        }
     }
 
     private static func durable(_ runID: String, up uptime: Nanoseconds = .seconds(5_000)) -> Greeting {
@@ -28,18 +29,17 @@ struct LookTests {
     }
 
     private static func answer(_ name: String, _ script: Script) {
-        script.reply(0, .text(name))
-        script.reply(0, .ok)
+        script.reply(0, answers[name].map { .identity($0) } ?? .failed(.other, name))
     }
 
-    private static func looks(_ script: Script) -> Int { script.operations(0).count { $0 == .look } }
+    private static func looks(_ script: Script) -> Int { script.operations(0).count { $0 == .ask(.identity) } }
 
     /// Acquires and releases, and answers the look if one is sent first.
     private static func use(_ script: Script, look name: String) {
         let before = looks(script)
         let lock = script.acquire(ttl: .seconds(10))
         if looks(script) > before { answer(name, script) }
-        script.reply(0, .ok)
+        script.reply(0, .granted)
         script.release(lock)
         script.serve(0)
         _ = script.news()
@@ -90,7 +90,7 @@ struct LookTests {
         Self.play(["a": Self.durable("a")]) { script in
             script.connected(0, Self.durable("a"))
             let lock = script.acquire(ttl: .seconds(30))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             for second in 1...5 {
                 script.advance(by: .seconds(1))
                 #expect(Self.looks(script) == second)
@@ -278,7 +278,7 @@ struct LookTests {
             script.advance(by: .seconds(1))
             script.acquire()
             Self.answer("promoted", script)
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             #expect(script.news().count == 1, "the vote does not count")
             let quarantine = try #require(Base.refusal(script))
             #expect(quarantine.reason == .replaced)

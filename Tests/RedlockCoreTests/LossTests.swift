@@ -37,7 +37,7 @@ import Testing
             // The first extension was due after a third of the ttl.
             loss.pause = .seconds(3_600) - .seconds(10) / 3
             #expect(script.news() == [.lost(lock, loss)])
-            #expect(script.operations(0) == [.acquire(milliseconds: 10_000)], "it does not extend what is over")
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000))], "it does not extend what is over")
         }
     }
 
@@ -54,17 +54,19 @@ import Testing
         }
     }
 
-    @Test("A lease whose key is missing or replaced on a quorum of nodes is lost", arguments: 1...7, [0, -1])
-    func takenLease(nodes: Int, answer: Int64) throws {
+    @Test(
+        "A lease whose key is missing or replaced on a quorum of nodes is lost", arguments: 1...7,
+        [Answer.missing, .refused()])
+    func takenLease(nodes: Int, answer: Answer) throws {
         let quorum = try #require(quorums[nodes])
-        let vote: Vote = answer == 0 ? .missing : .heldByAnother
+        let vote: Vote = answer == .missing ? .missing : .heldByAnother
         play(nodes: nodes) { script in
             let lock = script.hold()
             let end = script.now + .milliseconds(9_898)
             let caller = script.extend(lock)
-            script.reply(0..<quorum - 1, .integer(answer))
+            script.reply(0..<quorum - 1, answer)
             #expect(script.news() == [], "what is still open could make it a loss")
-            script.reply(quorum - 1, .integer(answer))
+            script.reply(quorum - 1, answer)
             let votes: [Vote] = .counts((vote, quorum), (.pending, nodes - quorum))
             #expect(
                 script.news() == [
@@ -81,7 +83,7 @@ import Testing
             let end = script.now + .milliseconds(9_898)
             let first = script.extend(lock)
             let second = script.extend(lock)
-            script.reply(0, .integer(0))
+            script.reply(0, .missing)
             let refusal = ExtensionRefusal(reason: .lost, votes: [.missing])
             #expect(
                 script.news() == [
@@ -96,8 +98,8 @@ import Testing
         play(nodes: 5) { script in
             let lock = script.hold()
             let caller = script.extend(lock)
-            script.reply(0...1, .integer(0))
-            script.reply(2...4, .integer(1))
+            script.reply(0...1, .missing)
+            script.reply(2...4, .granted)
             #expect(script.news() == [.extended(lock, until: script.now + .milliseconds(9_898), [caller])])
         }
     }
@@ -107,7 +109,7 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.hold()
             let caller = script.extend(lock)
-            script.reply(0, .integer(0))
+            script.reply(0, .missing)
             script.advance(by: .milliseconds(100))
             let votes: [Vote] = [.missing, .timedOut, .timedOut]
             #expect(
@@ -121,11 +123,11 @@ import Testing
     func lateVote() {
         play(nodes: 3) { script in
             let lock = script.acquire(ttl: .seconds(1))
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             script.advance(by: .milliseconds(900))
             guard case .lost(_, let loss)? = script.news().last else { return script.complain("not lost") }
             #expect(loss.votes == [.granted, .granted, .timedOut])
-            script.reply(2, .null)
+            script.reply(2, .refused())
             let caller = script.extend(lock)
             let votes: [Vote] = [.granted, .granted, .heldByAnother]
             #expect(
@@ -139,9 +141,9 @@ import Testing
             let lock = script.hold()
             let end = script.now + .milliseconds(9_898)
             let caller = script.extend(lock)
-            script.reply(0...1, .integer(0))
+            script.reply(0...1, .missing)
             #expect(script.news() == [], "it cannot be extended any more, but it may be lost")
-            script.reply(2, .integer(0))
+            script.reply(2, .missing)
             let votes: [Vote] = [.missing, .missing, .missing, .pending]
             #expect(
                 script.news() == [
@@ -191,11 +193,11 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.hold(ttl: .seconds(10))
             script.advance(by: .seconds(9))
-            for node in 0..<3 { #expect(script.operations(node) == [.acquire(milliseconds: 10_000)]) }
+            for node in 0..<3 { #expect(script.operations(node) == [.verb(.take(milliseconds: 10_000))]) }
             _ = script.news()
             script.release(lock)
-            for node in 0..<3 { #expect(script.operations(node).last == .release) }
-            script.reply(0...1, .integer(1))
+            for node in 0..<3 { #expect(script.operations(node).last == .verb(.release())) }
+            script.reply(0...1, .granted)
             #expect(script.news() == [.released(lock)])
         }
     }

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -245,7 +246,7 @@ struct LostKeyTests {
             for _ in 1...3 {
                 script.advance(by: .milliseconds(200))
                 script.extend(lock)
-                #expect(script.operations(0).suffix(2) == [.readClock, .extend(milliseconds: 10_000)])
+                #expect(script.operations(0).suffix(2) == [.ask(.clock), .verb(.extend(milliseconds: 10_000))])
                 for node in 0...4 { script.serve(node) }
             }
             script.release(lock)
@@ -262,7 +263,7 @@ struct LostKeyTests {
             script.extend(second)
             #expect(
                 script.operations(0).suffix(3)
-                    == [.readClock, .extend(milliseconds: 10_000), .extend(milliseconds: 10_000)])
+                    == [.ask(.clock), .verb(.extend(milliseconds: 10_000)), .verb(.extend(milliseconds: 10_000))])
             for node in 0...4 { script.serve(node) }
             script.release(first)
             script.release(second)

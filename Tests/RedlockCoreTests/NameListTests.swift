@@ -24,10 +24,10 @@ import Testing
             for node in 0..<3 {
                 #expect(script.sent(node).map(\.names) == [["a", "b", "c"].map { [UInt8]($0.utf8) }])
             }
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             guard case .granted(lock, _)? = script.news().last else { return script.complain("not granted") }
             script.release(lock)
-            #expect(script.operations(0) == [.contend(milliseconds: 10_000), .release])
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000, .contended)), .verb(.release())])
         }
     }
 
@@ -35,7 +35,7 @@ import Testing
     func taken() {
         play(nodes: 3) { script in
             let lock = script.acquire(names: ["a", "b", "c"])
-            script.reply(0...1, .taken(name: 2, milliseconds: 5_000))
+            script.reply(0...1, .refused(.name(2), milliseconds: 5_000))
             guard case .refused(lock, let refusal)? = script.news().last else { return script.complain("not refused") }
             #expect(refusal.reason == .heldByAnother && refusal.takenName == 2)
         }
@@ -50,13 +50,13 @@ import Testing
         } script: { script in
             script.acquire(wait: .seconds(100_000), names: ["a", "b"])
             func refuse() {
-                script.reply(0..<3, .taken(name: 1, milliseconds: 60_000))
-                script.reply(0..<3, .integer(0))
+                script.reply(0..<3, .refused(.name(1), milliseconds: 60_000))
+                script.reply(0..<3, .missing)
             }
             refuse()
             for node in 0..<3 { script.listening(node) }
             #expect(script.subscriptions(0) == ["a", "b"])
-            func attempts() -> Int { script.operations(0).count { $0 != .release } }
+            func attempts() -> Int { script.operations(0).count { $0 != .verb(.release()) } }
             #expect(attempts() == 2)
             refuse()
             for node in 0..<3 { script.tell(node, key: "a") }
@@ -78,23 +78,25 @@ import Testing
             script.sharesChannels = true
             let one = script.acquire("a", wait: .seconds(100_000))
             script.refuse(0)
-            script.reply(0, .integer(0))
+            script.reply(0, .missing)
             script.listening(0)
             script.refuse(0)
-            script.reply(0, .integer(0))
+            script.reply(0, .missing)
             let both = script.acquire(wait: .seconds(100_000), names: ["a", "b"])
-            script.reply(0, .taken(name: 0, milliseconds: 60_000))
-            script.reply(0, .integer(0))
+            script.reply(0, .refused(.name(0), milliseconds: 60_000))
+            script.reply(0, .missing)
             script.confirm(0)
-            script.reply(0, .taken(name: 0, milliseconds: 60_000))
-            script.reply(0, .integer(0))
+            script.reply(0, .refused(.name(0), milliseconds: 60_000))
+            script.reply(0, .missing)
             #expect(script.subscriptions(0) == ["a", "a", "b"])
             script.cancel(both)
-            while let command = script.unanswered(0).first { script.reply(0, command.isRelease ? .integer(0) : .null) }
+            while let command = script.unanswered(0).first {
+                script.reply(0, command.isRelease ? .missing : .refused())
+            }
             script.advance(by: Limits.contentionLinger + .seconds(1))
             #expect(script.unsubscriptions(0) == 1, "of b alone")
             script.cancel(one)
-            while !script.unanswered(0).isEmpty { script.reply(0, .integer(0)) }
+            while !script.unanswered(0).isEmpty { script.reply(0, .missing) }
             script.advance(by: Limits.contentionLinger + .seconds(1))
             #expect(script.unsubscriptions(0) == 2)
         }

@@ -1,3 +1,4 @@
+import NodeModel
 import SeededRandom
 import Testing
 
@@ -6,8 +7,9 @@ import Testing
 /// The life of a connection, as the engine manages it.
 @Suite struct ConnectionTests {
     private func retryDelay(_ script: Script) -> Nanoseconds? {
-        guard case .backingOff(let again, _) = script.engine.sessions[0].phase else { return nil }
-        return again - script.now
+        guard script.connection(0) == nil else { return nil }
+        var nodes = script.engine.nodes
+        return nodes.deadline(of: 0, isHolding: false, script.engine.policy) - script.now
     }
 
     @Test("Each node is dialled once at the start")
@@ -87,7 +89,7 @@ import Testing
             // One answer proves nothing, because the node may answer each time and then close.
             script.connected(0)
             script.acquire()
-            script.reply(0, .null)
+            script.reply(0, .refused())
             script.advance(by: Limits.lastReconnectDelay - Nanoseconds(1))
             script.disconnect(0)
             let long = try #require(retryDelay(script))
@@ -108,7 +110,7 @@ import Testing
             while script.now < end {
                 script.connected(0)
                 script.acquire()
-                script.reply(0, .null)
+                script.reply(0, .refused())
                 script.disconnect(0)
                 while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
             }
@@ -164,12 +166,12 @@ import Testing
             let lock = script.acquire()
             #expect(script.sent(0) == [], "it is not connected yet")
             script.connected(0)
-            script.handle(.replies(node: 0, old, [.ok]))
+            script.handle(.answers(node: 0, old, [.granted]))
             script.handle(.disconnected(node: 0, old, reason: "late"))
             script.handle(.connected(node: 0, old, .unknown("nobody asks")))
             #expect(script.news() == [])
             #expect(script.isUp(0))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             guard case .granted(lock, _) = script.news().last else {
                 Issue.record("not granted")
                 return
@@ -181,7 +183,7 @@ import Testing
     func beforeGreeting() throws {
         try play(nodes: 1, connected: false) { script in
             script.acquire()
-            script.handle(.replies(node: 0, try #require(script.connection(0)), [.ok]))
+            script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted]))
             #expect(script.news() == [])
         }
     }
@@ -189,7 +191,7 @@ import Testing
     @Test("A node that sends an unexpected reply is disconnected")
     func unexpectedReply() throws {
         try play(nodes: 1) { script in
-            script.handle(.replies(node: 0, try #require(script.connection(0)), [.ok]))
+            script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted]))
             #expect(script.connection(0) == nil)
             guard case .disconnected(0, let reason, _) = script.reports.last else {
                 Issue.record("no report")
@@ -203,14 +205,14 @@ import Testing
     func batchedReplies() throws {
         try play(nodes: 1) { script in
             let locks = [script.acquire("one"), script.acquire("two"), script.acquire("three")]
-            script.reply(0, together: [.ok, .null])
+            script.reply(0, together: [.granted, .refused()])
             let news = script.news()
             try #require(news.count == 2)
             guard case .granted(locks[0], _) = news[0], case .refused(locks[1], _) = news[1] else {
                 Issue.record("\(news)")
                 return
             }
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             guard case .granted(locks[2], _) = script.news().first else {
                 Issue.record("not granted")
                 return
@@ -222,7 +224,7 @@ import Testing
     func tooManyReplies() throws {
         try play(nodes: 1) { script in
             let lock = script.acquire()
-            script.handle(.replies(node: 0, try #require(script.connection(0)), [.ok, .ok, .ok]))
+            script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted, .granted, .granted]))
             guard case .granted(lock, _) = script.news().first else {
                 Issue.record("not granted")
                 return
@@ -361,11 +363,11 @@ import Testing
             #expect(script.sent(0) == [])
             script.advance(by: .milliseconds(50))
             script.connected(0)
-            #expect(script.operations(0) == [.acquire(milliseconds: 10_000)])
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000))])
             // The command is sent only now, but the node timeout and the validity still count from the start.
             script.advance(by: .milliseconds(49))
             #expect(script.news() == [])
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             let grant = Grant(validUntil: start + .milliseconds(9_898), attempts: 1, votes: [.granted])
             #expect(script.news() == [.granted(lock, grant)])
         }
@@ -380,7 +382,7 @@ import Testing
             script.advance(by: Nanoseconds(1))
             #expect(script.news() == [.refused(lock, Refusal(reason: .unavailable, attempts: 1, votes: [.timedOut]))])
             script.connected(0)
-            #expect(script.operations(0) == [.release], "the SET was never sent; its release does no harm")
+            #expect(script.operations(0) == [.verb(.release())], "the SET was never sent; its release does no harm")
         }
     }
 
@@ -401,9 +403,9 @@ import Testing
             script.connected(0)
             script.connected(1)
             script.acquire()
-            script.reply(0...1, .null)
+            script.reply(0...1, .refused())
             script.connected(2)
-            #expect(script.operations(2) == [.release])
+            #expect(script.operations(2) == [.verb(.release())])
         }
     }
 
@@ -413,12 +415,12 @@ import Testing
             script.connected(0)
             script.connected(1)
             let lock = script.acquire()
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             script.connected(2)
-            #expect(script.operations(2) == [.acquire(milliseconds: 10_000)])
-            script.reply(2, .ok)
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000))])
+            script.reply(2, .granted)
             script.release(lock)
-            #expect(script.operations(2) == [.acquire(milliseconds: 10_000), .release])
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
         }
     }
 
@@ -428,10 +430,10 @@ import Testing
             script.connected(0)
             script.connected(1)
             let lock = script.acquire()
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             script.release(lock)
             script.connected(2)
-            #expect(script.operations(2) == [.release])
+            #expect(script.operations(2) == [.verb(.release())])
             script.serve(2)
             #expect(!script.hasKey(2))
         }
@@ -446,12 +448,12 @@ import Testing
             script.extend(lock)
             script.reply(0...1, .error("READONLY"))
             script.connected(2)
-            #expect(script.operations(2) == [.acquire(milliseconds: 10_000)])
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000))])
             script.disconnect(2)
             script.advance(by: .milliseconds(20))
             script.extend(lock)
             script.connected(2)
-            #expect(script.operations(2).last == .extend(milliseconds: 10_000), "this one is undecided")
+            #expect(script.operations(2).last == .verb(.extend(milliseconds: 10_000)), "this one is undecided")
         }
     }
 
@@ -465,10 +467,10 @@ import Testing
             script.advance(by: .milliseconds(10))
             for ttl in [10, 20] {
                 script.extend(lock, ttl: .seconds(Int64(ttl)))
-                script.reply(0...1, .integer(1))
+                script.reply(0...1, .granted)
             }
             script.connected(2)
-            #expect(script.operations(2) == [.acquire(milliseconds: 10_000), .extend(milliseconds: 20_000)])
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.extend(milliseconds: 20_000))])
         }
     }
 }
@@ -480,10 +482,10 @@ import Testing
     func stalledNode() {
         play(nodes: 3) { script in
             let first = script.acquire("first")
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             script.advance(by: .milliseconds(100))
             let second = script.acquire("second")
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             #expect(script.sent(2).count == 1)
             let votes: [Vote] = [.granted, .granted, .failed(.stalled)]
             guard case .granted(second, let grant) = script.news().last else {
@@ -492,7 +494,7 @@ import Testing
             }
             #expect(grant.tally.votes == votes)
 
-            script.reply(2, .ok)
+            script.reply(2, .granted)
             script.acquire("third")
             #expect(script.sent(2).count == 2, "it answered, late, and so it is asked again")
             _ = first
@@ -505,8 +507,8 @@ import Testing
             script.acquire("first", wait: .seconds(1), attempts: 1)
             script.acquire("second", attempts: 1)
             script.advance(by: .milliseconds(100))
-            script.reply(0, .null)
-            script.reply(0, .null)
+            script.reply(0, .refused())
+            script.reply(0, .refused())
             script.serve(0)
             let kinds = script.reports.compactMap { report in
                 switch report {
@@ -523,10 +525,10 @@ import Testing
     func releaseToStalled() {
         play(nodes: 3) { script in
             let lock = script.acquire()
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             script.advance(by: .milliseconds(100))
             script.release(lock)
-            #expect(script.operations(2) == [.acquire(milliseconds: 10_000), .release])
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
             script.serve(2)
             #expect(!script.hasKey(2))
         }
@@ -568,7 +570,7 @@ import Testing
             script.acquire("first")
             script.acquire("second")
             script.advance(by: .milliseconds(1_900))
-            script.reply(0, .null)
+            script.reply(0, .refused())
             script.advance(by: .milliseconds(1_900))
             #expect(script.isUp(0))
             script.advance(by: .milliseconds(100))
@@ -601,9 +603,9 @@ import Testing
             script.acquire("another")
             script.connected(0)
             #expect(
-                script.unanswered(0).map(\.operation) == [.release, .acquire(milliseconds: 10_000)])
+                script.unanswered(0).map(\.operation) == [.verb(.release()), .verb(.take(milliseconds: 10_000))])
             #expect(script.unanswered(0).first?.token == token)
-            #expect(script.engine.sessions[0].owedCount == 0)
+            #expect(script.engine.nodes.owedReleases(of: 0) == 0)
         }
     }
 
@@ -614,14 +616,14 @@ import Testing
             script.release(lock)
             for _ in 1...3 {
                 script.disconnect(0)
-                #expect(script.engine.sessions[0].owedCount == 1)
+                #expect(script.engine.nodes.owedReleases(of: 0) == 1)
                 script.advance(by: .milliseconds(1_000))
                 script.connected(0)
-                #expect(script.unanswered(0).map(\.operation) == [.release])
+                #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
             }
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             script.disconnect(0)
-            #expect(script.engine.sessions[0].owedCount == 0)
+            #expect(script.engine.nodes.owedReleases(of: 0) == 0)
         }
     }
 
@@ -635,7 +637,7 @@ import Testing
             script.disconnect(0)
             script.advance(by: .milliseconds(10))
             script.connected(0)
-            #expect(script.unanswered(0).map(\.operation) == [.release])
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
         }
     }
 
@@ -652,7 +654,7 @@ import Testing
             script.advance(by: .milliseconds(10))
             for node in 0..<3 {
                 script.connected(node)
-                #expect(script.unanswered(node).map(\.operation) == [.release])
+                #expect(script.unanswered(node).map(\.operation) == [.verb(.release())])
                 #expect(script.unanswered(node).first?.token == token)
             }
         }
@@ -668,7 +670,7 @@ import Testing
             // A hung node may apply its SET whenever it resumes, however late that is.
             script.pause(until: script.now + .seconds(3_600))
             script.connected(0)
-            #expect(script.unanswered(0).map(\.operation) == [.release])
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
         }
     }
 
@@ -681,8 +683,8 @@ import Testing
             script.release(lock)
             script.advance(by: .milliseconds(10))
             script.connected(0)
-            #expect(script.engine.sessions[0].owedCount == 0)
-            #expect(script.engine.sessions[1].owedCount == 1)
+            #expect(script.engine.nodes.owedReleases(of: 0) == 0)
+            #expect(script.engine.nodes.owedReleases(of: 1) == 1)
         }
     }
 }
@@ -690,7 +692,7 @@ import Testing
 // MARK: - Scripts that a node does not know
 
 @Suite struct UnknownScriptTests {
-    private let unknown = Reply.error("NOSCRIPT No matching script. Please use EVAL.")
+    private let unknown = Answer.error("NOSCRIPT No matching script. Please use EVAL.")
 
     @Test("A node that does not know a script gets its source")
     func unknownScript() throws {
@@ -703,7 +705,7 @@ import Testing
             command.spelling = .source
             #expect(script.unanswered(0) == [command])
             #expect(script.news() == [])
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.released(lock)])
         }
     }
@@ -746,7 +748,7 @@ import Testing
             script.reply(0, unknown)
             #expect(script.unanswered(0).map(\.spelling) == [.source])
             script.advance(by: .milliseconds(150))
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
         }
     }
 

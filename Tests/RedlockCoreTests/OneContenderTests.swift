@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -12,13 +13,25 @@ import Testing
         for node in 0..<script.nodeCount { script.serve(node) }
     }
 
+    @Test("The release of a lost lease leaves its successor in front")
+    func lateRelease() {
+        play(nodes: 1) { script in
+            let lost = script.hold()
+            script.advance(by: .seconds(10))
+            _ = script.hold()
+            script.acquire(wait: .seconds(60))
+            script.release(lost)
+            #expect(script.unanswered(0).map(\.verb) == [.release()], "the third request stays in the queue")
+        }
+    }
+
     @Test("A request behind another one of its process asks no node")
     func queuedRequests() {
         play(nodes: 3) { script in
             _ = script.hold()
             for _ in 0..<100 { script.acquire(wait: .seconds(60)) }
             script.advance(by: .seconds(5))
-            for node in 0..<3 { #expect(script.operations(node) == [.acquire(milliseconds: 10_000)]) }
+            for node in 0..<3 { #expect(script.operations(node) == [.verb(.take(milliseconds: 10_000))]) }
             #expect(script.news() == [])
         }
     }
@@ -32,7 +45,8 @@ import Testing
             #expect(isGranted(first, script))
             script.release(first)
             for node in 0..<3 {
-                #expect(script.unanswered(node).map(\.operation) == [.release, .acquire(milliseconds: 10_000)])
+                #expect(
+                    script.unanswered(node).map(\.operation) == [.verb(.release()), .verb(.take(milliseconds: 10_000))])
                 #expect(script.unanswered(node)[0].token != script.unanswered(node)[1].token)
             }
             serveAll(script)
@@ -78,7 +92,7 @@ import Testing
     func noWait() {
         play(nodes: 3) { script in
             script.acquire()
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             _ = script.news()
             let lock = script.acquire(wait: .zero)
             var refusal = Refusal(
@@ -163,12 +177,14 @@ import Testing
             for _ in 0..<1_000 { script.acquire(wait: .seconds(60)) }
             for _ in 0..<20 {
                 if !script.unanswered(0).isEmpty {
-                    if script.unanswered(0)[0].isRelease { script.reply(0, .integer(0)) } else { script.refuse(0) }
+                    if script.unanswered(0)[0].isRelease { script.reply(0, .missing) } else { script.refuse(0) }
                 }
                 script.advance(by: .milliseconds(100))
             }
             #expect(script.told.contains { if case .refused(first, _) = $0 { true } else { false } })
-            #expect(script.operations(0).filter { $0 != .release }.count == 3, "at once, once more, at the deadline")
+            #expect(
+                script.operations(0).filter { $0 != .verb(.release()) }.count == 3,
+                "at once, once more, at the deadline")
         }
     }
 
@@ -178,19 +194,19 @@ import Testing
             let locks = (0...Limits.grantsInARow).map { _ in script.acquire(wait: .seconds(60)) }
             for (turn, lock) in locks.enumerated() {
                 if turn < Limits.grantsInARow {
-                    script.reply(0, .ok)
+                    script.reply(0, .granted)
                     #expect(isGranted(lock, script))
                     script.release(lock)
                     // Another client is subscribed.
-                    script.reply(0, .integer(2))
+                    script.reply(0, .released(subscribers: 1))
                 }
             }
-            #expect(script.operations(0).last == .release, "it is announced")
+            #expect(script.operations(0).last == .verb(.release()), "it is announced")
             script.advance(by: .milliseconds(1))
-            #expect(script.operations(0).last == .release)
+            #expect(script.operations(0).last == .verb(.release()))
             // If no other process takes the lock, it is this process's turn again.
             script.advance(by: .milliseconds(50))
-            #expect(script.operations(0).last == .contend(milliseconds: 10_000))
+            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000, .contended)))
             script.serve(0)
             #expect(isGranted(locks.last!, script))
         }
@@ -201,12 +217,12 @@ import Testing
         play(nodes: 1) { script in
             let locks = (0...2 * Limits.grantsInARow).map { _ in script.acquire(wait: .seconds(60)) }
             for (turn, lock) in locks.enumerated() {
-                script.reply(0, .ok)
+                script.reply(0, .granted)
                 #expect(isGranted(lock, script))
                 script.release(lock)
                 // Another client is subscribed at first; later there is none.
-                script.reply(0, .integer(turn < 2 ? 2 : 1))
-                #expect(script.engine.contentions.rivalled == (turn < 2 ? 1 : 0))
+                script.reply(0, .released(subscribers: turn < 2 ? 1 : 0))
+                #expect(script.engine.waiting.counts.rivalled == (turn < 2 ? 1 : 0))
             }
         }
     }
@@ -215,11 +231,11 @@ import Testing
     func forgottenRivals() {
         play(nodes: 1) { script in
             script.release(script.hold())
-            script.reply(0, .integer(2))
-            #expect(script.engine.contentions.rivalled == 1)
+            script.reply(0, .released(subscribers: 1))
+            #expect(script.engine.waiting.counts.rivalled == 1)
             script.advance(by: Limits.contentionLinger)
-            #expect(script.engine.contentions.count == 0)
-            #expect(script.engine.contentions.rivalled == 0)
+            #expect(script.engine.waiting.counts.all == 0)
+            #expect(script.engine.waiting.counts.rivalled == 0)
         }
     }
 
@@ -248,11 +264,11 @@ import Testing
                 script.cancel(locks[4_999 - index])
             }
             #expect(script.news().count == 10_000)
-            #expect(script.engine.locks.count == 0)
-            for node in 0..<3 { #expect(script.operations(node).count { $0 != .release } == 1) }
+            #expect(script.engine.requests.locks.count == 0)
+            for node in 0..<3 { #expect(script.operations(node).count { $0 != .verb(.release()) } == 1) }
             script.advance(by: Limits.contentionLinger)
-            #expect(script.engine.contentions.count == 0)
-            #expect(script.engine.contentions.watched.isEmpty)
+            #expect(script.engine.waiting.counts.all == 0)
+            #expect(script.engine.waiting.counts.watched == 0)
         }
     }
 
@@ -260,9 +276,9 @@ import Testing
     func noContention() {
         play(nodes: 3) { script in
             let lock = script.hold()
-            #expect(script.engine.contentions.count == 1)
+            #expect(script.engine.waiting.counts.all == 1)
             script.release(lock)
-            #expect(script.engine.contentions.count == 0)
+            #expect(script.engine.waiting.counts.all == 0)
         }
     }
 }
@@ -327,7 +343,7 @@ extension OneContenderTests {
         play(nodes: 1) { script in
             let first = script.acquire(wait: .seconds(60))
             let second = script.acquire(wait: .seconds(1))
-            script.reply(0, .null)
+            script.reply(0, .refused())
             while refusal(of: second, script) == nil {
                 script.advance(to: script.nextDeadline)
                 if !script.unanswered(0).isEmpty { script.refuse(0) }
@@ -344,7 +360,7 @@ extension OneContenderTests {
     func refusedByNodes() {
         play(nodes: 3) { script in
             let lock = script.acquire()
-            script.reply(0..<3, .null)
+            script.reply(0..<3, .refused())
             #expect(refusal(of: lock, script)?.reason == .heldByAnother)
             #expect(refusal(of: lock, script)?.ahead == nil)
             #expect(refusal(of: lock, script)?.changedHands == false)
@@ -357,15 +373,15 @@ extension OneContenderTests {
             let lost = script.hold(ttl: .seconds(10), maximumHold: .seconds(5))
             script.advance(by: .seconds(5))
             let lock = script.acquire()
-            script.reply(0, .null)
+            script.reply(0, .refused())
             #expect(refusal(of: lock, script)?.ahead == .lostHolder)
             script.release(lost)
-            script.reply(0, .integer(0))
-            script.reply(0, .integer(1))
+            script.reply(0, .missing)
+            script.reply(0, .granted)
             let later = script.acquire()
-            script.reply(0, .null)
+            script.reply(0, .refused())
             #expect(refusal(of: later, script)?.ahead == nil)
-            #expect(script.engine.contentions.count == 0)
+            #expect(script.engine.waiting.counts.all == 0)
         }
     }
 
@@ -374,9 +390,9 @@ extension OneContenderTests {
         play(nodes: 1) { script in
             let lost = script.hold(ttl: .seconds(10))
             script.advance(by: .seconds(20))
-            #expect(script.engine.contentions.count == 1)
+            #expect(script.engine.waiting.counts.all == 1)
             script.release(lost)
-            #expect(script.engine.contentions.count == 0)
+            #expect(script.engine.waiting.counts.all == 0)
         }
     }
 

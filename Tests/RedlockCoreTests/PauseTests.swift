@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -41,7 +42,7 @@ import Testing
             let caller = script.extend(lock)
             script.pause(for: .seconds(5))
             // A shell handles its sockets before its timer.
-            script.reply(0..<3, .integer(1))
+            script.reply(0..<3, .granted)
             script.timer()
             var refusal = ExtensionRefusal(reason: .expired, votes: .counts((.pending, 3)))
             refusal.pause = .milliseconds(4_900)
@@ -58,11 +59,11 @@ import Testing
             script.pause(for: .milliseconds(8_800))
             script.timer()
             // The extension is sent at once. One node answers, then the loss margin is reached.
-            script.reply(0, .error("READONLY"))
+            script.reply(0, .error("OOM"))
             script.advance(by: .milliseconds(98))
             #expect(loss(script)?.reason == .notExtended)
             #expect(loss(script)?.pause == .milliseconds(8_800) - .seconds(10) / 3)
-            #expect(loss(script)?.votes == [.error("READONLY"), .pending, .pending])
+            #expect(loss(script)?.votes == [.error("OOM"), .pending, .pending])
         }
     }
 
@@ -72,7 +73,7 @@ import Testing
             _ = script.hold(extendsItself: true)
             script.pause(for: .milliseconds(8_800))
             script.timer()
-            script.reply(0..<2, .integer(0))
+            script.reply(0..<2, .missing)
             #expect(loss(script)?.reason == .taken)
             #expect(loss(script)?.pause != nil)
             #expect(loss(script)?.votes == [.missing, .missing, .pending])
@@ -85,7 +86,7 @@ import Testing
             let lock = script.hold()
             script.extend(lock)
             script.pause(for: .seconds(5))
-            script.reply(0..<2, .integer(0))
+            script.reply(0..<2, .missing)
             #expect(loss(script)?.reason == .taken)
             #expect(loss(script)?.pause == nil)
             #expect(loss(script)?.votes == [.missing, .missing, .pending])
@@ -98,7 +99,7 @@ import Testing
             _ = script.hold(extendsItself: true)
             script.pause(for: .seconds(7))
             script.timer()
-            script.reply(0..<3, .integer(1))
+            script.reply(0..<3, .granted)
             for node in 0..<2 { script.disconnect(node) }
             while loss(script) == nil { script.advance(to: script.nextDeadline) }
             #expect(loss(script)?.pause == nil)
@@ -179,11 +180,11 @@ import Testing
     @Test("Only the latest pauses are kept")
     func keptPauses() {
         var pauses = Pauses()
-        pauses.noteCall(at: Instant(nanoseconds: 0))
+        pauses.detectPause(at: Instant(nanoseconds: 0))
         let length = Limits.shortestPause
         for turn in 1...Int64(Limits.keptPauses) + 3 {
             pauses.expectCall(at: Instant(nanoseconds: 0) + length * (2 * turn))
-            pauses.noteCall(at: Instant(nanoseconds: 0) + length * (2 * turn + 1))
+            pauses.detectPause(at: Instant(nanoseconds: 0) + length * (2 * turn + 1))
         }
         let sum = pauses.sum(since: Instant(nanoseconds: 0), atLeast: .zero)
         #expect(sum?.length == length * Int64(Limits.keptPauses))
@@ -192,11 +193,11 @@ import Testing
     @Test("An early call does not count as a pause")
     func earlyCall() {
         var pauses = Pauses()
-        pauses.noteCall(at: Instant(nanoseconds: 0))
+        pauses.detectPause(at: Instant(nanoseconds: 0))
         pauses.expectCall(at: Instant(nanoseconds: 0) + .seconds(10))
-        pauses.noteCall(at: Instant(nanoseconds: 0) + .seconds(9))
+        pauses.detectPause(at: Instant(nanoseconds: 0) + .seconds(9))
         pauses.expectCall(at: .distantFuture)
-        pauses.noteCall(at: Instant(nanoseconds: 0) + .seconds(3_600))
+        pauses.detectPause(at: Instant(nanoseconds: 0) + .seconds(3_600))
         #expect(pauses.isEmpty)
     }
 
@@ -205,7 +206,7 @@ import Testing
         play(nodes: 3) { script in
             script.acquire()
             script.pause(for: .seconds(12))
-            script.reply(0..<3, .ok)
+            script.reply(0..<3, .granted)
             #expect(refusal(script)?.reason == .expired)
             // The node timeout was due.
             #expect(refusal(script)?.pause == .milliseconds(11_900))
@@ -218,7 +219,7 @@ import Testing
         play(nodes: 3) { script in
             script.acquire(wait: .seconds(60))
             script.reply(0..<3, .error("LOADING"))
-            script.reply(0..<3, .integer(0))
+            script.reply(0..<3, .missing)
             script.pause(for: .seconds(20))
             script.timer()
             script.reply(0..<3, .error("LOADING"))
@@ -243,7 +244,7 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.hold()
             script.extend(lock)
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             script.pause(for: .seconds(3))
             script.timer()
             #expect(failedExtension(script)?.reason == .notExtended)
@@ -262,7 +263,7 @@ import Testing
             #expect(report.risk == .notExtended)
             #expect(report.pause == .seconds(7) - .seconds(10) / 3)
             #expect(report.votes == .counts((.pending, 3)))
-            script.reply(0..<3, .integer(1))
+            script.reply(0..<3, .granted)
             #expect(script.risks.count == 2)
         }
     }

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -7,8 +8,8 @@ import Testing
     private final class Watch {
         private var watch = ProgressWatch()
 
-        func noteTimer(at now: Instant, nextDeadline: Instant) -> Bool {
-            watch.noteTimer(at: now, nextDeadline: nextDeadline)
+        func countTimer(at now: Instant, nextDeadline: Instant) -> Bool {
+            watch.countTimer(at: now, nextDeadline: nextDeadline)
         }
         func wakeTime(for deadline: Instant) -> Instant { watch.wakeTime(for: deadline) }
     }
@@ -18,21 +19,21 @@ import Testing
     @Test("An engine that stays due is reported once")
     func reportedOnce() {
         let watch = Watch()
-        for _ in 1..<Limits.idleTimers { #expect(!watch.noteTimer(at: start, nextDeadline: start)) }
+        for _ in 1..<Limits.idleTimers { #expect(!watch.countTimer(at: start, nextDeadline: start)) }
         #expect(watch.wakeTime(for: start) == start, "so far it may be chance")
-        #expect(watch.noteTimer(at: start, nextDeadline: start))
-        for _ in 0..<100 { #expect(!watch.noteTimer(at: start, nextDeadline: start)) }
+        #expect(watch.countTimer(at: start, nextDeadline: start))
+        for _ in 0..<100 { #expect(!watch.countTimer(at: start, nextDeadline: start)) }
         // It makes progress, then stays due once more.
-        _ = watch.noteTimer(at: start, nextDeadline: start + .milliseconds(1))
-        for _ in 0..<100 { #expect(!watch.noteTimer(at: start, nextDeadline: start)) }
+        _ = watch.countTimer(at: start, nextDeadline: start + .milliseconds(1))
+        for _ in 0..<100 { #expect(!watch.countTimer(at: start, nextDeadline: start)) }
     }
 
     @Test("An engine that makes progress is not delayed")
     func progress() {
         let watch = Watch()
         for _ in 0..<10 * Limits.idleTimers {
-            for _ in 1..<Limits.idleTimers { #expect(!watch.noteTimer(at: start, nextDeadline: start)) }
-            #expect(!watch.noteTimer(at: start, nextDeadline: start + Nanoseconds(1)))
+            for _ in 1..<Limits.idleTimers { #expect(!watch.countTimer(at: start, nextDeadline: start)) }
+            #expect(!watch.countTimer(at: start, nextDeadline: start + Nanoseconds(1)))
             #expect(watch.wakeTime(for: start) == start)
         }
     }
@@ -40,15 +41,15 @@ import Testing
     @Test("The pause for an engine that stays due doubles up to 10 ms")
     func backOff() {
         let watch = Watch()
-        for _ in 1..<Limits.idleTimers { _ = watch.noteTimer(at: start, nextDeadline: start) }
+        for _ in 1..<Limits.idleTimers { _ = watch.countTimer(at: start, nextDeadline: start) }
         var now = start
         for milliseconds: Int64 in [1, 2, 4, 8, 10, 10, 10] {
-            _ = watch.noteTimer(at: now, nextDeadline: start)
+            _ = watch.countTimer(at: now, nextDeadline: start)
             #expect(watch.wakeTime(for: start) == now + .milliseconds(milliseconds))
             #expect(watch.wakeTime(for: now + .seconds(1)) == now + .seconds(1), "a later deadline is kept")
             now = watch.wakeTime(for: start)
         }
-        _ = watch.noteTimer(at: now, nextDeadline: now + .seconds(1))
+        _ = watch.countTimer(at: now, nextDeadline: now + .seconds(1))
         #expect(watch.wakeTime(for: now) == now, "the engine gets on again")
     }
 
@@ -59,10 +60,10 @@ import Testing
             script.mayStayDue = true
             let begin = script.now
             script.acquire("stale", extendsItself: true)
-            for node in 0..<3 { script.reply(node, .ok) }
+            for node in 0..<3 { script.reply(node, .granted) }
             script.pause(for: .seconds(2))
             script.acquire("other", extendsItself: true)
-            for node in 0..<3 { script.reply(node, .ok) }
+            for node in 0..<3 { script.reply(node, .granted) }
             // The first extension of the stale lease fails, which puts its holder at risk.
             script.pause(until: begin + .milliseconds(3_334))
             script.timer()
@@ -104,7 +105,7 @@ extension Script {
         (0..<nodeCount).reduce(0) { count, node in
             count
                 + sent(node).count {
-                    guard case .extend = $0.operation else { return false }
+                    guard case .verb(.extend) = $0.operation else { return false }
                     return $0.key == [UInt8](key.utf8)
                 }
         }

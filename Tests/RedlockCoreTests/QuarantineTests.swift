@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -37,13 +38,13 @@ struct QuarantineTests {
     /// Requests a lock, and returns why node 0 has no vote; nil if node 0 was asked.
     static func refusal(_ script: Script) -> Quarantine? {
         _ = script.news()
-        func asked() -> Int { script.operations(0).count { $0 != .look } }
+        func asked() -> Int { script.operations(0).count { $0 != .ask(.identity) } }
         let before = asked()
         let lock = script.acquire()
         // While it loads, the server cannot say which server it is.
-        while script.unanswered(0).first?.operation == .look { script.reply(0, .text("LOADING")) }
+        while script.unanswered(0).first?.operation == .ask(.identity) { script.reply(0, .failed(.other, "LOADING")) }
         if asked() > before {
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             script.release(lock)
             script.serve(0)
             _ = script.news()
@@ -156,7 +157,7 @@ struct QuarantineTests {
             script.connected(0, Self.facts("a", up: .seconds(5_000), .everyWrite))
             script.advance(by: .seconds(100))
             script.acquire(ttl: .seconds(10))
-            script.reply(0, .null)
+            script.reply(0, .refused())
             // Its uptime shows that it was already running while the other server answered.
             Self.reconnect(script, Self.facts("b", up: .seconds(50), .everyWrite))
             #expect(Self.refusal(script)?.reason == .replaced)
@@ -293,10 +294,10 @@ struct QuarantineTests {
             let lock = script.acquire()
             script.connected(2, Self.facts("c", up: .seconds(1)))
             #expect(script.sent(2).isEmpty)
-            script.reply([0, 1], .ok)
+            script.reply([0, 1], .granted)
             #expect(script.news().count == 1)
             script.release(lock)
-            #expect(script.operations(2) == [.release])
+            #expect(script.operations(2) == [.verb(.release())])
             for node in 0..<3 { script.serve(node) }
         }
     }
@@ -307,9 +308,9 @@ struct QuarantineTests {
             let lock = Self.hold(script)
             Self.replace(2, script)
             script.extend(lock)
-            #expect(script.operations(2).last == .extend(milliseconds: 10_000))
-            script.reply(2, .integer(1))
-            script.reply(0, .integer(1))
+            #expect(script.operations(2).last == .verb(.extend(milliseconds: 10_000)))
+            script.reply(2, .granted)
+            script.reply(0, .granted)
             #expect(script.news() == [])
             script.reply(1, .error("LOADING"))
             guard case .notExtended(_, let refusal, _)? = script.news().first else {
@@ -317,7 +318,7 @@ struct QuarantineTests {
             }
             guard case .failed(.quarantined) = refusal.votes[2] else { return script.complain("no quarantine") }
             script.release(lock)
-            #expect(script.operations(2).last == .release)
+            #expect(script.operations(2).last == .verb(.release()))
             for node in 0..<3 { script.serve(node) }
         }
     }
@@ -339,7 +340,7 @@ struct QuarantineTests {
             script.reply(1, .error("LOADING"))
             script.advance(by: .milliseconds(2_500))
             #expect(script.engine.quarantine(of: 2, at: script.now) == nil)
-            script.reply([0, 2], .integer(1))
+            script.reply([0, 2], .granted)
             guard case .extended? = script.news().first else { return script.complain("not extended") }
             Self.letGo(lock, script)
         }
@@ -351,7 +352,7 @@ struct QuarantineTests {
             let lock = Self.hold(script)
             for node in [1, 2] { Self.replace(node, script) }
             script.extend(lock)
-            script.reply([1, 2], .integer(0))
+            script.reply([1, 2], .missing)
             guard case .lost(_, let loss)? = script.news().dropLast().last else { return script.complain("not lost") }
             #expect(loss.reason == .taken)
             #expect(loss.votes[1...] == [.missing, .missing])
@@ -367,10 +368,10 @@ struct QuarantineTests {
             script.advance(by: .milliseconds(20))
             script.extend(lock)
             script.connected(2, Self.facts("new", up: .seconds(1)))
-            #expect(script.operations(2).last == .extend(milliseconds: 10_000))
-            script.reply([2, 0], .integer(1))
+            #expect(script.operations(2).last == .verb(.extend(milliseconds: 10_000)))
+            script.reply([2, 0], .granted)
             #expect(script.news() == [])
-            script.reply(1, .integer(1))
+            script.reply(1, .granted)
             #expect(script.news().count == 1)
             Self.letGo(lock, script)
         }

@@ -65,34 +65,34 @@ import Testing
         var queue = DeadlineQueue()
         var model: [Int: Instant] = [:]
         for _ in 0..<5_000 {
-            let slot = Int.random(in: 0..<50, using: &generator)
+            let place = Int.random(in: 0..<50, using: &generator)
             // Only a few different instants, so that some are equal.
             let deadline =
                 Int.random(in: 0..<4, using: &generator) == 0
                 ? Instant.distantFuture : Instant(nanoseconds: Int64.random(in: -20...20, using: &generator))
-            queue.set(slot, to: deadline)
-            model[slot] = deadline == .distantFuture ? nil : deadline
+            queue.set(place, to: deadline)
+            model[place] = deadline == .distantFuture ? nil : deadline
             let first = model.min { ($0.value, $0.key) < ($1.value, $1.key) }
             #expect(queue.first?.deadline == first?.value)
-            #expect(queue.first?.slot == first?.key)
+            #expect(queue.first?.place == first?.key)
         }
     }
 
-    @Test("Entries are ordered by deadline, then by slot")
+    @Test("Entries are ordered by deadline, then by place")
     func deadlineOrder() {
         var generator = SplitMix64(seed: 6)
         var queue = DeadlineQueue()
         var expected: [(Int64, Int)] = []
-        for slot in (0..<500).shuffled(using: &generator) {
+        for place in (0..<500).shuffled(using: &generator) {
             let deadline = Int64.random(in: 0..<50, using: &generator)
-            queue.set(slot, to: Instant(nanoseconds: deadline))
-            expected.append((deadline, slot))
+            queue.set(place, to: Instant(nanoseconds: deadline))
+            expected.append((deadline, place))
         }
         expected.sort { $0 < $1 }
-        for (deadline, slot) in expected {
+        for (deadline, place) in expected {
             #expect(queue.first?.deadline == Instant(nanoseconds: deadline))
-            #expect(queue.first?.slot == slot)
-            queue.set(slot, to: .distantFuture)
+            #expect(queue.first?.place == place)
+            queue.set(place, to: .distantFuture)
         }
         #expect(queue.first == nil)
     }
@@ -104,6 +104,6 @@ import Testing
         #expect(queue.first == nil)
         queue.set(3, to: Instant(nanoseconds: 1))
         queue.set(100, to: .distantFuture)
-        #expect(queue.first?.slot == 3)
+        #expect(queue.first?.place == 3)
     }
 }

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -9,9 +10,9 @@ import Testing
         play(nodes: nodes) { script in
             let lock = script.hold()
             script.release(lock)
-            script.reply(0..<quorum - 1, .integer(1))
+            script.reply(0..<quorum - 1, .granted)
             #expect(script.news() == [])
-            script.reply(quorum - 1, .integer(1))
+            script.reply(quorum - 1, .granted)
             #expect(script.news() == [.released(lock)])
         }
     }
@@ -21,7 +22,7 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.hold()
             script.release(lock)
-            script.reply(0...1, .integer(0))
+            script.reply(0...1, .missing)
             #expect(script.news() == [.released(lock)])
         }
     }
@@ -30,12 +31,12 @@ import Testing
     func allNodes() {
         play(nodes: 5) { script in
             let lock = script.acquire()
-            script.reply(0...2, .ok)
-            script.reply(3, .null)
+            script.reply(0...2, .granted)
+            script.reply(3, .refused())
             let token = script.sent(0)[0].token
             script.release(lock)
             for node in 0..<5 {
-                #expect(script.operations(node).last == .release)
+                #expect(script.operations(node).last == .verb(.release()))
                 #expect(script.sent(node).last?.token == token)
             }
         }
@@ -49,7 +50,7 @@ import Testing
             script.disconnect(1)
             script.release(lock)
             #expect(script.news() == [])
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             #expect(script.news() == [.released(lock)])
         }
     }
@@ -59,7 +60,7 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.hold()
             script.release(lock)
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             script.advance(by: .milliseconds(100) - Nanoseconds(1))
             #expect(script.news() == [])
             script.advance(by: Nanoseconds(1))
@@ -74,7 +75,7 @@ import Testing
             for node in 0..<3 { script.disconnect(node) }
             script.release(lock)
             #expect(script.news() == [.released(lock)])
-            for node in 0..<3 { #expect(script.engine.sessions[node].owedCount == 1) }
+            for node in 0..<3 { #expect(script.engine.nodes.owedReleases(of: node) == 1) }
         }
     }
 
@@ -94,7 +95,7 @@ import Testing
             let lock = script.hold()
             script.release(lock)
             script.reply(0, .error("BUSY"))
-            script.reply(1, .integer(1))
+            script.reply(1, .granted)
             #expect(script.news() == [])
             script.reply(2, .error("BUSY"))
             #expect(script.news() == [.released(lock)])
@@ -107,8 +108,8 @@ import Testing
             let lock = script.hold()
             script.release(lock)
             script.release(lock)
-            #expect(script.operations(0) == [.acquire(milliseconds: 10_000), .release])
-            script.reply(0, .integer(1))
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
+            script.reply(0, .granted)
             #expect(script.news() == [.released(lock)])
             script.release(lock)
             #expect(script.news() == [])
@@ -124,7 +125,7 @@ import Testing
             script.timer()
             _ = script.news()
             script.release(lock)
-            script.reply(0, .integer(0))
+            script.reply(0, .missing)
             #expect(script.news() == [.released(lock)])
         }
     }
@@ -150,16 +151,16 @@ import Testing
         play(nodes: 1) { script in
             let first = script.hold()
             script.release(first)
-            script.reply(0, .integer(1))
-            #expect(script.engine.locks.count == 0)
+            script.reply(0, .granted)
+            #expect(script.engine.requests.locks.count == 0)
             let second = script.hold()
-            #expect(first.slot == second.slot)
+            #expect(first.place == second.place)
             #expect(first != second)
             _ = script.news()
             // Calls for the first lock do not affect the second.
             script.release(first)
             script.cancel(first)
-            #expect(script.operations(0).last == .acquire(milliseconds: 10_000))
+            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000)))
         }
     }
 }

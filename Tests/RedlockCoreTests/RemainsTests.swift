@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -8,7 +9,7 @@ import Testing
 
     private func hold(_ script: Script, _ mode: Mode = .once, atLeast: Nanoseconds? = nil) -> LockID {
         let lock = script.acquire(mode: mode, minimumHold: atLeast)
-        script.reply(0..<script.nodeCount, .ok)
+        script.reply(0..<script.nodeCount, .granted)
         _ = script.news()
         return lock
     }
@@ -22,7 +23,9 @@ import Testing
         play { script in
             script.finish(hold(script), end, remembered: Self.hour)
             #expect(
-                script.operations(0).last == (end == .succeeded ? .leave(.marker, milliseconds: 3_600_000) : .release))
+                script.operations(0).last
+                    == (end == .succeeded
+                        ? .verb(.release(leaving: .marker(milliseconds: 3_600_000))) : .verb(.release())))
         }
     }
 
@@ -32,27 +35,31 @@ import Testing
             let lock = hold(script, .exclusive, atLeast: Self.hour)
             if begins { script.beginWork(lock) }
             script.release(lock)
-            #expect(script.operations(0).last == (begins ? .leave(.lock, milliseconds: 3_600_000) : .release))
+            #expect(
+                script.operations(0).last
+                    == (begins ? .verb(.release(leaving: .lock(milliseconds: 3_600_000))) : .verb(.release())))
         }
     }
 
     @Test(
         "Nodes that fail are asked again, and keep the lock until they take the marker",
-        arguments: [Remains.marker, .lock])
+        arguments: [Remains.marker(milliseconds: 0), .lock(milliseconds: 0)])
     func repeated(remains: Remains) {
         play { script in
             let lock = hold(script, atLeast: Self.hour)
             script.beginWork(lock)
-            script.finish(lock, remains == .marker ? .succeeded : .failed, remembered: Self.hour)
-            script.reply(0, .integer(1))
+            script.finish(lock, remains.isMarker ? .succeeded : .failed, remembered: Self.hour)
+            script.reply(0, .granted)
             script.reply(1, .error("OOM"))
-            script.reply(2, .integer(-1))
+            script.reply(2, .refused())
             script.advance(by: .milliseconds(100))
             let again: [Command.Operation] =
-                (remains == .marker ? [.extend(milliseconds: 9_900)] : []) + [.leave(remains, milliseconds: 3_599_900)]
+                (remains.isMarker ? [.verb(.extend(milliseconds: 9_900))] : []) + [
+                    .verb(.release(leaving: remains.lasting(3_599_900)))
+                ]
             #expect((0..<3).map { script.unanswered($0).map(\.operation) } == [[], again, again])
             #expect(script.news() == [])
-            for _ in again { script.reply(1, .integer(1)) }
+            for _ in again { script.reply(1, .granted) }
             #expect(script.news() == [.released(lock)] && script.remembered == [true])
         }
     }
@@ -67,7 +74,7 @@ import Testing
             #expect(script.news() == [])
             script.advance(by: .milliseconds(1))
             #expect(script.news() == [.released(lock)] && script.remembered == [false])
-            #expect(script.engine.sessions.map(\.owedCount) == [1, 1, 1])
+            #expect((0..<3).map(script.engine.nodes.owedReleases) == [1, 1, 1])
         }
     }
 
@@ -77,23 +84,25 @@ import Testing
     func notExtended(isLost: Bool) {
         play { script in
             let lock = script.acquire(maximumHold: .seconds(5), mode: .once)
-            script.reply(0..<3, .ok)
+            script.reply(0..<3, .granted)
             if isLost { script.shutdown() }
             script.finish(lock, .succeeded, remembered: Self.hour)
             script.reply(0..<3, .error("OOM"))
             script.advance(by: .milliseconds(100))
             #expect(
                 script.unanswered(0).filter(\.isExtension).map(\.operation)
-                    == (isLost ? [] : [.extend(milliseconds: 4_900)]))
+                    == (isLost ? [] : [.verb(.extend(milliseconds: 4_900))]))
             script.advance(by: .seconds(10))
         }
     }
 
     @Test("What a release leaves does not last longer because it is late, and is not missed when it is over")
     func late() {
-        let command = Command(.leave(.lock, milliseconds: 1_500), key: [1], token: Token(number: 1))
+        let command = Command(.verb(.release(leaving: .lock(milliseconds: 1_500))), key: [1], token: Token(number: 1))
         #expect(
-            [1, 2].map { command.delayed(by: .seconds($0)).operation } == [.leave(.lock, milliseconds: 500), .release])
+            [1, 2].map { command.delayed(by: .seconds($0)).operation } == [
+                .verb(.release(leaving: .lock(milliseconds: 500))), .verb(.release()),
+            ])
         play { script in
             let lock = hold(script, .exclusive, atLeast: .seconds(1))
             script.beginWork(lock)
@@ -107,20 +116,20 @@ import Testing
     func taken() {
         play { script in
             script.finish(hold(script), .succeeded, remembered: Self.hour)
-            script.reply(0..<3, .integer(-1))
+            script.reply(0..<3, .refused())
             #expect(script.remembered == [false])
         }
     }
 
     @Test(
         "One node cannot end a request",
-        arguments: [Mode.once, .shared, .permit(slot: 0, of: 2)],
-        [Reply.pair(Reply.done, 9), .error("PERMITS it has 7")])
-    func oneObjection(mode: Mode, reply: Reply) {
+        arguments: [Mode.once, .shared, .permit(0, of: 2)],
+        [Answer.refused(.done, milliseconds: 9), .error("PERMITS it has 7")])
+    func oneObjection(mode: Mode, reply: Answer) {
         play { script in
             let lock = script.acquire(mode: mode)
             script.reply(0, reply)
-            script.reply(1...2, .ok)
+            script.reply(1...2, .granted)
             #expect(script.isGranted(lock))
         }
     }
@@ -130,12 +139,12 @@ import Testing
         play(nodes: 5) { script in
             script.disconnect(0)
             script.acquire(mode: .once)
-            script.reply(1, .pair(Reply.done, .max))
-            script.reply(2, .pair(Reply.done, 5_000))
+            script.reply(1, .refused(.done, milliseconds: .max))
+            script.reply(2, .refused(.done, milliseconds: 5_000))
             #expect(script.news() == [], "the quorum is out of reach, but the reason is not known")
-            script.reply(3, .pair(Reply.done, 6_000))
+            script.reply(3, .refused(.done, milliseconds: 6_000))
             #expect(refusal(script) == .alreadyDone)
-            #expect(script.operations(4).last == .leave(.marker, milliseconds: 367 * 86_400_000))
+            #expect(script.operations(4).last == .verb(.release(leaving: .marker(milliseconds: 367 * 86_400_000))))
         }
     }
 
@@ -144,10 +153,10 @@ import Testing
         play { script in
             script.disconnect(0)
             script.acquire(mode: .once)
-            script.reply(1, .pair(Reply.done, 5_000))
-            script.reply(2, .ok)
+            script.reply(1, .refused(.done, milliseconds: 5_000))
+            script.reply(2, .granted)
             #expect(refusal(script) == .alreadyDone)
-            #expect(script.operations(2).last == .release)
+            #expect(script.operations(2).last == .verb(.release()))
         }
     }
 
@@ -155,15 +164,15 @@ import Testing
     func outage() {
         play { script in
             script.acquire(mode: .once)
-            script.reply(0, .pair(Reply.done, 5_000))
+            script.reply(0, .refused(.done, milliseconds: 5_000))
             script.reply(1, .error("BUSY"))
-            script.reply(2, .ok)
+            script.reply(2, .granted)
             #expect(refusal(script) == .unavailable)
         }
         play(connected: false) { script in
             script.connected(0)
             script.acquire(mode: .once)
-            script.reply(0, .pair(Reply.done, 5_000))
+            script.reply(0, .refused(.done, milliseconds: 5_000))
             script.disconnect(1)
             script.disconnect(2)
             #expect(refusal(script) == .unavailable)
@@ -173,9 +182,9 @@ import Testing
     @Test("The number of permits in an error is that of most nodes")
     func otherPermits() {
         play { script in
-            script.acquire(mode: .permit(slot: 0, of: 3))
-            script.reply(0, .error("PERMITS 77"))
-            script.reply(1...2, .error("PERMITS 2"))
+            script.acquire(mode: .permit(0, of: 3))
+            script.reply(0, .refused(.otherPermits(77)))
+            script.reply(1...2, .refused(.otherPermits(2)))
             #expect(refusal(script) == .otherPermits(2))
         }
     }
@@ -227,12 +236,12 @@ import Testing
     @Test("A node cannot offer a permit that does not exist")
     func permitBeyond() {
         play { script in
-            script.acquire(wait: .seconds(1), mode: .permit(slot: 0, of: 2))
-            script.reply(0, .list([.integer(5), .text("001")]))
-            script.reply(1...2, .list([.integer(5), .text("00")]))
-            script.reply(0...2, .integer(0))
+            script.acquire(wait: .seconds(1), mode: .permit(0, of: 2))
+            script.reply(0, .refused(.permitTaken(free: [false, false, true]), milliseconds: 5))
+            script.reply(1...2, .refused(.permitTaken(free: [false, false, true]), milliseconds: 5))
+            script.reply(0...2, .missing)
             script.advance(by: .seconds(1))
-            #expect(script.sent(1).count > 2 && !script.sent(1).contains { $0.mode == .permit(slot: 2, of: 2) })
+            #expect(script.sent(1).count > 2 && !script.sent(1).contains { $0.mode == .permit(2, of: 2) })
         }
     }
 }

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -8,14 +9,16 @@ import Testing
         for node in 0..<4 { script.connected(node) }
         script.disconnect(4, "refused")
         let lock = script.acquire(extendsItself: extendsItself)
-        script.reply(0..<4, .ok)
+        script.reply(0..<4, .granted)
         script.advance(by: .milliseconds(20))
         _ = script.news()
         return lock
     }
 
     private func repairs(_ script: Script, _ node: Int) -> [Int64] {
-        script.sent(node).compactMap { if case .repair(let milliseconds) = $0.operation { milliseconds } else { nil } }
+        script.sent(node).compactMap {
+            if case .verb(.repair(let milliseconds)) = $0.operation { milliseconds } else { nil }
+        }
     }
 
     @Test("A node that comes back gets the key for the remaining time")
@@ -32,7 +35,7 @@ import Testing
             #expect(script.sent(4)[0].spelling == .source)
             let left = repairs(script, 4)[0]
             #expect((9_000...9_750).contains(left), "the ttl, less the fortieth to twentieth that has passed")
-            script.reply(4, .integer(1))
+            script.reply(4, .granted)
             script.advance(by: .seconds(8))
             #expect(script.sent(4).count == 1, "once is enough")
             _ = lock
@@ -61,7 +64,7 @@ import Testing
         play(nodes: 5) { script in
             _ = script.hold()
             script.advance(by: .seconds(8))
-            for node in 0..<5 { #expect(script.operations(node) == [.acquire(milliseconds: 10_000)]) }
+            for node in 0..<5 { #expect(script.operations(node) == [.verb(.take(milliseconds: 10_000))]) }
             #expect(script.risks == [])
         }
     }
@@ -70,9 +73,9 @@ import Testing
     func lateGrant() {
         play(nodes: 5) { script in
             _ = script.acquire()
-            script.reply(0..<3, .ok)
+            script.reply(0..<3, .granted)
             script.advance(by: .milliseconds(90))
-            script.reply(3..<5, .ok)
+            script.reply(3..<5, .granted)
             script.advance(by: .seconds(8))
             for node in 0..<5 { #expect(script.operations(node).count == 1) }
         }
@@ -83,11 +86,11 @@ import Testing
         play(nodes: 5) { script in
             let start = script.now
             _ = script.acquire(ttl: .seconds(100))
-            script.reply(0..<4, .ok)
-            script.reply(4, .null)
+            script.reply(0..<4, .granted)
+            script.reply(4, .refused())
             while script.now < start + .seconds(90) {
                 script.advance(to: min(script.nextDeadline, start + .seconds(90)))
-                if !script.unanswered(4).isEmpty { script.reply(4, .integer(-1)) }
+                if !script.unanswered(4).isEmpty { script.reply(4, .refused()) }
             }
             let repairs = repairs(script, 4)
             #expect((5...Limits.repairsPerRound).contains(repairs.count))
@@ -101,9 +104,9 @@ import Testing
             let start = script.now
             // The keys live for a long time, and the pauses follow from the ttl of the request.
             let lock = script.acquire(ttl: .seconds(1))
-            script.reply(0..<3, .ok)
+            script.reply(0..<3, .granted)
             script.extend(lock, ttl: .seconds(1_000))
-            script.reply(0..<2, .integer(1))
+            script.reply(0..<2, .granted)
             script.reply(2, .error("LOADING"))
             while script.now < start + .seconds(900) {
                 script.advance(to: min(script.nextDeadline, start + .seconds(900)))
@@ -120,16 +123,16 @@ import Testing
             script.advance(by: .seconds(2))
             let start = script.now
             script.extend(lock)
-            script.reply(0..<2, .integer(0))
-            script.reply(2..<4, .integer(1))
+            script.reply(0..<2, .missing)
+            script.reply(2..<4, .granted)
             script.advance(by: .milliseconds(50))
             #expect(repairs(script, 0) == [], "not before it is won")
-            script.reply(4, .integer(1))
+            script.reply(4, .granted)
             #expect(script.news().count == 1)
             script.advance(by: .seconds(1))
             for node in 0..<2 {
                 #expect(repairs(script, node).count == 1)
-                script.reply(node, .integer(1))
+                script.reply(node, .granted)
             }
             let left = repairs(script, 0)[0]
             #expect(script.now + .milliseconds(left) >= start + .seconds(9), "counted from the extension")
@@ -145,10 +148,10 @@ import Testing
             // The engine dials, and the extension waits for the connection.
             while script.connection(2) == nil { script.advance(to: script.nextDeadline) }
             script.extend(lock)
-            script.reply(0..<2, .integer(1))
+            script.reply(0..<2, .granted)
             script.connected(2)
-            #expect(script.unanswered(2).map(\.operation) == [.extend(milliseconds: 10_000)])
-            script.reply(2, .integer(0))
+            #expect(script.unanswered(2).map(\.operation) == [.verb(.extend(milliseconds: 10_000))])
+            script.reply(2, .missing)
             script.advance(by: .seconds(1))
             #expect(repairs(script, 2).count == 1)
         }
@@ -158,11 +161,11 @@ import Testing
     func failedExtension() {
         play(nodes: 5, { $0.nodeTimeout = .seconds(5) }) { script in
             let lock = script.acquire(ttl: .seconds(100))
-            script.reply(0..<3, .ok)
-            script.reply(3..<5, .null)
+            script.reply(0..<3, .granted)
+            script.reply(3..<5, .refused())
             script.extend(lock, ttl: .seconds(100))
-            script.reply(3..<5, .integer(0))
-            script.reply(0, .integer(1))
+            script.reply(3..<5, .missing)
+            script.reply(0, .granted)
             // Two nodes are silent. The extension stays undecided until they time out, and then fails.
             script.advance(by: .seconds(80))
             for node in 0..<5 { #expect(repairs(script, node) == []) }
@@ -174,17 +177,17 @@ import Testing
     func noVote() {
         play(nodes: 5) { script in
             let lock = script.acquire()
-            script.reply(0..<3, .ok)
-            script.reply(3..<5, .null)
+            script.reply(0..<3, .granted)
+            script.reply(3..<5, .refused())
             while script.unanswered(3).isEmpty { script.advance(to: script.nextDeadline) }
             // The repair is in flight when the extension begins.
             let caller = script.extend(lock)
-            script.reply(0, .integer(1))
-            script.reply(3..<5, .integer(1))
+            script.reply(0, .granted)
+            script.reply(3..<5, .granted)
             #expect(!script.told.contains { if case .extended = $0 { true } else { false } })
             script.reply(1..<3, .error("READONLY"))
             // The answers to the extension itself count: these nodes have the key, and extended it.
-            script.reply(3..<5, .integer(1))
+            script.reply(3..<5, .granted)
             #expect(script.told.contains { if case .extended(lock, _, [caller]) = $0 { true } else { false } })
         }
     }
@@ -193,13 +196,13 @@ import Testing
     func spareNode() {
         play(nodes: 5) { script in
             let lock = script.acquire()
-            script.reply(0..<3, .ok)
-            script.reply(3..<5, .null)
+            script.reply(0..<3, .granted)
+            script.reply(3..<5, .refused())
             script.advance(by: .seconds(1))
-            script.reply(3..<5, .integer(1))
+            script.reply(3..<5, .granted)
             for node in 0..<2 { script.disconnect(node) }
             let caller = script.extend(lock)
-            script.reply(2..<5, .integer(1))
+            script.reply(2..<5, .granted)
             #expect(script.told.contains { if case .extended(lock, _, [caller]) = $0 { true } else { false } })
         }
     }
@@ -216,7 +219,7 @@ extension RepairTests {
             script.advance(by: .seconds(1))
             // The repair is in flight, and the release follows on the same connection.
             script.release(lock)
-            #expect(script.operations(4).last == .release)
+            #expect(script.operations(4).last == .verb(.release()))
             #expect(repairs(script, 4).count == 1)
         }
     }
@@ -229,10 +232,10 @@ extension RepairTests {
             script.advance(by: .seconds(1))
             script.disconnect(4)
             script.release(lock)
-            script.reply(0..<4, .integer(1))
+            script.reply(0..<4, .granted)
             script.advance(by: .seconds(1))
             script.connected(4)
-            #expect(script.unanswered(4).map(\.operation) == [.release])
+            #expect(script.unanswered(4).map(\.operation) == [.verb(.release())])
         }
     }
 
@@ -240,11 +243,11 @@ extension RepairTests {
     func afterRelease() {
         play(nodes: 5) { script in
             let lock = script.acquire()
-            script.reply(0..<3, .ok)
-            script.reply(3..<5, .null)
+            script.reply(0..<3, .granted)
+            script.reply(3..<5, .refused())
             script.release(lock)
             script.advance(by: .milliseconds(90))
-            script.reply(0..<5, .integer(0))
+            script.reply(0..<5, .missing)
             script.advance(by: .seconds(20))
             for node in 0..<5 { #expect(repairs(script, node) == []) }
         }
@@ -254,8 +257,8 @@ extension RepairTests {
     func afterLoss() {
         play(nodes: 3) { script in
             let lock = script.acquire()
-            script.reply(0..<2, .ok)
-            script.reply(2, .null)
+            script.reply(0..<2, .granted)
+            script.reply(2, .refused())
             script.pause(for: .milliseconds(8_898))
             script.timer()
             #expect(script.told.contains { if case .lost(lock, _) = $0 { true } else { false } })
@@ -272,8 +275,8 @@ extension RepairTests {
         }
         play(nodes: 3, patiently) { script in
             _ = script.acquire(ttl: .seconds(100))
-            script.reply(0..<2, .ok)
-            script.reply(2, .null)
+            script.reply(0..<2, .granted)
+            script.reply(2, .refused())
             for number in 0..<Limits.commandsBeforeRepairs {
                 script.cancel(script.acquire("other \(number)", ttl: .seconds(200)))
             }

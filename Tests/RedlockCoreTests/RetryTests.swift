@@ -64,12 +64,12 @@ import Testing
         try play(nodes: 3) { script in
             let lock = script.acquire(wait: .seconds(10))
             script.refuse(0...1)
-            script.reply(2, .ok)
-            for node in 0..<3 { script.reply(node, .integer(node == 2 ? 1 : 0)) }
+            script.reply(2, .granted)
+            for node in 0..<3 { script.reply(node, node == 2 ? .granted : .missing) }
             script.advance(to: try retry(script))
             let start = script.now
             script.advance(by: .milliseconds(1))
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             let grant = Grant(
                 validUntil: start + .milliseconds(9_898), attempts: 2, votes: [.granted, .granted, .pending])
             #expect(script.news() == [.granted(lock, grant)])
@@ -82,7 +82,7 @@ import Testing
             script.acquire(wait: .seconds(60))
             for _ in 1...5 {
                 script.refuse(0)
-                script.reply(0, .integer(0))
+                script.reply(0, .missing)
                 script.advance(to: try retry(script))
             }
             let tokens = script.sent(0).filter { !$0.isRelease }.map(\.token)
@@ -101,15 +101,15 @@ import Testing
         } script: { script in
             let lock = script.acquire(wait: .seconds(10))
             script.refuse(0...1)
-            script.reply(0...1, .integer(0))
+            script.reply(0...1, .missing)
             script.advance(by: .milliseconds(10))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             // Node 2 is slow: it grants the first attempt now, then releases it, then grants the second.
-            script.reply(2, .ok)
+            script.reply(2, .granted)
             #expect(script.news() == [])
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             #expect(script.news() == [])
-            script.reply(2, .ok)
+            script.reply(2, .granted)
             guard case .granted(lock, _) = script.news().last else {
                 Issue.record("not granted")
                 return
@@ -127,7 +127,7 @@ import Testing
             var starts = [script.now]
             while script.news().isEmpty {
                 script.refuse(0)
-                script.reply(0, .integer(0))
+                script.reply(0, .missing)
                 guard let again = announced(script) else { break }
                 script.advance(to: again)
                 starts.append(script.now)
@@ -166,7 +166,7 @@ import Testing
             let lock = script.acquire(wait: .seconds(3_600), attempts: 3)
             for _ in 1...2 {
                 script.refuse(0)
-                script.reply(0, .integer(0))
+                script.reply(0, .missing)
                 #expect(script.news() == [])
                 script.advance(to: try retry(script))
             }
@@ -181,7 +181,7 @@ import Testing
         try play(nodes: 1) { script in
             let lock = script.acquire(ttl: .milliseconds(50), wait: .seconds(1))
             script.advance(by: .milliseconds(48))
-            #expect(script.operations(0) == [.acquire(milliseconds: 50), .release])
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 50)), .verb(.release())])
             script.serve(0)
             script.advance(to: try retry(script))
             script.serve(0)
@@ -202,7 +202,7 @@ import Testing
             script.advance(by: .milliseconds(10))
             for node in 0..<3 { script.connected(node) }
             script.advance(by: .milliseconds(190))
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             guard case .granted(lock, _) = script.news().last else {
                 Issue.record("not granted")
                 return
@@ -215,9 +215,9 @@ import Testing
         play(nodes: 1) { script in
             let lock = script.acquire(wait: .forever)
             script.refuse(0)
-            script.reply(0, .integer(0))
+            script.reply(0, .missing)
             script.advance(by: .milliseconds(200))
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             guard case .granted(lock, _) = script.news().last else {
                 Issue.record("not granted")
                 return

@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -15,15 +16,15 @@ import Testing
         play(nodes: 5) { script in
             let start = script.now
             let lock = script.acquire()
-            script.reply(0..<3, .ok)
+            script.reply(0..<3, .granted)
             script.reply(3, .error("LOADING"))
             script.advance(by: .milliseconds(10))
-            script.reply(4, .null)
+            script.reply(4, .refused())
             while script.now < start + .milliseconds(2_009) {
                 script.advance(to: min(script.nextDeadline, start + .milliseconds(2_009)))
                 for node in 3...4 where !script.unanswered(node).isEmpty { script.reply(node, .error("LOADING")) }
             }
-            let tries = script.operations(3).count { if case .repair = $0 { true } else { false } }
+            let tries = script.operations(3).count { if case .verb(.repair) = $0 { true } else { false } }
             #expect(tries >= 2)
             #expect(script.risks == [], "counted from the last vote")
             script.advance(by: .milliseconds(1))
@@ -32,10 +33,10 @@ import Testing
             #expect(script.risks == [.atRisk(report)])
             // A repaired node is a spare node, and that is reported at once.
             while script.unanswered(3).isEmpty { script.advance(to: script.nextDeadline) }
-            script.reply(3, .integer(1))
+            script.reply(3, .granted)
             #expect(script.risks.count == 2)
             #expect(script.risks.last == .recovered(validUntil: start + .milliseconds(9_898)))
-            script.reply(4, .integer(1))
+            script.reply(4, .granted)
             #expect(script.risks.count == 2)
             _ = lock
         }
@@ -45,11 +46,11 @@ import Testing
     func shortContention() {
         play(nodes: 5) { script in
             let lock = script.acquire()
-            script.reply(0..<3, .ok)
-            script.reply(3..<5, .null)
+            script.reply(0..<3, .granted)
+            script.reply(3..<5, .refused())
             // The contender releases these nodes, and the first repair gives them the key.
             script.advance(by: .milliseconds(500))
-            script.reply(3..<5, .integer(1))
+            script.reply(3..<5, .granted)
             script.advance(by: .seconds(8))
             #expect(script.risks == [])
             _ = lock
@@ -60,12 +61,12 @@ import Testing
     func longerContention() {
         play(nodes: 5) { script in
             let lock = script.acquire()
-            script.reply(0..<3, .ok)
-            script.reply(3..<5, .null)
+            script.reply(0..<3, .granted)
+            script.reply(3..<5, .refused())
             while script.unanswered(3).isEmpty { script.advance(to: script.nextDeadline) }
-            script.reply(3..<5, .integer(-1))
+            script.reply(3..<5, .refused())
             while script.unanswered(3).isEmpty { script.advance(to: script.nextDeadline) }
-            script.reply(3..<5, .integer(1))
+            script.reply(3..<5, .granted)
             script.advance(by: .seconds(8))
             #expect(script.risks == [])
             _ = lock
@@ -97,7 +98,7 @@ import Testing
                 script.connected(2, .server(facts))
             case .overloaded:
                 script.connected(2)
-                script.fill(2, with: .acquire(milliseconds: 1_000), times: Limits.commandsPerNode)
+                script.fill(2, with: .verb(.take(milliseconds: 1_000)), times: Limits.commandsPerNode)
             }
             let start = script.now
             let lock = script.acquire(extendsItself: true)
@@ -125,10 +126,10 @@ import Testing
                 script.advance(to: script.nextDeadline)
                 for node in 0..<3 {
                     guard let command = script.unanswered(node).first else { continue }
-                    if case .extend = command.operation, node == 2 {
-                        script.reply(node, .integer(0))
+                    if case .verb(.extend) = command.operation, node == 2 {
+                        script.reply(node, .missing)
                     } else {
-                        script.reply(node, .integer(1))
+                        script.reply(node, .granted)
                     }
                 }
             }
@@ -154,13 +155,13 @@ import Testing
     func missingVotes() {
         play(nodes: 5, { $0.silenceTimeout = .seconds(60) }) { script in
             _ = script.acquire()
-            script.reply(0..<3, .ok)
+            script.reply(0..<3, .granted)
             script.advance(by: .milliseconds(100))
             script.advance(by: repairTime - Nanoseconds(1))
             #expect(script.risks == [], "unknown for the node timeout")
             script.advance(by: Nanoseconds(1))
             #expect(risk(script.risks.last) == .noSpareNode)
-            script.reply(3, .ok)
+            script.reply(3, .granted)
             #expect(script.risks.count == 2, "a grant after its time-out guards it all the same")
         }
     }
@@ -170,7 +171,7 @@ import Testing
         play(nodes: nodes) { script in
             let lock = script.hold()
             script.extend(lock)
-            script.reply(0..<nodes, .integer(1))
+            script.reply(0..<nodes, .granted)
             #expect(script.risks == [])
         }
     }
@@ -183,15 +184,15 @@ import Testing
             for _ in 1...3 {
                 script.extend(lock)
                 script.reply(0..<2, .error("MISCONF"))
-                script.reply(2, .integer(1))
+                script.reply(2, .granted)
             }
             let votes: [Vote] = [.error("MISCONF"), .error("MISCONF"), .pending]
             #expect(script.risks == [.atRisk(RiskReport(risk: .notExtended, validUntil: end, votes: votes))])
             script.advance(by: .seconds(1))
             script.extend(lock)
-            script.reply(0..<2, .integer(1))
+            script.reply(0..<2, .granted)
             #expect(script.risks.count == 1, "two of three: the third has not said yet")
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             #expect(script.risks.last == .recovered(validUntil: script.now + .milliseconds(9_898)))
         }
     }
@@ -207,7 +208,7 @@ import Testing
             #expect(script.risks == [])
             script.advance(by: Nanoseconds(1))
             #expect(risk(script.risks.last) == .notExtended)
-            script.reply(0..<3, .integer(1))
+            script.reply(0..<3, .granted)
             #expect(script.risks.count == 2)
         }
     }
@@ -225,7 +226,7 @@ import Testing
     func greaterRisk() {
         play(nodes: 3) { script in
             let lock = script.acquire()
-            script.reply(0..<2, .ok)
+            script.reply(0..<2, .granted)
             script.reply(2, .error("LOADING"))
             while script.risks.isEmpty {
                 script.advance(to: script.nextDeadline)
@@ -234,13 +235,13 @@ import Testing
             script.extend(lock)
             script.reply(0..<3, .error("LOADING"))
             script.extend(lock)
-            script.reply(0..<2, .integer(1))
+            script.reply(0..<2, .granted)
             script.reply(2, .error("LOADING"))
             script.extend(lock)
             script.reply(0..<3, .error("LOADING"))
             #expect(script.risks.map { risk($0) } == [.noSpareNode, .notExtended])
             script.extend(lock)
-            script.reply(0..<3, .integer(1))
+            script.reply(0..<3, .granted)
             #expect(script.risks.count == 3)
             #expect(risk(script.risks.last) == nil)
         }
@@ -253,7 +254,7 @@ import Testing
             script.disconnect(2)
             #expect(script.risks == [], "its key is there still, as far as anybody knows")
             script.extend(lock)
-            script.reply(0..<2, .integer(1))
+            script.reply(0..<2, .granted)
             #expect(script.risks == [], "repair has not had its time")
             script.advance(by: repairTime)
             #expect(risk(script.risks.last) == .noSpareNode)
@@ -266,7 +267,7 @@ import Testing
             let lost = script.hold()
             for node in 0..<2 { script.disconnect(node) }
             script.extend(lost)
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             script.advance(by: .seconds(20))
             #expect(script.risks.count == 1)
             script.release(lost)

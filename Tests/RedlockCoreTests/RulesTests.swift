@@ -73,36 +73,6 @@ import Testing
 }
 
 @Suite struct VoteTests {
-    private typealias Row = (Command.Operation, Reply, Vote)
-
-    @Test("Each reply to each command maps to its vote")
-    func votes() {
-        let acquire = Command.Operation.acquire(milliseconds: 1)
-        let extend = Command.Operation.extend(milliseconds: 1)
-        func violation(_ what: String) -> Vote { .failed(.protocolViolation(what)) }
-        let table: [Row] = [
-            (acquire, .ok, .granted), (acquire, .null, .heldByAnother),
-            (acquire, .integer(1), violation("the number 1")),
-            (extend, .integer(1), .granted), (extend, .integer(0), .missing), (extend, .integer(-1), .heldByAnother),
-            (extend, .integer(2), violation("the number 2")), (extend, .ok, violation("a status")),
-            (extend, .null, violation("a null")),
-            (.release, .integer(1), .granted), (.release, .integer(0), .missing),
-            (.release, .integer(8), .granted), (.release, .integer(-1), .granted),
-            (.announce, .integer(1), .granted), (.announce, .integer(0), .granted),
-            (.announce, .null, violation("a null")),
-            (.contend(milliseconds: 1), .ok, .granted), (.contend(milliseconds: 1), .integer(7), .heldByAnother),
-            (.contend(milliseconds: 1), .null, violation("a null")),
-            (acquire, .push(.refused("")), violation("a message of a channel")),
-            (.release, .integer(-2), violation("the number -2")), (.release, .ok, violation("a status")),
-            (.release, .null, violation("a null")),
-        ]
-        for (operation, reply, vote) in table { #expect(reply.vote(on: operation) == vote) }
-        for operation in [acquire, extend, .release] {
-            #expect(Reply.error("OOM x").vote(on: operation) == .error("OOM x"))
-            #expect(Reply.unexpected("an array").vote(on: operation) == violation("an array"))
-        }
-    }
-
     @Test("A later vote of a node replaces the earlier one")
     func laterVote() {
         var tally = Tally(nodes: 3)

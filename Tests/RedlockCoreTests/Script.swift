@@ -40,8 +40,6 @@ final class Script {
         var isUp = false
         /// Commands that were sent on this connection and have no answer yet.
         var unanswered: [Command] = []
-        /// How many replies the oldest unanswered look has got.
-        var lookReplies = 0
         /// All commands that were ever sent.
         var sent: [Command] = []
         var dials = 0
@@ -98,13 +96,11 @@ final class Script {
     /// What each survey was answered; nil while it is under way.
     private var surveys: [[Survey.Answers]?] = []
     private var closedCount = 0
-    private let repliesToLook: Int
     private let seed: UInt64
     private let location: SourceLocation
 
     init(_ parameters: Parameters, defect: Defect? = nil, seed: UInt64, at location: SourceLocation) {
         engine = Engine(parameters, defect: defect)
-        repliesToLook = parameters.looks.first?.replies ?? 1
         generator = SplitMix64(seed: seed)
         nodes = [Node](repeating: Node(), count: parameters.nodes)
         self.seed = seed
@@ -146,7 +142,7 @@ extension Script {
         ttl: Nanoseconds = .seconds(10), extendsItself: Bool = false, maximumHold: Nanoseconds? = nil
     ) -> LockID {
         let lock = acquire(ttl: ttl, extendsItself: extendsItself, maximumHold: maximumHold)
-        for node in nodes.indices { reply(node, .ok) }
+        for node in nodes.indices { reply(node, .granted) }
         if accounts[lock]!.validUntil == nil { complain("the lock was not granted") }
         _ = news()
         return lock
@@ -246,7 +242,7 @@ extension Script {
     func confirm(_ node: Int) {
         while let place = nodes[node].subscriptions.firstIndex(where: { !$0.isConfirmed }) {
             nodes[node].subscriptions[place].isConfirmed = true
-            push(node, .subscribed(channel: Channel.name(of: nodes[node].subscriptions[place].key)))
+            push(node, .subscribed)
         }
     }
 
@@ -261,7 +257,7 @@ extension Script {
     }
 
     func tell(_ node: Int, _ message: Channel.Message, key: String = "resource") {
-        push(node, .message(channel: Channel.name(of: [UInt8](key.utf8)), payload: message.payload))
+        push(node, .message(message, key: [UInt8](key.utf8)))
     }
 
     /// The subscription connection ends.
@@ -277,7 +273,7 @@ extension Script {
         nodes[node].subscriptions = []
     }
 
-    private func publish(_ command: Command, _ message: Channel.Message, on node: Int) -> Int64 {
+    private func publish(_ command: Command, _ message: Channel.Message, on node: Int) -> Int {
         guard command.notice != .nothing, nodes[node].isListening,
             nodes[node].subscriptions.contains(where: { $0.key == command.key && $0.isConfirmed })
         else { return 0 }
@@ -304,37 +300,39 @@ extension Script {
         nodes[node].connection = nil
         nodes[node].isUp = false
         nodes[node].unanswered = []
-        nodes[node].lookReplies = 0
         handle(.disconnected(node: node, connection, reason: reason, kind: kind))
     }
 
     /// Puts commands into a node's queue, as if many earlier requests had left them there.
     func fill(_ node: Int, with operation: Command.Operation, times: Int) {
-        let moment = Moment(now: now, policy: engine.policy)
+        var batch = Batch(moment: Moment(now: now, policy: engine.policy))
         for number in 0..<times {
             let command = Command(operation, key: [1], token: Token(number: UInt64(number)))
-            _ = engine.sessions[node].submit(.init(command, at: moment))
+            engine.nodes.broadcast(command, to: NodeSet(node), purpose: .none, &batch)
+            if case .broadcast(_, _, let round, let awaiting) = batch.directives.popLast() { rounds[round] = awaiting }
         }
     }
 
     /// The node answers its oldest unanswered command.
-    func reply(_ node: Int, _ reply: Reply) {
+    func reply(_ node: Int, _ reply: Answer) {
         guard let command = nodes[node].unanswered.first else { return complain("node \(node) was asked nothing") }
-        if command.operation == .look { nodes[node].lookReplies += 1 }
-        if command.operation != .look || nodes[node].lookReplies == repliesToLook {
-            nodes[node].unanswered.removeFirst()
-            nodes[node].lookReplies = 0
-        }
-        handle(.replies(node: node, nodes[node].connection!, [reply]))
+        nodes[node].unanswered.removeFirst()
+        handle(.answers(node: node, nodes[node].connection!, [fitted(reply, to: command)]))
+    }
+
+    /// Lets `granted` stand for a release that nobody hears.
+    private func fitted(_ answer: Answer, to command: Command) -> Answer {
+        answer == .granted && command.verb == .release() ? .released(subscribers: 0) : answer
     }
 
     /// The node answers its oldest commands, and the answers arrive together.
-    func reply(_ node: Int, together replies: [Reply]) {
+    func reply(_ node: Int, together replies: [Answer]) {
         guard let connection = nodes[node].connection, nodes[node].unanswered.count >= replies.count else {
             return complain("node \(node) was not asked so much")
         }
+        let replies = zip(replies, nodes[node].unanswered).map { fitted($0, to: $1) }
         nodes[node].unanswered.removeFirst(replies.count)
-        together { handle(.replies(node: node, connection, replies)) }
+        together { handle(.answers(node: node, connection, replies)) }
     }
 
     /// The engine gets all inputs from `body` as one batch. The result must be the same as with one input at a time.
@@ -342,13 +340,14 @@ extension Script {
         guard gathered == nil else { return body() }
         gathered = []
         body()
-        let inputs = gathered.take()!
+        var inputs = gathered.take()!
         var twin = engine
         var chance = generator
         var apart: [Directive] = []
         for input in inputs.flatMap(pieces) { twin.handle(input, at: now, using: &chance, into: &apart) }
         var together: [Directive] = []
-        engine.handle(inputs, at: now, using: &generator, into: &together)
+        engine.handle(&inputs, at: now, using: &generator, into: &together)
+        check()
         if words(together) != words(apart) || engine.nextDeadline != twin.nextDeadline {
             complain("together: \(words(together)); apart: \(words(apart))")
         }
@@ -356,8 +355,8 @@ extension Script {
     }
 
     private func pieces(of input: Input) -> [Input] {
-        guard case .replies(let node, let connection, let replies) = input else { return [input] }
-        return replies.map { .replies(node: node, connection, [$0]) }
+        guard case .answers(let node, let connection, let replies) = input else { return [input] }
+        return replies.map { .answers(node: node, connection, [$0]) }
     }
 
     /// The directives as text, with departures last, because the order of departures does not matter.
@@ -374,14 +373,18 @@ extension Script {
         return others + departures
     }
 
-    func reply(_ nodes: some Sequence<Int>, _ reply: Reply) {
+    func reply(_ nodes: some Sequence<Int>, _ reply: Answer) {
         for node in nodes { self.reply(node, reply) }
     }
 
     /// The node answers that another client has the key, and for how long if the command asks for that.
     func refuse(_ node: Int, for milliseconds: Int64 = 60_000) {
         guard let command = nodes[node].unanswered.first else { return complain("node \(node) was asked nothing") }
-        if case .contend = command.operation { reply(node, .integer(milliseconds)) } else { reply(node, .null) }
+        if case .verb(.take(_, .contended)) = command.operation {
+            reply(node, .refused(remaining: milliseconds < 0 ? .forever : .milliseconds(milliseconds)))
+        } else {
+            reply(node, command.isRelease ? .missing : .refused())
+        }
     }
 
     func refuse(_ nodes: some Sequence<Int>, for milliseconds: Int64 = 60_000) {
@@ -406,68 +409,75 @@ extension Script {
     }
 
     /// Executes the command, whether or not its answer will ever arrive.
-    func execute(_ command: Command, on node: Int) -> Reply {
+    func execute(_ command: Command, on node: Int) -> Answer {
         let held = nodes[node].keys[command.key].flatMap { now < $0.expiry ? $0 : nil }
         switch command.operation {
-        case .acquire(let milliseconds):
-            guard held == nil else { return .null }
+        case .verb(let verb): return execute(verb, of: command, held, on: node)
+        case .announce:
+            _ = publish(command, .released, on: node)
+            return .granted
+        case .ask(.identity): return .failed(.other, "not now")
+        case .ask(.clock): return .clock(microseconds: (now.nanoseconds + nodes[node].clockOffset.count) / 1_000)
+        case .ask(.key):
+            return .key(
+                KeyReport(
+                    value: held.map { .lock($0.token, label: "") }, remaining: (held?.expiry ?? now) - now,
+                    fencingNumber: nodes[node].numbers[command.key], subscribers: 0))
+        }
+    }
+
+    private func execute(_ verb: Verb, of command: Command, _ held: (token: Token, expiry: Instant)?, on node: Int)
+        -> Answer
+    {
+        switch verb {
+        case .take(let milliseconds, .plain):
+            guard held == nil else { return .refused() }
             nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
-            return .ok
-        case .acquireFenced(let milliseconds, let number):
-            if let held { return .pair(0, (held.expiry - now).millisecondsRoundedUp) }
+            return .granted
+        case .take(let milliseconds, .numbered(let number)):
+            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp) }
             nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
             _ = publish(command, .taken(.milliseconds(milliseconds)), on: node)
             return accept(number, of: command.key, on: node)
         case .raise(let number):
-            guard let held else { return .pair(0, -2) }
-            guard held.token == command.token else { return .pair(0, 1) }
+            guard let held else { return .missing }
+            guard held.token == command.token else { return .refused(milliseconds: 1) }
             return accept(number, of: command.key, on: node)
-        case .contend(let milliseconds):
-            if let held { return .integer((held.expiry - now).millisecondsRoundedUp) }
+        case .take(let milliseconds, .contended):
+            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp) }
             nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
             _ = publish(command, .taken(.milliseconds(milliseconds)), on: node)
-            return .ok
+            return .granted
         case .extend(let milliseconds):
-            guard let held else { return .integer(0) }
-            guard held.token == command.token else { return .integer(-1) }
+            guard let held else { return .missing }
+            guard held.token == command.token else { return .refused() }
             nodes[node].keys[command.key]!.expiry = max(held.expiry, now + .milliseconds(milliseconds))
-            return .integer(1)
+            return .granted
         case .repair(let milliseconds):
-            guard held == nil || held!.token == command.token else { return .integer(-1) }
+            guard held == nil || held!.token == command.token else { return .refused() }
             let expiry = now + .milliseconds(milliseconds)
             nodes[node].keys[command.key] = (command.token, max(held?.expiry ?? expiry, expiry))
-            return .integer(1)
-        case .leave(let remains, let milliseconds):
-            guard held?.token == command.token || held == nil && remains == .marker else {
-                return .integer(held == nil ? 0 : -1)
-            }
-            nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
-            return .integer(1)
-        case .announce:
-            return .integer(publish(command, .released, on: node))
-        case .release:
-            guard let held, held.token == command.token else { return .integer(0) }
+            return .granted
+        case .release(.nothing):
+            guard let held, held.token == command.token else { return .missing }
             nodes[node].keys[command.key] = nil
-            return .integer(1 + publish(command, command.notice == .everywhere ? .released : .free, on: node))
-        case .look:
-            return .text("as greeted")
-        case .read(.value): return held.map { .text($0.token.description) } ?? .null
-        case .read(.expiry): return .integer(held.map { ($0.expiry - now).millisecondsRoundedUp } ?? -2)
-        case .read(.number): return nodes[node].numbers[command.key].map { .text(String($0)) } ?? .null
-        case .read(.subscribers): return .list([.text("channel"), .integer(0)])
-        case .readClock:
-            let wall = now.nanoseconds + nodes[node].clockOffset.count
-            return .list([.text(String(wall / 1_000_000_000)), .text(String(wall / 1_000 % 1_000_000))])
+            return .released(subscribers: publish(command, command.notice == .everywhere ? .released : .free, on: node))
+        case .release(let remains):
+            guard held?.token == command.token || held == nil && remains.isMarker else {
+                return held == nil ? .missing : .refused()
+            }
+            nodes[node].keys[command.key] = (command.token, now + .milliseconds(remains.milliseconds))
+            return .granted
         }
     }
 }
 
 extension Script {
-    private func accept(_ number: Int64, of key: [UInt8], on node: Int) -> Reply {
+    private func accept(_ number: Int64, of key: [UInt8], on node: Int) -> Answer {
         let highest = nodes[node].numbers[key] ?? 0
-        guard number > highest else { return .pair(2, highest) }
+        guard number > highest else { return .tooLow(highest) }
         nodes[node].numbers[key] = number
-        return .pair(1, number)
+        return .granted
     }
 
     /// Sets the node's number, as another client would.
@@ -522,10 +532,17 @@ extension Script {
         }
         let wall = wallLead.map { (now.nanoseconds + $0.count) / 1_000 }
         engine.handle(input, at: now, wall: wall, using: &generator, into: &directives)
+        check()
         for directive in directives { carryOut(directive) }
         // Read the deadline as a shell does after every turn, to set its timer.
         _ = engine.nextDeadline
         return directives
+    }
+
+    /// The check reads every request, so scripts with thousands of them are checked only when none is left.
+    private func check() {
+        guard engine.requests.locks.indices.count <= 200 || isClosed, let invariant = engine.check() else { return }
+        complain("it does not hold that \(invariant.rawValue)")
     }
 
     private func carryOut(_ directive: Directive) {
@@ -591,7 +608,7 @@ extension Script {
         nodes[node].sent.append(command)
     }
 
-    private func note(_ answer: Answer) {
+    private func note(_ answer: CallerAnswer) {
         switch answer {
         case .granted(let lock, let grant):
             told.append(.granted(lock, grant))
@@ -668,6 +685,7 @@ extension Script {
             advance(to: engine.nextDeadline)
             steps += 1
         }
+        check()
         if closedCount != 1 { complain("closed \(closedCount) times") }
         if !rounds.isEmpty { complain("\(rounds.count) rounds are still open") }
         for (lock, account) in accounts {

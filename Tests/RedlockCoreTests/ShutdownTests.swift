@@ -30,8 +30,8 @@ import Testing
     func waitingRequests() {
         play(nodes: 1) { script in
             let waiting = script.acquire("waiting", wait: .seconds(60))
-            script.reply(0, .null)
-            script.reply(0, .integer(0))
+            script.reply(0, .refused())
+            script.reply(0, .missing)
             let voting = script.acquire("voting", wait: .seconds(60))
             script.shutdown()
             #expect(
@@ -56,9 +56,9 @@ import Testing
             // The holder may still be working, so no other client may get the lock yet.
             #expect(script.unanswered(0).map(\.operation) == [])
             script.release(lock)
-            script.reply(0...1, .integer(1))
+            script.reply(0...1, .granted)
             #expect(script.news() == [.released(lock)], "the last node is still being waited for")
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             #expect(script.news() == [.closed])
         }
     }
@@ -73,7 +73,7 @@ import Testing
             script.advance(to: end - Nanoseconds(1))
             #expect(script.unanswered(0).map(\.operation) == [])
             script.advance(to: end)
-            #expect(script.unanswered(0).map(\.operation) == [.release])
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
             script.serve(0)
             #expect(script.news() == [.released(lock), .closed])
         }
@@ -86,7 +86,7 @@ import Testing
             script.shutdown()
             script.release(lock)
             _ = script.news()
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             script.advance(by: .milliseconds(100) - Nanoseconds(1))
             #expect(script.news() == [])
             script.advance(by: Nanoseconds(1))
@@ -101,7 +101,7 @@ import Testing
             script.release(lock)
             script.shutdown()
             #expect(script.news() == [])
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [.released(lock), .closed])
         }
     }
@@ -172,7 +172,7 @@ import Testing
             script.shutdown()
             let locks = (1...10).map { _ in script.acquire() }
             #expect(Set(locks).count == 10)
-            #expect(script.engine.locks.indices.count == 1)
+            #expect(script.engine.requests.locks.indices.count == 1)
         }
     }
 
@@ -215,7 +215,7 @@ import Testing
             script.serve(0)
             _ = script.news()
             script.handle(.connected(node: 0, connection, .unknown("nobody asks")))
-            script.handle(.replies(node: 0, connection, [.ok]))
+            script.handle(.answers(node: 0, connection, [.granted]))
             script.handle(.disconnected(node: 0, connection, reason: "late"))
             script.start()
             script.timer()

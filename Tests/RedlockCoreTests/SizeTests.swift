@@ -6,9 +6,9 @@ import Testing
 /// The memory of a request that waits behind others. There can be very many of them.
 @Suite struct SizeTests {
     /// A fixed bound, so that nobody adds a field without thought.
-    @Test("A slot of the lock table has at most 160 bytes")
+    @Test("A place of the lock table has at most 160 bytes")
     func slotSize() {
-        #expect(MemoryLayout<LockTable.Slot>.stride <= 160)
+        #expect(MemoryLayout<LockTable.Place>.stride <= 160)
     }
 
     @Test("Requests for one resource share the bytes of its name")
@@ -22,8 +22,8 @@ import Testing
             engine.handle(
                 .acquire(lock, request), at: Instant(nanoseconds: 0), using: &generator, into: &directives)
         }
-        let places = engine.locks.indices.map { slot in
-            unsafe engine.locks[slot].request.key.withUnsafeBufferPointer { UInt(bitPattern: $0.baseAddress) }
+        let places = engine.requests.locks.indices.map { place in
+            unsafe engine.requests.locks[place].request.key.withUnsafeBufferPointer { UInt(bitPattern: $0.baseAddress) }
         }
         #expect(places.count == 3)
         #expect(Set(places).count == 1)

@@ -7,7 +7,9 @@ import Testing
     private let key = [UInt8]("resource".utf8)
 
     private func reports(_ script: Script, _ survey: Int) throws -> [KeyReport?] {
-        try #require(script.answers(survey)).map { node in node.failure == nil ? try? KeyReport(node.replies) : nil }
+        try #require(script.answers(survey)).map { node in
+            if case .key(let report) = node.all.first { report } else { nil }
+        }
     }
 
     @Test("a look reads every node once, and tells who holds the lock")
@@ -16,7 +18,7 @@ import Testing
             let lock = script.acquire()
             for node in 0..<3 { script.serve(node) }
             let survey = script.survey(.look([key]))
-            #expect(script.unanswered(0).map(\.operation) == Command.Facet.allCases.map { .read($0) })
+            #expect(script.unanswered(0).map(\.operation) == [.ask(.key)])
             for node in 0..<2 { script.serve(node) }
             #expect(script.answers(survey) == nil, "one node has not answered")
             script.serve(2)
@@ -38,7 +40,6 @@ import Testing
             script.disconnect(1)
             let survey = script.survey(.look([key]))
             script.serve(0)
-            script.reply(2, .null)
             script.advance(by: .milliseconds(99))
             #expect(script.answers(survey) == nil)
             script.advance(by: .milliseconds(1))
@@ -89,7 +90,8 @@ import Testing
             let survey = script.survey(.release(key: key, token))
             for node in 0..<3 { script.serve(node) }
             #expect(
-                try #require(script.answers(survey)).map(\.replies) == [[.integer(1)], [.integer(1)], [.integer(1)]])
+                try #require(script.answers(survey)).map(\.all)
+                    == Array(repeating: [.released(subscribers: 0)], count: 3))
             #expect(!script.hasKey(0))
 
             // The holder learns of it with its next extension.
@@ -104,7 +106,7 @@ import Testing
             let again = script.survey(.release(key: key, token))
             for node in 0..<3 { script.serve(node) }
             #expect(
-                try #require(script.answers(again)).map(\.replies) == [[.integer(0)], [.integer(0)], [.integer(0)]])
+                try #require(script.answers(again)).map(\.all) == [[.missing], [.missing], [.missing]])
             #expect((0..<3).allSatisfy { script.hasKey($0) })
             script.release(second)
             for node in 0..<3 { script.serve(node) }

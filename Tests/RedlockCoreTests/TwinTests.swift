@@ -36,10 +36,10 @@ import Testing
     func secondName() {
         Self.play { script in
             let lock = script.acquire()
-            script.reply(0, .ok)
+            script.reply(0, .granted)
             #expect(script.sent(1).isEmpty)
             #expect(script.news() == [], "the server has one vote, and a quorum is two")
-            script.reply(2, .null)
+            script.reply(2, .refused())
             let votes: [Vote] = [.granted, .failed(.sameServer(as: 0)), .heldByAnother]
             #expect(script.news() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
             #expect(Self.pairs(script) == [[1, 0]])
@@ -66,8 +66,8 @@ import Testing
             script.connected(0, Self.server("a"))
             script.connected(2, Self.server("b"))
             #expect(script.sent(0).isEmpty, "the first that was connected has the vote")
-            script.reply(1, .ok)
-            script.reply(2, .null)
+            script.reply(1, .granted)
+            script.reply(2, .refused())
             let votes: [Vote] = [.failed(.sameServer(as: 1)), .granted, .heldByAnother]
             #expect(script.news() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
         }
@@ -77,22 +77,22 @@ import Testing
     func laterVotes() {
         Self.play { script in
             let lock = script.acquire()
-            script.reply(0, .ok)
-            script.reply(2, .ok)
+            script.reply(0, .granted)
+            script.reply(2, .granted)
             _ = script.news()
             script.extend(lock)
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [], "the server counts once")
-            script.reply(2, .integer(0))
+            script.reply(2, .missing)
             guard case .notExtended(lock, let refusal, _)? = script.news().first else {
                 return script.complain("extended on one server")
             }
             #expect(refusal.votes == [.granted, .failed(.sameServer(as: 0)), .missing])
             script.advance(by: .seconds(5))
             script.release(lock)
-            script.reply(0, .integer(1))
+            script.reply(0, .granted)
             #expect(script.news() == [], "two servers are to confirm it")
-            script.reply(2, .integer(0))
+            script.reply(2, .missing)
             #expect(script.news() == [.released(lock)])
             #expect(script.sent(1).isEmpty)
         }
@@ -105,10 +105,10 @@ import Testing
             let lock = script.hold()
             Self.reconnect(script, 1, Self.server("0"))
             script.release(lock)
-            script.reply(0, .integer(1))
-            script.reply(1, .integer(0))
+            script.reply(0, .granted)
+            script.reply(1, .missing)
             #expect(script.news() == [], "two servers are to confirm it")
-            script.reply(2, .integer(1))
+            script.reply(2, .granted)
             #expect(script.news() == [.released(lock)])
         }
     }
@@ -117,12 +117,12 @@ import Testing
     func raise() {
         Self.play { script in
             script.acquire(wallClock: 1_000)
-            script.reply(0, .pair(2, 5_000))
-            script.reply(2, .pair(2, 6_000))
-            script.reply(0, .pair(1, 6_001))
+            script.reply(0, .tooLow(5_000))
+            script.reply(2, .tooLow(6_000))
+            script.reply(0, .granted)
             #expect(script.sent(1).isEmpty)
             #expect(script.news() == [])
-            script.reply(2, .pair(0, 1))
+            script.reply(2, .refused(milliseconds: 1))
             guard case .refused = script.news().last else { return script.complain("granted on one server") }
         }
     }
@@ -170,7 +170,7 @@ import Testing
             while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
             script.connected(0, Self.server("a"))
             script.acquire("both")
-            #expect(script.operations(0).allSatisfy { $0 == .release })
+            #expect(script.operations(0).allSatisfy { $0 == .verb(.release()) })
             #expect(Self.pairs(script) == [[1, 0], [0, 1]])
         }
     }

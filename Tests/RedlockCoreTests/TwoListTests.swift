@@ -16,17 +16,17 @@ import Testing
     func grant() {
         play { script in
             script.acquire()
-            script.reply([0, 1], .ok)
+            script.reply([0, 1], .granted)
             #expect(script.news() == [], "no node of the new list")
-            script.reply(3, .ok)
+            script.reply(3, .granted)
             #expect(script.news() == [], "a majority of all nodes, and one node of the new list")
-            script.reply(4, .ok)
+            script.reply(4, .granted)
             #expect(script.news().count == 1)
         }
         play { script in
             script.acquire()
-            script.reply([2, 0], .ok)
-            script.reply(4, .ok)
+            script.reply([2, 0], .granted)
+            script.reply(4, .granted)
             #expect(script.news().count == 1, "node 2 counts for both lists")
         }
     }
@@ -35,7 +35,7 @@ import Testing
     func refusal() {
         play { script in
             let lock = script.acquire()
-            script.reply([0, 1], .null)
+            script.reply([0, 1], .refused())
             let votes: [Vote] = [.heldByAnother, .heldByAnother, .pending, .pending, .pending]
             #expect(script.news() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
         }
@@ -46,13 +46,13 @@ import Testing
         play { script in
             let lock = script.hold()
             script.extend(lock)
-            script.reply([0, 1, 2], .integer(1))
+            script.reply([0, 1, 2], .granted)
             #expect(script.news() == [], "one node of the new list")
-            script.reply(3, .integer(1))
+            script.reply(3, .granted)
             #expect(script.news().count == 1)
-            script.reply(4, .integer(1))
+            script.reply(4, .granted)
             script.extend(lock)
-            script.reply([3, 4], .integer(0))
+            script.reply([3, 4], .missing)
             // A client that knows only the new list can have them now.
             guard case .lost(lock, let loss)? = script.news().dropLast().last else {
                 return script.complain("not lost")

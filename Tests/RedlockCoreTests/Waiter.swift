@@ -14,12 +14,12 @@ func playWaiter(
         $0.nodeTimeout = .milliseconds(100)
     } script: { script in
         let lock = script.acquire(wait: wait, attempts: attempts, wallClock: wallClock)
-        script.reply(0..<5, wallClock == nil ? .null : .pair(0, 60_000))
-        script.reply(0..<5, .integer(0))
+        script.reply(0..<5, wallClock == nil ? .refused() : .refused(milliseconds: 60_000))
+        script.reply(0..<5, .missing)
         for node in listening { script.listening(node) }
         script.advance(by: .milliseconds(2))
-        script.reply(0..<5, wallClock == nil ? .integer(60_000) : .pair(0, 60_000))
-        script.reply(0..<5, .integer(0))
+        script.reply(0..<5, wallClock == nil ? .refused(milliseconds: 60_000) : .refused(milliseconds: 60_000))
+        script.reply(0..<5, .missing)
         try body(script, lock)
     }
 }

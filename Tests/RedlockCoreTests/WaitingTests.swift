@@ -1,3 +1,4 @@
+import NodeModel
 import TestSupport
 import Testing
 
@@ -6,9 +7,9 @@ import Testing
 /// When a waiter tries again: after the announcement of a release, after the holder's keys expire, and after the
 /// fallback delay.
 @Suite struct WaitingTests {
-    private let contend = Command.Operation.contend(milliseconds: 10_000)
+    private let contend = Command.Operation.verb(.take(milliseconds: 10_000, .contended))
 
-    private func attempts(_ script: Script) -> Int { script.operations(0).count { $0 != .release } }
+    private func attempts(_ script: Script) -> Int { script.operations(0).count { $0 != .verb(.release()) } }
 
     /// A waiter that was refused, has subscribed, and has asked once more. The holder's keys live for another minute.
     private func waiting(
@@ -23,11 +24,11 @@ import Testing
         } script: { script in
             let lock = script.acquire(wait: .seconds(100_000))
             script.refuse(0..<nodes)
-            for node in 0..<nodes { script.reply(node, .integer(0)) }
+            for node in 0..<nodes { script.reply(node, .missing) }
             for node in 0..<nodes { script.listening(node) }
-            #expect(script.operations(0) == [.acquire(milliseconds: 10_000), .release, contend])
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000)), .verb(.release()), contend])
             script.refuse(0..<nodes, for: remaining)
-            for node in 0..<nodes { script.reply(node, .integer(0)) }
+            for node in 0..<nodes { script.reply(node, .missing) }
             try body(script, lock)
         }
     }
@@ -45,15 +46,17 @@ import Testing
         waiting { script, lock in
             for node in 0..<3 { script.tell(node) }
             script.advance(by: .seconds(1))
-            for node in 0..<3 where !script.unanswered(node).isEmpty { script.reply(node, .ok) }
-            for node in 0..<3 where !script.unanswered(node).isEmpty { script.reply(node, .ok) }
+            for node in 0..<3 where !script.unanswered(node).isEmpty { script.reply(node, .granted) }
+            for node in 0..<3 where !script.unanswered(node).isEmpty { script.reply(node, .granted) }
             guard case .granted(lock, _)? = script.news().last else { return script.complain("not granted") }
             script.tell(1, .released)
-            #expect(!script.operations(0).contains { if case .extend = $0 { true } else { false } }, "an old message")
+            #expect(
+                !script.operations(0).contains { if case .verb(.extend) = $0 { true } else { false } }, "an old message"
+            )
             script.tell(1)
             script.tell(2)
-            #expect(script.operations(0).count { if case .extend = $0 { true } else { false } } == 1)
-            for node in 0..<3 { script.reply(node, .integer(0)) }
+            #expect(script.operations(0).count { if case .verb(.extend) = $0 { true } else { false } } == 1)
+            for node in 0..<3 { script.reply(node, .missing) }
             guard case .lost(lock, _)? = script.news().dropLast().last else { return script.complain("not lost") }
         }
     }
@@ -74,7 +77,7 @@ import Testing
         } script: { script in
             script.acquire(wait: .seconds(60))
             script.refuse(0...4)
-            script.reply(0...4, .integer(0))
+            script.reply(0...4, .missing)
             script.listening(0)
             script.listening(1)
             #expect(attempts(script) == 1)
@@ -102,7 +105,7 @@ import Testing
         } script: { script in
             script.acquire(wait: .seconds(60))
             script.refuse(0)
-            script.reply(0, .integer(0))
+            script.reply(0, .missing)
             script.listening(0, confirming: false)
             script.advance(by: .milliseconds(50))
             #expect(attempts(script) == 2)
@@ -134,7 +137,7 @@ import Testing
             script.tell(0)
             script.advance(by: .milliseconds(500))
             #expect(attempts(script) == before + 1)
-            script.reply(0...1, .ok)
+            script.reply(0...1, .granted)
             guard case .granted(lock, _) = script.news().last else {
                 Issue.record("not granted")
                 return
@@ -201,7 +204,7 @@ import Testing
             for _ in 0..<2_000 {
                 script.advance(by: .milliseconds(50))
                 while let command = script.unanswered(0).first {
-                    if command.isRelease { script.reply(0, .integer(0)) } else { script.refuse(0, for: -1) }
+                    if command.isRelease { script.reply(0, .missing) } else { script.refuse(0, for: -1) }
                 }
             }
             // The attempts are 10 to 15 seconds apart, except the first ones.
@@ -264,9 +267,9 @@ import Testing
             for number in 0...Limits.watchedResources {
                 script.acquire("\(number)", wait: .seconds(60))
                 script.refuse(0)
-                while !script.unanswered(0).isEmpty { script.reply(0, .integer(0)) }
+                while !script.unanswered(0).isEmpty { script.reply(0, .missing) }
             }
-            #expect(script.engine.contentions.watched.count == Limits.watchedResources)
+            #expect(script.engine.waiting.counts.watched == Limits.watchedResources)
         }
     }
 
@@ -277,14 +280,14 @@ import Testing
         } script: { script in
             script.acquire(wait: .seconds(60))
             script.refuse(0)
-            script.reply(0, .integer(0))
+            script.reply(0, .missing)
             script.listening(0, confirming: false)
             script.push(0, .refused("NOPERM"))
             script.advance(by: .milliseconds(100))
             #expect(attempts(script) == 2)
             script.acquire("other", wait: .seconds(60))
             while let command = script.unanswered(0).first {
-                if command.isRelease { script.reply(0, .integer(-1)) } else { script.refuse(0) }
+                if command.isRelease { script.reply(0, .released(subscribers: nil)) } else { script.refuse(0) }
             }
             let denials = script.reports.count { if case .notificationsDenied(0, _) = $0 { true } else { false } }
             #expect(denials == 1)

@@ -1,3 +1,4 @@
+import NodeLinks
 import RedlockCore
 import RedlockRedis
 import Testing

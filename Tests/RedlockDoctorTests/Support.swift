@@ -65,7 +65,7 @@ struct Answers {
                 ])
                 return .init(
                     sentAt: sentAt, roundTrip: .microseconds(trip),
-                    reply: refusals["+time"].map { .error($0) } ?? reply)
+                    answer: Answer([refusals["+time"].map { .error($0) } ?? reply], to: .clock))
             }, hasPassword: hasPassword, stranger: stranger)
         answers.cluster = refusals["+cluster|info"].map { .error($0) } ?? Self.text(cluster)
         answers.locks = lock

@@ -1,3 +1,4 @@
+import NodeLinks
 import RedlockRedis
 import Testing
 

@@ -1,6 +1,6 @@
 import JSONText
+import NodeLinks
 import RedlockCore
-import RedlockRedis
 import Testing
 
 @testable import RedlockEtcd
@@ -42,7 +42,7 @@ struct EtcdAnswerTests {
             Issue.record("it was read")
             return
         }
-        #expect(!failure.isReply)
+        #expect(failure.errorKind == nil)
         #expect(failure.text.contains("not the JSON gateway"))
     }
 
@@ -53,7 +53,7 @@ struct EtcdAnswerTests {
         }
         let denied = failure(
             #"{"error":"etcdserver: permission denied","message":"etcdserver: permission denied","code":7}"#)
-        #expect(denied?.text.hasPrefix("NOPERM") == true)
+        #expect(denied?.errorKind == .denied)
         #expect(denied?.text.contains("readwrite for the prefix redlock/") == true)
         #expect(
             failure(#"{"code":5,"message":"etcdserver: requested lease not found","details":[]}"#)?.isLeaseMissing
@@ -68,9 +68,11 @@ struct EtcdAnswerTests {
     private static let token = Token(number: 7)
 
     private static let operations: [Command.Operation] = [
-        .acquire(milliseconds: 9_000), .contend(milliseconds: 9_000), .acquireFenced(milliseconds: 9_000, number: 5),
-        .raise(to: 5), .extend(milliseconds: 9_000), .repair(milliseconds: 9_000), .release,
-        .leave(.lock, milliseconds: 9_000), .readClock, .look,
+        .verb(.take(milliseconds: 9_000)), .verb(.take(milliseconds: 9_000, .contended)),
+        .verb(.take(milliseconds: 9_000, .numbered(5))),
+        .verb(.raise(to: 5)), .verb(.extend(milliseconds: 9_000)), .verb(.repair(milliseconds: 9_000)),
+        .verb(.release()),
+        .verb(.release(leaving: .lock(milliseconds: 9_000))), .ask(.clock), .ask(.identity),
     ]
 
     /// Answers that lack what a transaction has, or have it in another form.
@@ -86,8 +88,8 @@ struct EtcdAnswerTests {
     func strangeResults(operation: Command.Operation) {
         let script = EtcdScript(Command(operation, key: [1], token: Self.token))
         for result in Self.strange {
-            guard case .reply(let reply) = script.outcome(result, 0) else { continue }
-            #expect(reply.vote(on: operation) != .granted, "\(result.compact)")
+            guard case .answer(let answer) = script.outcome(result, 0) else { continue }
+            #expect(answer.vote != .granted, "\(result.compact)")
         }
     }
 
@@ -107,7 +109,6 @@ struct EtcdAnswerTests {
     func identity() {
         let identity = EtcdIdentity(name: "abc", since: 1_000, cluster: "42")
         #expect(EtcdIdentity(identity.value) == identity)
-        #expect(EtcdIdentity.greeting(identity.reply(at: 1_060)) == identity.greeting(at: 1_060))
         guard case .server(let facts) = identity.greeting(at: 1_060) else {
             Issue.record("no facts")
             return
@@ -135,11 +136,11 @@ struct EtcdScriptTests {
             return EtcdScript.withoutReleased(scripts).map { $0.request != nil }
         }
         let (acquire, repair) = (
-            Command.Operation.acquire(milliseconds: 60_000), Command.Operation.repair(milliseconds: 60_000)
+            Command.Operation.verb(.take(milliseconds: 60_000)), Command.Operation.verb(.repair(milliseconds: 60_000))
         )
-        #expect(asked(acquire, .release) == [false, false])
-        #expect(asked(acquire, repair, .release) == [true, true, true])
-        #expect(asked(.release, acquire) == [true, true])
-        #expect(asked(.release) == [true])
+        #expect(asked(acquire, .verb(.release())) == [false, false])
+        #expect(asked(acquire, repair, .verb(.release())) == [true, true, true])
+        #expect(asked(.verb(.release()), acquire) == [true, true])
+        #expect(asked(.verb(.release())) == [true])
     }
 }

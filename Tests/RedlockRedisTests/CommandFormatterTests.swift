@@ -20,7 +20,7 @@ import Testing
 
     @Test("An acquire is a SET with NX and an expiry")
     func acquire() {
-        let command = Command(.acquire(milliseconds: 10_000), key: [UInt8]("invoice:42".utf8), token: token)
+        let command = Command(.verb(.take(milliseconds: 10_000)), key: [UInt8]("invoice:42".utf8), token: token)
         #expect(
             bytes(command)
                 == "*6\r\n$3\r\nSET\r\n$10\r\ninvoice:42\r\n$40\r\n\(digits)\r\n$2\r\nNX\r\n$2\r\nPX\r\n$5\r\n10000\r\n"
@@ -29,7 +29,7 @@ import Testing
 
     @Test("An extension sends the digest of its script")
     func extend() {
-        let command = Command(.extend(milliseconds: 250), key: [UInt8]("k".utf8), token: token)
+        let command = Command(.verb(.extend(milliseconds: 250)), key: [UInt8]("k".utf8), token: token)
         #expect(
             bytes(command)
                 == "*6\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.extendDigest)\r\n$1\r\n1\r\n"
@@ -38,7 +38,7 @@ import Testing
 
     @Test("A release sends the digest of its script")
     func release() {
-        let command = Command(.release, key: [UInt8]("k".utf8), token: token, notice: .nothing)
+        let command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token, notice: .nothing)
         #expect(
             bytes(command)
                 == "*5\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.releaseDigest)\r\n$1\r\n1\r\n"
@@ -47,7 +47,7 @@ import Testing
 
     @Test("A repair always sends the source of its script")
     func repair() {
-        let command = Command(.repair(milliseconds: 250), key: [UInt8]("k".utf8), token: token)
+        let command = Command(.verb(.repair(milliseconds: 250)), key: [UInt8]("k".utf8), token: token)
         #expect(
             bytes(command)
                 == "*6\r\n$4\r\nEVAL\r\n$\(Script.repair.utf8.count)\r\n\(Script.repair)\r\n$1\r\n1\r\n"
@@ -56,7 +56,7 @@ import Testing
 
     @Test("An acquire with fencing names the lock's key and the number's key")
     func acquireFenced() {
-        let command = Command(.acquireFenced(milliseconds: 250, number: 77), key: [UInt8]("k".utf8), token: token)
+        let command = Command(.verb(.take(milliseconds: 250, .numbered(77))), key: [UInt8]("k".utf8), token: token)
         #expect(
             bytes(command)
                 == "*8\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.acquireFencedDigest)\r\n$1\r\n2\r\n"
@@ -65,7 +65,7 @@ import Testing
 
     @Test("A raise names the lock's key and the number's key")
     func raise() {
-        let command = Command(.raise(to: 78), key: [UInt8]("k".utf8), token: token)
+        let command = Command(.verb(.raise(to: 78)), key: [UInt8]("k".utf8), token: token)
         #expect(
             bytes(command)
                 == "*7\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.raiseDigest)\r\n$1\r\n2\r\n"
@@ -76,7 +76,7 @@ import Testing
         "A release names what it announces",
         arguments: [(Command.Notice.count, "?"), (.node, "0"), (.everywhere, "released")])
     func releaseNotice(notice: Command.Notice, word: String) {
-        let command = Command(.release, key: [UInt8]("k".utf8), token: token, notice: notice)
+        let command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token, notice: notice)
         #expect(
             bytes(command)
                 == "*6\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.releaseDigest)\r\n$1\r\n1\r\n"
@@ -91,7 +91,9 @@ import Testing
 
     @Test(
         "A script that announces nothing has one more argument",
-        arguments: [Command.Operation.contend(milliseconds: 250), .acquireFenced(milliseconds: 250, number: 7)])
+        arguments: [
+            Command.Operation.verb(.take(milliseconds: 250, .contended)), .verb(.take(milliseconds: 250, .numbered(7))),
+        ])
     func quietNotice(operation: Command.Operation) {
         let loud = bytes(Command(operation, key: [UInt8]("k".utf8), token: token))
         let quiet = bytes(Command(operation, key: [UInt8]("k".utf8), token: token, notice: .nothing))
@@ -101,7 +103,7 @@ import Testing
 
     @Test("An acquire under contention sends the digest of its script")
     func contend() {
-        let command = Command(.contend(milliseconds: 250), key: [UInt8]("k".utf8), token: token)
+        let command = Command(.verb(.take(milliseconds: 250, .contended)), key: [UInt8]("k".utf8), token: token)
         #expect(
             bytes(command)
                 == "*6\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.contendDigest)\r\n$1\r\n1\r\n"
@@ -121,7 +123,7 @@ import Testing
 
     @Test("A command can send the source of its script")
     func sourceOnDemand() {
-        var command = Command(.release, key: [UInt8]("k".utf8), token: token, notice: .nothing)
+        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token, notice: .nothing)
         command.spelling = .source
         let source = Script.release
         #expect(
@@ -129,7 +131,7 @@ import Testing
                 == "*5\r\n$4\r\nEVAL\r\n$\(source.utf8.count)\r\n\(source)\r\n$1\r\n1\r\n$1\r\nk\r\n"
                 + "$40\r\n\(digits)\r\n")
 
-        command = Command(.extend(milliseconds: 250), key: [UInt8]("k".utf8), token: token)
+        command = Command(.verb(.extend(milliseconds: 250)), key: [UInt8]("k".utf8), token: token)
         command.spelling = .source
         #expect(
             bytes(command)
@@ -141,7 +143,7 @@ import Testing
     func anyBytes() {
         let key: [UInt8] = [0, 0x0d, 0x0a, 0xff, 0x24]
         var formatter = CommandFormatter()
-        let command = formatter.format(Command(.acquire(milliseconds: 1), key: key, token: token))
+        let command = formatter.format(Command(.verb(.take(milliseconds: 1)), key: key, token: token))
         var bytes: [UInt8] = []
         command.append(to: &bytes)
         let head = [UInt8]("*6\r\n$3\r\nSET\r\n$5\r\n".utf8)
@@ -159,11 +161,12 @@ import Testing
     }
 
     private static let forms: [(Command.Operation, Command.Notice)] = [
-        (.acquire(milliseconds: 10_000), .node), (.contend(milliseconds: 10_000), .node),
-        (.contend(milliseconds: 10_000), .nothing), (.extend(milliseconds: 10_000), .node), (.release, .nothing),
-        (.release, .count), (.release, .node), (.release, .everywhere),
-        (.acquireFenced(milliseconds: 10_000, number: 7), .node), (.raise(to: 8), .node),
-        (.repair(milliseconds: 10_000), .node), (.announce, .everywhere),
+        (.verb(.take(milliseconds: 10_000)), .node), (.verb(.take(milliseconds: 10_000, .contended)), .node),
+        (.verb(.take(milliseconds: 10_000, .contended)), .nothing), (.verb(.extend(milliseconds: 10_000)), .node),
+        (.verb(.release()), .nothing),
+        (.verb(.release()), .count), (.verb(.release()), .node), (.verb(.release()), .everywhere),
+        (.verb(.take(milliseconds: 10_000, .numbered(7))), .node), (.verb(.raise(to: 8)), .node),
+        (.verb(.repair(milliseconds: 10_000)), .node), (.announce, .everywhere),
     ]
 
     @Test("A cached layout is reused for other keys and tokens", arguments: forms) func cachedLayout(
@@ -188,12 +191,13 @@ import Testing
     @Test("Kept layouts do not mix up commands")
     func layouts() {
         var formatter = CommandFormatter()
-        let forms = Self.forms + [(.acquire(milliseconds: 1_000), .node), (.extend(milliseconds: 1_000), .node)]
+        let forms =
+            Self.forms + [(.verb(.take(milliseconds: 1_000)), .node), (.verb(.extend(milliseconds: 1_000)), .node)]
         for (operation, notice) in forms + forms.reversed() {
             let command = Command(operation, key: [UInt8]("k".utf8), token: token, notice: notice)
             #expect(text(formatter.format(command)) == bytes(command), "\(operation), \(notice)")
         }
-        var command = Command(.release, key: [UInt8]("k".utf8), token: token)
+        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token)
         command.spelling = .source
         #expect(text(formatter.format(command)) == bytes(command))
     }
@@ -217,7 +221,7 @@ import Testing
     func layoutLimit() {
         var formatter = CommandFormatter()
         for milliseconds in Int64(1)...100 {
-            let command = Command(.acquire(milliseconds: milliseconds), key: [UInt8]("k".utf8), token: token)
+            let command = Command(.verb(.take(milliseconds: milliseconds)), key: [UInt8]("k".utf8), token: token)
             #expect(text(formatter.format(command)) == bytes(command))
         }
         #expect(formatter.layouts.count == CommandFormatter.maximumLayouts)
@@ -228,7 +232,7 @@ import Testing
         var formatter = CommandFormatter()
         for number in Int64(1)...3 {
             _ = formatter.format(
-                Command(.acquireFenced(milliseconds: 1, number: number), key: [UInt8]("k".utf8), token: token))
+                Command(.verb(.take(milliseconds: 1, .numbered(number))), key: [UInt8]("k".utf8), token: token))
         }
         #expect(formatter.layouts.isEmpty)
     }
@@ -236,7 +240,7 @@ import Testing
     @Test("A formatted command does not depend on the one before it")
     func reuse() {
         var formatter = CommandFormatter()
-        let command = Command(.release, key: [UInt8]("k".utf8), token: token)
+        let command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token)
         let once = text(formatter.format(command))
         _ = formatter.format(["A", "LONG", String(repeating: "x", count: 10_000)])
         #expect(text(formatter.format(command)) == once)

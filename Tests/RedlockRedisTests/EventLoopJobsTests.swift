@@ -3,7 +3,7 @@ import PosixLock
 import TestSupport
 import Testing
 
-@testable import RedlockRedis
+@testable import NodeLinks
 
 @Suite("Tasks on the thread of the event loop")
 struct EventLoopJobsTests {

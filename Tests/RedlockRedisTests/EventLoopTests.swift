@@ -1,11 +1,11 @@
-import ChildProcesses
 import Dispatch
 import Glibc
+import HostSystem
 import PosixLock
 import TestSupport
 import Testing
 
-@testable import RedlockRedis
+@testable import NodeLinks
 
 @Suite("The event loop")
 struct EventLoopTests {

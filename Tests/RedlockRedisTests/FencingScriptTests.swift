@@ -25,7 +25,7 @@ import Testing
     }
 
     private func acquire(_ cluster: LocalCluster, _ number: Int64, token: UInt64 = 1) -> Reply {
-        run(cluster, .acquireFenced(milliseconds: 60_000, number: number), token: token)
+        run(cluster, .verb(.take(milliseconds: 60_000, .numbered(number))), token: token)
     }
 
     @Test("Redis computes the same digests")
@@ -47,7 +47,7 @@ import Testing
         #expect(node.command("GET", "{k}:fencing") == .string("100"))
         #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
         node.command("PEXPIRE", "{k}:fencing", "1000000")
-        #expect(run(cluster, .raise(to: 101)) == .pair(1, 101))
+        #expect(run(cluster, .verb(.raise(to: 101))) == .pair(1, 101))
         #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
         node.command("PEXPIRE", "{k}:fencing", "1000000")
         node.command("DEL", "k")
@@ -61,12 +61,12 @@ import Testing
         let node = cluster.nodes[0]
         node.command("SET", Command.floorKey, "500")
         #expect(acquire(cluster, 500) == .pair(2, 500))
-        #expect(run(cluster, .raise(to: 500)) == .pair(2, 500))
+        #expect(run(cluster, .verb(.raise(to: 500))) == .pair(2, 500))
         #expect(node.command("EXISTS", "{k}:fencing") == .integer(0))
-        #expect(run(cluster, .raise(to: 501)) == .pair(1, 501))
+        #expect(run(cluster, .verb(.raise(to: 501))) == .pair(1, 501))
         // An existing number counts, whatever the floor is.
         node.command("SET", Command.floorKey, "900")
-        #expect(run(cluster, .raise(to: 502)) == .pair(1, 502))
+        #expect(run(cluster, .verb(.raise(to: 502))) == .pair(1, 502))
         #expect(node.command("GET", Command.floorKey) == .string("900"))
     }
 
@@ -77,10 +77,10 @@ import Testing
         node.command("SET", Command.floorKey, "500")
         #expect(acquire(cluster, 600) == .pair(2, 700))
         node.command("SET", Command.floorKey, "800")
-        #expect(run(cluster, .raise(to: 750)) == .pair(2, 800))
-        #expect(run(cluster, .raise(to: 801)) == .pair(1, 801))
+        #expect(run(cluster, .verb(.raise(to: 750))) == .pair(2, 800))
+        #expect(run(cluster, .verb(.raise(to: 801))) == .pair(1, 801))
         node.command("SET", "k:fencing", "900")
-        #expect(run(cluster, .raise(to: 802)) == .pair(1, 802))
+        #expect(run(cluster, .verb(.raise(to: 802))) == .pair(1, 802))
         #expect(node.command("GET", "k:fencing") == .string("900"))
     }
 
@@ -192,9 +192,9 @@ import Testing
         cluster.nodes[0].command("SET", "{k}:fencing", "100")
         #expect(acquire(cluster, 100) == .pair(2, 100))
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(1))
-        #expect(run(cluster, .raise(to: 100)) == .pair(2, 100))
-        #expect(run(cluster, .raise(to: 99)) == .pair(2, 100))
-        #expect(run(cluster, .raise(to: 101)) == .pair(1, 101))
+        #expect(run(cluster, .verb(.raise(to: 100))) == .pair(2, 100))
+        #expect(run(cluster, .verb(.raise(to: 99))) == .pair(2, 100))
+        #expect(run(cluster, .verb(.raise(to: 101))) == .pair(1, 101))
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("101"))
     }
 
@@ -204,7 +204,7 @@ import Testing
         #expect(acquire(cluster, 100, token: 2) == .pair(1, 100))
         guard case .pair(0, let left) = acquire(cluster, 200) else { throw CancellationError() }
         #expect((1...60_000).contains(left))
-        guard case .pair(0, _) = run(cluster, .raise(to: 300)) else { throw CancellationError() }
+        guard case .pair(0, _) = run(cluster, .verb(.raise(to: 300))) else { throw CancellationError() }
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))
         // A key without a ttl, or one that is not a string, also counts as another client's.
         cluster.nodes[0].command("SET", "k", "foreign")
@@ -213,7 +213,7 @@ import Testing
         cluster.nodes[0].command("RPUSH", "k", "x")
         #expect(acquire(cluster, 200) == .pair(0, -1))
         cluster.nodes[0].command("DEL", "k")
-        #expect(run(cluster, .raise(to: 300)) == .pair(0, -2))
+        #expect(run(cluster, .verb(.raise(to: 300))) == .pair(0, -2))
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))
     }
 
@@ -232,7 +232,7 @@ import Testing
         #expect(acquire(cluster, 100) == error)
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
         cluster.nodes[0].command("SET", "k", "0000000000000000000000000000000100000000")
-        #expect(run(cluster, .raise(to: 100)) == error)
+        #expect(run(cluster, .verb(.raise(to: 100))) == error)
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string(value))
     }
 
@@ -249,12 +249,12 @@ import Testing
     func highestNumber() throws {
         let cluster = try LocalCluster(nodes: 1)
         #expect(acquire(cluster, Limits.fencingNumber - 2) == .pair(1, Limits.fencingNumber - 2))
-        #expect(run(cluster, .raise(to: Limits.fencingNumber - 1)) == .pair(1, Limits.fencingNumber - 1))
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .pair(1, Limits.fencingNumber - 1))
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("6755399441055743"))
-        #expect(run(cluster, .raise(to: Limits.fencingNumber - 1)) == .pair(2, Limits.fencingNumber - 1))
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .pair(2, Limits.fencingNumber - 1))
         let error = Reply.error("FENCING the number offered is too high")
-        #expect(run(cluster, .raise(to: Limits.fencingNumber + 1)) == error)
-        #expect(run(cluster, .raise(to: Limits.fencingNumber)) == .pair(1, Limits.fencingNumber))
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber + 1))) == error)
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber))) == .pair(1, Limits.fencingNumber))
         cluster.nodes[0].command("DEL", "k", "{k}:fencing")
         #expect(acquire(cluster, Limits.fencingNumber + 1) == error)
         #expect(cluster.nodes[0].command("EXISTS", "k", "{k}:fencing") == .integer(0))

@@ -1,7 +1,7 @@
 import PrintableText
 import Testing
 
-@testable import RedlockRedis
+@testable import NodeLinks
 
 @Suite struct NodeAddressTests {
     struct Valid: Sendable, CustomTestStringConvertible {
@@ -76,7 +76,7 @@ import Testing
             ("://localhost", "'://localhost'", "redis://, rediss://, unix://, postgres://, mysql:// or etcd://"),
             (
                 "rediss://localhost?x=y", "'rediss://localhost?x=…'",
-                TLSConnector.isBuilt ? "unknown option 'x'" : "--traits TLS"
+                TLSSettings.isSupported ? "unknown option 'x'" : "--traits TLS"
             ),
             ("redis://", "'redis://'", "the host is missing"),
             ("redis://:7001", "'redis://:7001'", "the host is missing"),

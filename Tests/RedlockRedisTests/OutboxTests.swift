@@ -4,8 +4,8 @@ import Testing
 @testable import RedlockRedis
 
 @Suite struct OutboxTests {
-    private let acquire = Command(.acquire(milliseconds: 10_000), key: [UInt8]("a".utf8), token: Token(number: 1))
-    private let release = Command(.release, key: [UInt8]("a".utf8), token: Token(number: 1))
+    private let acquire = Command(.verb(.take(milliseconds: 10_000)), key: [UInt8]("a".utf8), token: Token(number: 1))
+    private let release = Command(.verb(.release()), key: [UInt8]("a".utf8), token: Token(number: 1))
 
     private func bytes(_ commands: Command...) -> [UInt8] {
         var formatter = CommandFormatter()
@@ -17,7 +17,7 @@ import Testing
     /// The bytes that the outbox hands out for each node; nil for a node without commands.
     private func taken(from outbox: inout Outbox) -> [[UInt8]?] {
         var taken = [[UInt8]?](repeating: nil, count: 3)
-        let nodes = outbox.handOut { node, bytes in
+        let nodes = outbox.handOut { node, bytes, _ in
             #expect(taken[node] == nil, "a node is handed its bytes once")
             taken[node] = bytes
         }
@@ -88,9 +88,9 @@ import Testing
         var outbox = Outbox()
         for (wanted, isKept) in [(1_000, true), (Limits.keptBytes + 1, false)] {
             for _ in 0...wanted / bytes(acquire).count { outbox.add(acquire, for: NodeSet(0)) }
-            _ = outbox.handOut { _, _ in }
+            _ = outbox.handOut { _, _, _ in }
             outbox.add(acquire, for: NodeSet(0))
-            _ = outbox.handOut { _, bytes in #expect((bytes.capacity >= 1_000) == isKept) }
+            _ = outbox.handOut { _, bytes, _ in #expect((bytes.capacity >= 1_000) == isKept) }
         }
     }
 

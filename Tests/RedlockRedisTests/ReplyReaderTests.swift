@@ -50,10 +50,10 @@ import Testing
             ("*2\r\n+OK\r\n*1\r\n:1\r\n", .list([.ok, .list([.integer(1)])])),
             (
                 "*3\r\n$7\r\nmessage\r\n$9\r\nredlock:a\r\n$1\r\n0\r\n",
-                .push(.message(channel: [UInt8]("redlock:a".utf8), payload: [0x30]))
+                .push(.message(.free, key: [0x61]))
             ),
-            ("*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n", .push(.subscribed(channel: [0x61]))),
-            ("*3\r\n$11\r\nunsubscribe\r\n$1\r\na\r\n:0\r\n", .push(.unsubscribed(channel: [0x61]))),
+            ("*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n", .push(.subscribed)),
+            ("*3\r\n$11\r\nunsubscribe\r\n$1\r\na\r\n:0\r\n", .push(.unsubscribed)),
             ("*3\r\n$11\r\nunsubscribe\r\n$-1\r\n:0\r\n", .list([.text("unsubscribe"), .null, .integer(0)])),
             ("*3\r\n$7\r\nmessage\r\n$1\r\na\r\n:1\r\n", .list([.text("message"), .text("a"), .integer(1)])),
             ("*3\r\n$4\r\npong\r\n$1\r\na\r\n:1\r\n", .list([.text("pong"), .text("a"), .integer(1)])),

@@ -1,9 +1,9 @@
-import ChildProcesses
-import Folders
+import HostSystem
 import LocalCluster
 import TestSupport
 import Testing
 
+@testable import NodeLinks
 @testable import RedlockRedis
 
 #if TLS

@@ -1,5 +1,5 @@
+import NodeLinks
 import RedlockCore
-import RedlockRedis
 import Testing
 
 @testable import RedlockSQL
@@ -11,7 +11,7 @@ struct SQLBatchTests {
 
     private static func script(_ operation: Command.Operation, _ key: String) -> SQLScript {
         SQLScript(
-            Command(operation, key: [UInt8](key.utf8), token: token, notice: .nothing), of: .postgreSQL, notifies: true)
+            Command(operation, key: [UInt8](key.utf8), token: token, notice: .nothing), of: .postgreSQL)
     }
 
     /// Results of statements: rows that were changed, or the values of a row.
@@ -31,27 +31,27 @@ struct SQLBatchTests {
     @Test("Statements are sorted by key, and a release still follows its SET")
     func order() {
         var batch = SQLBatch([
-            Self.script(.acquire(milliseconds: 9), "b"), Self.script(.release, "b"),
-            Self.script(.acquire(milliseconds: 9), "a"),
+            Self.script(.verb(.take(milliseconds: 9)), "b"), Self.script(.verb(.release()), "b"),
+            Self.script(.verb(.take(milliseconds: 9)), "a"),
         ])
         #expect(Self.keys(batch) == ["a", "b", "b"])
         batch.succeeded([Self.none, Self.held(5), Self.changed, Self.none, SQLResult(row: ["0"], changed: 1)])
-        #expect(batch.result == [.ok, .integer(1), .null], "in the order of the commands")
+        #expect(batch.result == [.granted, .released(subscribers: 0), .refused()], "in the order of the commands")
     }
 
     @Test("If a statement fails, its command gets the error, and the others are carried out")
     func failure() {
-        var batch = SQLBatch(["a", "b", "c"].map { Self.script(.acquire(milliseconds: 9), $0) })
-        batch.failed(SQLFailure(scope: .statement, statement: 2, text: "ERR no"))
+        var batch = SQLBatch(["a", "b", "c"].map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        batch.failed(SQLFailure(scope: .statement, statement: 2, reason: "ERR no"))
         #expect(Self.keys(batch) == ["a", "c"])
         batch.succeeded([Self.changed, Self.none, Self.changed, Self.none])
-        #expect(batch.result == [.ok, .error("ERR no"), .ok])
+        #expect(batch.result == [.granted, .failed(.other, "ERR no"), .granted])
     }
 
     @Test("A deadlock is repeated three times, then its statement counts as failed")
     func deadlock() {
-        var batch = SQLBatch(["a", "b"].map { Self.script(.acquire(milliseconds: 9), $0) })
-        let failure = SQLFailure(scope: .passing, statement: 0, text: "ERR deadlock")
+        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        let failure = SQLFailure(scope: .passing, statement: 0, reason: "ERR deadlock")
         for _ in 1...3 {
             batch.failed(failure)
             #expect(Self.keys(batch) == ["a", "b"])
@@ -62,14 +62,14 @@ struct SQLBatchTests {
 
     @Test("If the server can carry out nothing, all commands get the error")
     func server() {
-        var batch = SQLBatch(["a", "b"].map { Self.script(.acquire(milliseconds: 9), $0) })
-        batch.failed(SQLFailure(scope: .server, statement: 0, text: "READONLY no"))
-        #expect(batch.result == [.error("READONLY no"), .error("READONLY no")])
+        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        batch.failed(SQLFailure(scope: .server, statement: 0, reason: "READONLY no"))
+        #expect(batch.result == [.failed(.other, "READONLY no"), .failed(.other, "READONLY no")])
     }
 
     @Test("A key that another client is taking is asked for again, and then counts as held for 5 ms")
     func undecided() {
-        var batch = SQLBatch(["a", "b"].map { Self.script(.contend(milliseconds: 9), $0) })
+        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.take(milliseconds: 9, .contended)), $0) })
         batch.succeeded([Self.none, Self.none, Self.changed, Self.none])
         for _ in 1...2 {
             #expect(Self.keys(batch) == ["a"])
@@ -77,13 +77,15 @@ struct SQLBatchTests {
         }
         #expect(Self.keys(batch) == ["a"])
         batch.succeeded([Self.none, Self.none])
-        #expect(batch.result == [.integer(5), .ok])
+        #expect(batch.result == [.refused(milliseconds: 5), .granted])
     }
 
     @Test("A key whose release is in the same batch is not asked for again, because nobody would release it")
     func undecidedAndReleased() {
-        var batch = SQLBatch([Self.script(.contend(milliseconds: 9), "a"), Self.script(.release, "a")])
+        var batch = SQLBatch([
+            Self.script(.verb(.take(milliseconds: 9, .contended)), "a"), Self.script(.verb(.release()), "a"),
+        ])
         batch.succeeded([Self.none, Self.none, Self.none])
-        #expect(batch.result == [.integer(5), .integer(0)])
+        #expect(batch.result == [.refused(milliseconds: 5), .missing])
     }
 }

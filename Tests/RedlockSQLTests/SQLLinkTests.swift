@@ -1,5 +1,5 @@
+import NodeLinks
 import RedlockCore
-import RedlockRedis
 import Testing
 
 @testable import RedlockSQL
@@ -30,23 +30,35 @@ struct SQLLinkTests {
         func close(discardUnsent: Bool) { isClosed = true }
     }
 
+    @Test("One flush sends all batches to a server that ends each transaction at once")
+    func manyBatches() throws {
+        var answers = 0
+        let link = SQLLink(loop: try EventLoop(), by: FastConnection.init) {
+            if case .answers(let more) = $0 { answers += more.count }
+        }
+        link.open()
+        for _ in 0...SQLLink.commandsPerBatch { link.take(.holder(of: [1])) }
+        link.flush()
+        #expect(answers == SQLLink.commandsPerBatch + 1)
+    }
+
     @Test("Releases that are left are sent when the link closes, also to a server that ends the transaction at once")
     func close() throws {
         let loop = try EventLoop()
         var made: FastConnection?
         var replies = 0
         let link = SQLLink(
-            to: .postgreSQL, loop: loop,
+            loop: loop,
             by: {
                 let connection = FastConnection($0)
                 made = connection
                 return connection
             },
-            handler: { if case .replies = $0 { replies += 1 } })
+            handler: { if case .answers = $0 { replies += 1 } })
         let connection = try #require(made)
         link.open()
-        let release = Command(.release, key: [1], token: Token(number: 1))
-        link.take(SQLScript(release, of: .postgreSQL, notifies: true))
+        let release = Command(.verb(.release()), key: [1], token: Token(number: 1))
+        link.take(SQLScript(release, of: .postgreSQL))
         link.close(discardUnsent: false)
         #expect(connection.transactions.count == 2)
         #expect(connection.isClosed)

@@ -154,7 +154,7 @@ struct SeveralTests {
         let plainOnly = "several resources have only a plain lock together"
         #expect(
             await message {
-                try await redlock.withLock(["a", "b"], mode: .shared, ttl: .seconds(10)) { _ in }
+                try await redlock.withLock(["a", "b"], .shared, ttl: .seconds(10)) { _ in }
             }.hasPrefix(plainOnly))
         #expect(
             await message {

@@ -28,17 +28,8 @@ import Testing
             (.failed(.connectionLost("reset")), .unreachable, "reset"),
             (.failed(.errorReply("OOM")), .errorReply, "OOM"),
             (
-                .failed(.errorReply("READONLY You can't write")), .errorReply,
+                .failed(NodeError(.replica, "READONLY You can't write").failure), .errorReply,
                 "it is a replica; writes go to its primary (READONLY You can't write)"
-            ),
-            (
-                .failed(.errorReply("MOVED 1 a:1")), .errorReply,
-                "it is a node of a cluster; a lock needs servers of their own (MOVED 1 a:1)"
-            ),
-            (
-                .failed(.errorReply("CROSSSLOT Keys in request")), .errorReply,
-                "in cluster mode, a name with `}` and without a `{tag}` can have no fencing token, and resources that are locked "
-                    + "together need the same `{tag}` (CROSSSLOT Keys in request)"
             ),
             (.failed(.sameServer(as: 2)), .sameServer, "the same server as n:2"),
             (.failed(.protocolViolation("a null")), .errorReply, "no answer to the command: a null"),

@@ -1,6 +1,6 @@
+import NodeLinks
 import PosixLock
 import RedlockCore
-import RedlockRedis
 import Testing
 
 @testable import Redlock

@@ -1,5 +1,4 @@
-import ChildProcesses
-import Folders
+import HostSystem
 import RedlockSimulation
 import Testing
 

@@ -1,4 +1,4 @@
-import Folders
+import HostSystem
 import Testing
 
 @testable import RedlockSimulation

@@ -101,7 +101,8 @@ struct HistoryStory {
         for node in 0..<3 {
             if nodes.contains(node) { keys[node] = .init(attempt: attempt, expiresAt: milliseconds + 2_000) }
             command(
-                .acquire(milliseconds: 2_000), nodes.contains(node) ? .set(over: nil) : .none, attempt, client, node,
+                .verb(.take(milliseconds: 2_000)), nodes.contains(node) ? .set(over: nil) : .none, attempt, client,
+                node,
                 at: milliseconds)
         }
     }
@@ -112,7 +113,8 @@ struct HistoryStory {
         let isDeleted = keys[node]?.attempt == owner ?? attempt
         if isDeleted { keys[node] = nil }
         command(
-            .release, isDeleted ? .deleted(of: owner ?? attempt) : .none, attempt, client, node, at: milliseconds)
+            .verb(.release()), isDeleted ? .deleted(of: owner ?? attempt) : .none, attempt, client, node,
+            at: milliseconds)
     }
 
     /// A command that is sent, executed and answered at one moment.

@@ -73,13 +73,13 @@ struct JudgeTests {
             pair { story, isBroken in
                 let attempt = story.hold(0, at: 100, until: 2_080, on: [0, 1])
                 if isBroken { story.giveBack(0, attempt, at: 150) }
-                story.add(.sent(.repair(milliseconds: 1_000), attempt: attempt, client: 0, node: 2), at: 200)
+                story.add(.sent(.verb(.repair(milliseconds: 1_000)), attempt: attempt, client: 0, node: 2), at: 200)
             }
         case .tokenReuse:
             pair { story, isBroken in
                 let attempt = story.hold(0, at: 100, until: 2_080)
                 if isBroken { story.giveBack(0, attempt, at: 150) }
-                story.add(.sent(.acquire(milliseconds: 2_000), attempt: attempt, client: 0, node: 2), at: 200)
+                story.add(.sent(.verb(.take(milliseconds: 2_000)), attempt: attempt, client: 0, node: 2), at: 200)
             }
         case .resurrection:
             pair { story, isBroken in
@@ -167,7 +167,7 @@ struct JudgeTests {
                 let attempt = story.hold(0, at: 100, until: 2_080)
                 story.add(.work(caller: 0, .began), at: 110)
                 story.add(.work(caller: 0, .ended(isBroken ? .interrupted : .succeeded)), at: 200)
-                story.command(.leave(.marker, milliseconds: 5_000), .left, attempt, 0, 1, at: 201)
+                story.command(.verb(.release(leaving: .marker(milliseconds: 5_000))), .left, attempt, 0, 1, at: 201)
             }
         case .permits:
             pair { story, isBroken in
@@ -180,7 +180,9 @@ struct JudgeTests {
             pair { story, isBroken in
                 story.schedule.options.uses = [.several]
                 let attempt = story.hold(0, at: 100, until: 2_080)
-                if isBroken { story.command(.contend(milliseconds: 2_000), .partlySet, attempt, 0, 1, at: 110) }
+                if isBroken {
+                    story.command(.verb(.take(milliseconds: 2_000, .contended)), .partlySet, attempt, 0, 1, at: 110)
+                }
             }
         case .passing:
             pair(workersPerClient: 2) { story, isBroken in

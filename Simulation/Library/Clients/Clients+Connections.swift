@@ -19,17 +19,17 @@ extension Clients {
         _ timeline: inout Timeline
     ) {
         let node = processes[client].view[nodeOfClient]
-        let slot = network.links[network.link(client, node)].connection
-        guard slot >= 0 else { return }
+        let place = network.links[network.link(client, node)].connection
+        guard place >= 0 else { return }
         timeline.outcome.commands += 1
         timeline.record(.sent(command.operation, attempt: attempt, client: client, node: node))
-        if command.operation == .look { network.connections[slot].looksSentAt.append(timeline.now) }
+        if command.operation == .ask(.identity) { network.connections[place].looksSentAt.append(timeline.now) }
         if !command.key.isEmpty {
             timeline.trace(
                 .send, client: client, node: node, resource: SimulatedNode.resource(of: command), attempt: attempt,
                 command.words)
         }
-        network.send(.command(command, attempt: attempt), over: slot, &timeline)
+        network.send(.command(command, attempt: attempt), over: place, &timeline)
     }
 
     /// Closes the client's connection for commands.
@@ -46,10 +46,10 @@ extension Clients {
         _ isWanted: Bool, _ key: [UInt8], _ client: Int, _ nodeOfClient: Int, _ network: inout Network,
         _ timeline: inout Timeline
     ) {
-        let slot = network.links[network.link(client, processes[client].view[nodeOfClient])].listener
-        guard slot >= 0 else { return }
+        let place = network.links[network.link(client, processes[client].view[nodeOfClient])].listener
+        guard place >= 0 else { return }
         timeline.outcome.commands += 1
-        network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: slot, &timeline)
+        network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: place, &timeline)
     }
 
     /// Closes the client's subscription connection. Later messages over it are dropped.
@@ -65,76 +65,75 @@ extension Clients {
 
 extension Clients {
     /// Takes the messages that have arrived at a client over a connection.
-    mutating func receive(over slot: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        network.connections[slot].toClient.isScheduled = false
-        let client = network.connections[slot].client
-        let link = network.link(of: slot)
-        let generation = network.connections[slot].generation
-        while network.connections[slot].generation == generation,
-            let next = network.connections[slot].toClient.messages.first
+    mutating func receive(over place: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        network.connections[place].toClient.isScheduled = false
+        let client = network.connections[place].client
+        let link = network.link(of: place)
+        let generation = network.connections[place].generation
+        while network.connections[place].generation == generation,
+            let next = network.connections[place].toClient.messages.first
         {
-            if next.arrival > timeline.now { return network.scheduleToClient(slot, &timeline) }
+            if next.arrival > timeline.now { return network.scheduleToClient(place, &timeline) }
             if network.links[link].blocksToClient > 0 {
-                return network.connections[slot].toClient.block(at: timeline.now)
+                return network.connections[place].toClient.block(at: timeline.now)
             }
-            network.connections[slot].toClient.blockedSince = -1
-            if network.connections[slot].isClosedByClient {
-                return network.connections[slot].toClient.messages.removeAll()
+            network.connections[place].toClient.blockedSince = -1
+            if network.connections[place].isClosedByClient {
+                return network.connections[place].toClient.messages.removeAll()
             }
             // The kernel keeps the message until the process runs.
             if processes[client].pauses > 0 { return }
-            _ = network.connections[slot].toClient.messages.popFirst()
-            take(next.message, slot, &network, &timeline)
+            _ = network.connections[place].toClient.messages.popFirst()
+            take(next.message, place, &network, &timeline)
         }
     }
 
     private mutating func take(
-        _ message: Connection.ToClient, _ slot: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ message: Connection.ToClient, _ place: Int, _ network: inout Network, _ timeline: inout Timeline
     ) {
-        let client = network.connections[slot].client
-        let node = network.connections[slot].node
-        let id = network.connections[slot].id
-        let nodeOfClient = network.connections[slot].nodeOfClient
+        let client = network.connections[place].client
+        let node = network.connections[place].node
+        let id = network.connections[place].id
+        let nodeOfClient = network.connections[place].nodeOfClient
         switch message {
         case .connected(let greeting):
-            network.connections[slot].readyAt = timeline.now
-            if !network.connections[slot].isListener {
+            network.connections[place].readyAt = timeline.now
+            if !network.connections[place].isListener {
                 timeline.record(
                     .met(
-                        client: client, node: node, greeting, askedAt: network.connections[slot].dialledAt,
-                        connection: network.connections[slot].serial))
+                        client: client, node: node, greeting, askedAt: network.connections[place].dialledAt,
+                        connection: network.connections[place].serial))
             }
             feed(.connected(node: nodeOfClient, id, greeting), to: client, &network, &timeline)
-        case .reply(let reply, let lookedAt):
-            let stamped = [(reply: reply, lookedAt: lookedAt)] + popReplies(slot, &network, at: timeline.now)
-            record(stamped, client, node, &timeline)
-            let replies = stamped.map(\.reply)
+        case .reply(let reply):
+            let replies = [reply] + popReplies(place, &network, at: timeline.now)
+            record(replies, client, node, &timeline)
             if replies.count > 1 { timeline.mark(.answersTogether) }
             for reply in replies {
-                // Only an acquire gets such a reply. With one worker it is the acquire of the held lock.
+                // With one worker it is the acquire of the held lock.
                 if reply.isGrant, options.workersPerClient == 1, workers[client].phase == .held {
                     timeline.mark(.lateGrant)
                 }
-                timeline.trace(.reply, client: client, node: node, reply.words)
+                timeline.trace(.reply, client: client, node: node, reply.answer.words)
             }
-            feed(.replies(node: nodeOfClient, id, replies), to: client, &network, &timeline)
+            feed(.answers(node: nodeOfClient, id, replies.map(\.answer)), to: client, &network, &timeline)
         case .push(let push):
             timeline.trace(.reply, client: client, node: node, push.words)
             feed(.pushed(node: nodeOfClient, id, push), to: client, &network, &timeline)
         case .closed(let reason):
             let isRefused = reason == Connection.refusal
-            let link = network.link(of: slot)
-            if network.connections[slot].isListener {
+            let link = network.link(of: place)
+            if network.connections[place].isListener {
                 network.links[link].listener = -1
             } else {
                 network.links[link].connection = -1
                 timeline.record(.connectionEnded(client: client, node: node))
-                if isRefused, network.connections[slot].readyAt == Clock.never {
+                if isRefused, network.connections[place].readyAt == Clock.never {
                     timeline.record(
-                        .servedNobody(client: client, node: node, dialledAt: network.connections[slot].dialledAt))
+                        .servedNobody(client: client, node: node, dialledAt: network.connections[place].dialledAt))
                 }
             }
-            network.free(slot)
+            network.free(place)
             feed(
                 .disconnected(node: nodeOfClient, id, reason: reason, kind: isRefused ? .refused : .unreachable),
                 to: client, &network, &timeline)
@@ -143,30 +142,28 @@ extension Clients {
 
     /// Removes the replies that have arrived by now. They are read together.
     private func popReplies(
-        _ slot: Int, _ network: inout Network, at now: Int64
-    ) -> [(reply: Reply, lookedAt: Int64)] {
-        var replies: [(reply: Reply, lookedAt: Int64)] = []
-        while let next = network.connections[slot].toClient.messages.first, next.arrival <= now,
-            case .reply(let reply, let lookedAt) = next.message
+        _ place: Int, _ network: inout Network, at now: Int64
+    ) -> [Connection.Reply] {
+        var replies: [Connection.Reply] = []
+        while let next = network.connections[place].toClient.messages.first, next.arrival <= now,
+            case .reply(let reply) = next.message
         {
-            _ = network.connections[slot].toClient.messages.popFirst()
-            replies.append((reply, lookedAt))
+            _ = network.connections[place].toClient.messages.popFirst()
+            replies.append(reply)
         }
         return replies
     }
 
     private func record(
-        _ replies: [(reply: Reply, lookedAt: Int64)], _ client: Int, _ node: Int, _ timeline: inout Timeline
+        _ replies: [Connection.Reply], _ client: Int, _ node: Int, _ timeline: inout Timeline
     ) {
         timeline.record(.replied(client: client, node: node, count: replies.count))
-        for (reply, _) in replies {
-            if case .error(let text) = reply, text.utf8.starts(with: "READONLY".utf8) {
-                timeline.record(.refusedAsReplica(client: client, node: node))
-            }
+        for reply in replies where reply.answer.errorKind == .replica {
+            timeline.record(.refusedAsReplica(client: client, node: node))
         }
-        for (reply, lookedAt) in replies where lookedAt >= 0 {
-            guard let greeting = Greeting(look: reply) else { continue }
-            timeline.record(.met(client: client, node: node, greeting, askedAt: lookedAt, connection: 0))
+        for reply in replies {
+            guard case .identity(let greeting) = reply.answer else { continue }
+            timeline.record(.met(client: client, node: node, greeting, askedAt: reply.lookedAt, connection: 0))
         }
     }
 }
@@ -176,7 +173,7 @@ extension Push {
         switch self {
         case .subscribed: "subscribed"
         case .unsubscribed: "unsubscribed"
-        case .message(_, let payload): "told: \(String(decoding: payload, as: UTF8.self))"
+        case .message(let message, _): "told: \(String(decoding: message.payload, as: UTF8.self))"
         case .refused(let text): text
         }
     }

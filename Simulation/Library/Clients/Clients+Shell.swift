@@ -33,6 +33,9 @@ extension Clients {
             carried.removeAll(keepingCapacity: true)
             swap(&carried, &directives)
         }
+        if let invariant = processes[client].engine.check() {
+            endWithoutProgress("in client \(client), it does not hold that \(invariant.rawValue)", &timeline)
+        }
         if isTurnRecorded { timeline.record(.turnEnded(client)) }
         setTimer(client, &timeline)
     }
@@ -45,7 +48,7 @@ extension Clients {
         // The worst case: everything that was sent had left the client's machine, and arrives.
         case .disconnect(let node, _, _): hangUp(client, node, &network, &timeline)
         case .broadcast(let command, let targets, _, _):
-            if case .raise = command.operation {
+            if case .raise = command.verb {
                 timeline.outcome.raises += 1
                 timeline.mark(.numberRaised)
             }
@@ -106,7 +109,8 @@ extension Clients {
 
     /// Checks for an idle loop after each timer event: an engine that is due again and again only asks for timers.
     private mutating func checkProgress(of client: Int, at time: Instant, _ timeline: inout Timeline) {
-        guard processes[client].progress.noteTimer(at: time, nextDeadline: processes[client].engine.nextDeadline) else {
+        guard processes[client].progress.countTimer(at: time, nextDeadline: processes[client].engine.nextDeadline)
+        else {
             return
         }
         let parts = processes[client].engine.dueParts(at: time).joined(separator: ", ")
@@ -114,7 +118,7 @@ extension Clients {
             "client \(client) is due (\(parts)) after \(Limits.idleTimers) timers in a row, at one moment", &timeline)
     }
 
-    /// Ends the run because it would not end by itself. This is recorded even after another violation.
+    /// Ends the run because it would not end by itself, or an engine's state is broken. This is recorded even after another violation.
     func endWithoutProgress(_ reason: String, _ timeline: inout Timeline) {
         let last = recent.words.isEmpty ? "none" : recent.words.joined(separator: "; ")
         timeline.record(.noProgress("seed \(schedule.seed): \(reason). The last directives: \(last)"))
@@ -127,7 +131,7 @@ extension Clients {
 extension Clients {
     /// The number of a command's token; -1 for a command without one.
     private mutating func attempt(of command: Command, _ client: Int, _ timeline: inout Timeline) -> Int32 {
-        guard let milliseconds = command.acquiredMilliseconds else {
+        guard case .take(let milliseconds, _) = command.verb else {
             return command.key.isEmpty ? -1 : attempts.number(of: command.token) ?? -1
         }
         if let number = attempts.number(of: command.token) { return number }

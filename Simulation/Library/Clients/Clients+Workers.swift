@@ -211,7 +211,7 @@ extension Clients {
 
 extension Clients {
     /// Delivers an answer to a caller, as `Driver.answer` does.
-    mutating func answer(_ answer: Answer, _ client: Int, _ timeline: inout Timeline) {
+    mutating func answer(_ answer: CallerAnswer, _ client: Int, _ timeline: inout Timeline) {
         switch answer {
         case .granted(let lock, let grant): granted(lock, grant, client, &timeline)
         case .refused(let lock, let refusal): refused(lock, refusal, client, &timeline)

@@ -84,7 +84,7 @@ struct Clients {
         parameters.quarantine = Nanoseconds(options.quarantineLength(of: client))
         parameters.longestTTL = Nanoseconds(options.longestTTL(of: client))
         parameters.trustsDurableNodes = options.trustsDurableNodes(client)
-        parameters.looks = Array(repeating: Parameters.Looks(replies: 1) { Greeting(look: $0[0]) }, count: view)
+        parameters.looksAgain = true
         // Reports cost time. Every eighth seed has them, for the judge of their durations.
         parameters.reports = isTracing || schedule.seed.isMultiple(of: 8)
         parameters.watchesClocks = options.guardsClocks

@@ -43,7 +43,7 @@ extension Directive {
     }
 }
 
-extension Answer {
+extension CallerAnswer {
     fileprivate var name: String {
         switch self {
         case .granted: "granted"

@@ -5,8 +5,9 @@ import RedlockCore
 
 extension Cluster {
     /// Answers a look, which has no key and does not change the node.
-    mutating func look(at node: Int, at time: Int64) -> Reply {
-        nodes[node].stored.errors.last.map { .error($0) } ?? greeting(of: node, at: time).look
+    mutating func look(at node: Int, at time: Int64) -> Answer {
+        guard let error = nodes[node].stored.errors.last else { return .identity(greeting(of: node, at: time)) }
+        return error.hasPrefix("NOPERM") || error.hasPrefix("NOAUTH") ? .identity(.unknown(error)) : .error(error)
     }
 
     private func facts(of node: Int, at time: Int64) -> NodeFacts {

@@ -65,64 +65,66 @@ struct Cluster: Sendable {
 
 extension Cluster {
     /// Takes the messages that have arrived at a node over a connection.
-    mutating func receive(over slot: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        network.connections[slot].toNode.isScheduled = false
-        let node = network.connections[slot].node
-        let link = network.link(of: slot)
-        let generation = network.connections[slot].generation
-        while network.connections[slot].generation == generation,
-            let next = network.connections[slot].toNode.messages.first
+    mutating func receive(over place: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        network.connections[place].toNode.isScheduled = false
+        let node = network.connections[place].node
+        let link = network.link(of: place)
+        let generation = network.connections[place].generation
+        while network.connections[place].generation == generation,
+            let next = network.connections[place].toNode.messages.first
         {
-            if next.arrival > timeline.now { return network.scheduleToNode(slot, &timeline) }
+            if next.arrival > timeline.now { return network.scheduleToNode(place, &timeline) }
             if network.links[link].blocksToNode > 0 || nodes[node].power == .dark {
-                return network.connections[slot].toNode.block(at: timeline.now)
+                return network.connections[place].toNode.block(at: timeline.now)
             }
-            network.connections[slot].toNode.blockedSince = -1
-            if nodes[node].power == .down { return network.closeByNode(slot, Connection.refusal, &timeline) }
+            network.connections[place].toNode.blockedSince = -1
+            if nodes[node].power == .down { return network.closeByNode(place, Connection.refusal, &timeline) }
             // The kernel keeps the message until the process runs.
             if nodes[node].pauses > 0 { return }
-            if let incarnation = network.connections[slot].incarnation, incarnation != nodes[node].incarnation {
-                return network.closeByNode(slot, Connection.reset, &timeline)
+            if let incarnation = network.connections[place].incarnation, incarnation != nodes[node].incarnation {
+                return network.closeByNode(place, Connection.reset, &timeline)
             }
             if nodes[node].busyUntil > timeline.now {
-                return network.scheduleToNode(slot, notBefore: nodes[node].busyUntil, &timeline)
+                return network.scheduleToNode(place, notBefore: nodes[node].busyUntil, &timeline)
             }
             if case .command = next.message, nodes[node].store != .redis {
-                let commitsAt = commitTime(over: slot, &network, at: timeline.now)
+                let commitsAt = commitTime(over: place, &network, at: timeline.now)
                 guard commitsAt <= timeline.now else {
-                    return network.scheduleToNode(slot, notBefore: commitsAt, &timeline)
+                    return network.scheduleToNode(place, notBefore: commitsAt, &timeline)
                 }
-                network.connections[slot].transaction!.commands -= 1
-                if network.connections[slot].transaction!.commands == 0 { network.connections[slot].transaction = nil }
+                network.connections[place].transaction!.commands -= 1
+                if network.connections[place].transaction!.commands == 0 {
+                    network.connections[place].transaction = nil
+                }
             }
-            _ = network.connections[slot].toNode.messages.popFirst()
-            take(next.message, slot, &network, &timeline)
+            _ = network.connections[place].toNode.messages.popFirst()
+            take(next.message, place, &network, &timeline)
         }
     }
 
     private mutating func take(
-        _ message: Connection.ToNode, _ slot: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ message: Connection.ToNode, _ place: Int, _ network: inout Network, _ timeline: inout Timeline
     ) {
-        let node = network.connections[slot].node
+        let node = network.connections[place].node
         switch message {
         case .hello:
-            network.connections[slot].incarnation = nodes[node].incarnation
+            network.connections[place].incarnation = nodes[node].incarnation
             // Two more ways, because the greeting follows the handshake.
-            let handshake = 2 * network.links[network.link(of: slot)].delay
-            network.send(.connected(greeting(of: node, at: timeline.now)), over: slot, after: handshake, &timeline)
+            let handshake = 2 * network.links[network.link(of: place)].delay
+            network.send(.connected(greeting(of: node, at: timeline.now)), over: place, after: handshake, &timeline)
         case .command(let command, let attempt):
-            let isLook = command.operation == .look
-            let lookedAt = isLook ? network.connections[slot].looksSentAt.removeFirst() : -1
+            let isLook = command.operation == .ask(.identity)
+            let lookedAt = isLook ? network.connections[place].looksSentAt.removeFirst() : -1
             let reply =
-                isLook ? look(at: node, at: timeline.now) : execute(command, attempt, slot, &network, &timeline)
-            if !network.connections[slot].isClosedByClient {
+                isLook ? look(at: node, at: timeline.now) : execute(command, attempt, place, &network, &timeline)
+            if !network.connections[place].isClosedByClient {
                 network.send(
-                    .reply(reply, lookedAt: lookedAt), over: slot,
+                    .reply(Connection.Reply(answer: reply, verb: command.verb, lookedAt: lookedAt)), over: place,
                     after: max(nodes[node].busyUntil - timeline.now, 0) + Self.usualService, &timeline)
             }
-        case .subscribe(let isWanted, let resource): subscribe(slot, to: resource, isWanted, &network, &timeline)
+        case .subscribe(let isWanted, let resource): subscribe(place, to: resource, isWanted, &network, &timeline)
         case .close:
-            network.free(slot)
+            network.free(place)
         }
     }
 
@@ -131,18 +133,17 @@ extension Cluster {
 
     /// Changes a subscription, and confirms it.
     private func subscribe(
-        _ slot: Int, to resource: Int, _ isWanted: Bool, _ network: inout Network, _ timeline: inout Timeline
+        _ place: Int, to resource: Int, _ isWanted: Bool, _ network: inout Network, _ timeline: inout Timeline
     ) {
         let bit = UInt32(1) << UInt32(resource)
         if isWanted {
-            network.connections[slot].subscriptions |= bit
+            network.connections[place].subscriptions |= bit
         } else {
-            network.connections[slot].subscriptions &= ~bit
+            network.connections[place].subscriptions &= ~bit
         }
-        guard !network.connections[slot].isClosedByClient else { return }
-        let channel = Channel.name(of: SimulatedNode.key(of: resource))
+        guard !network.connections[place].isClosedByClient else { return }
         network.send(
-            .push(isWanted ? .subscribed(channel: channel) : .unsubscribed(channel: channel)), over: slot, &timeline)
+            .push(isWanted ? .subscribed : .unsubscribed), over: place, &timeline)
     }
 
     // MARK: Resets
@@ -156,22 +157,22 @@ extension Cluster {
     }
 
     /// Resets a connection. Some of the data under way arrives, the rest is lost.
-    private mutating func cut(_ slot: Int, _ link: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        guard slot >= 0, !network.connections[slot].isClosedByNode else { return }
-        timeline.mark(network.connections[slot].isListener ? .subscriptionLost : .connectionReset)
-        let node = network.connections[slot].node
+    private mutating func cut(_ place: Int, _ link: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        guard place >= 0, !network.connections[place].isClosedByNode else { return }
+        timeline.mark(network.connections[place].isListener ? .subscriptionLost : .connectionReset)
+        let node = network.connections[place].node
         let random = network.random[link].next()
-        let replies = network.connections[slot].toClient.messages.count
-        network.connections[slot].toClient.messages.truncate(to: Int(random >> 32) % (replies + 1))
-        var survivors = Int(random & 0xffff) % (network.connections[slot].toNode.messages.count + 1)
+        let replies = network.connections[place].toClient.messages.count
+        network.connections[place].toClient.messages.truncate(to: Int(random >> 32) % (replies + 1))
+        var survivors = Int(random & 0xffff) % (network.connections[place].toNode.messages.count + 1)
         while survivors > 0, nodes[node].power == .up, nodes[node].pauses == 0, network.links[link].blocksToNode == 0,
-            let next = network.connections[slot].toNode.messages.popFirst()
+            let next = network.connections[place].toNode.messages.popFirst()
         {
-            if case .command(let command, let attempt) = next.message, command.operation != .look {
-                _ = execute(command, attempt, slot, &network, &timeline)
+            if case .command(let command, let attempt) = next.message, command.operation != .ask(.identity) {
+                _ = execute(command, attempt, place, &network, &timeline)
             }
             survivors -= 1
         }
-        network.closeByNode(slot, Connection.reset, &timeline)
+        network.closeByNode(place, Connection.reset, &timeline)
     }
 }

@@ -113,7 +113,7 @@ extension SimulatedNode {
     /// - Parameter subscribers: How many connections are subscribed to the key's channel.
     package mutating func execute(
         _ command: Command, attempt: Int32, connection: UInt32, subscribers: Int = 0, at time: Int64
-    ) -> (reply: Reply, effect: StoredKeys.Effect) {
+    ) -> (answer: Answer, effect: StoredKeys.Effect) {
         let reading = clock.reading(at: time)
         let origin = StoredKeys.Origin(attempt: attempt, connection: connection, setAt: time)
         return change(at: time) { stored in

@@ -113,7 +113,7 @@ extension Judge {
         let link = linkIndex(client, node)
         guard options.guardsClocks, links[link].connection == connection else { return }
         links[link].executed += 1
-        guard case .readClock = operation, links[link].readings.pending == nil else { return }
+        guard case .ask(.clock) = operation, links[link].readings.pending == nil else { return }
         links[link].readings.pending = (now, links[link].executed)
     }
 

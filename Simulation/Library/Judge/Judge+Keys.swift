@@ -9,7 +9,7 @@ extension Judge {
         switch effect {
         case .none, .missing, .errorReply, .left, .partlySet: return
         case .set(let other):
-            if case .repair = operation { mark(.repaired) }
+            if case .verb(.repair) = operation { mark(.repaired) }
             if let other {
                 violate(.ownership, "SET of \(name(attempt)) replaced the key of \(name(other)) on node \(node)")
             }
@@ -52,10 +52,10 @@ extension Judge {
     mutating func judgeRepair(_ operation: Command.Operation, of index: Int) {
         let attempt = attempts[index]
         switch operation {
-        case .extend(let milliseconds):
+        case .verb(.extend(let milliseconds)):
             attempts[index].keysUntil = max(
                 attempt.keysUntil, clientTime(attempt.client) + .milliseconds(milliseconds))
-        case .repair(let milliseconds):
+        case .verb(.repair(let milliseconds)):
             judged(.repair)
             if attempt.hold >= 0, callers[holders.all[attempt.hold].caller].hold == attempt.hold,
                 callers[holders.all[attempt.hold].caller].isFailing

@@ -299,16 +299,16 @@ extension Judge {
         links[linkIndex(client, node)].underWay += 1
         guard attempt >= 0 else { return }
         switch operation {
-        case .acquire, .contend, .acquireFenced:
+        case .verb(.take):
             links[linkIndex(client, node)].book.hasAsked = true
             judgeToken(attempt, client, node)
-        case .release, .leave:
+        case .verb(.release):
             // An operator's release does not end the attempt: its client does not know of it.
             guard attempts[Int(attempt)].client == client else { return }
             attempts[Int(attempt)].releasedOn.insert(node)
             endAttempt(Int(attempt))
-        case .extend, .repair: judgeRepair(operation, of: Int(attempt))
-        case .raise, .announce, .readClock, .look, .read: break
+        case .verb(.extend), .verb(.repair): judgeRepair(operation, of: Int(attempt))
+        case .verb(.raise), .announce, .ask: break
         }
     }
 
@@ -320,7 +320,7 @@ extension Judge {
         links[link].book.executed(at: now)
         noteClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
-        if case .leave(let remains, _) = operation { judgeRemains(remains, effect, attempt) }
+        if case .verb(.release(let remains)) = operation, remains != .nothing { judgeRemains(remains, effect, attempt) }
         guard isPlain(resource) else { return noteUse(effect, attempt, node, resource) }
         judgeOwnership(effect, operation, attempt, node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {

@@ -38,7 +38,7 @@ extension Judge {
         guard attempt >= 0, attempts[Int(attempt)].hold >= 0 else { return }
         judged(.work)
         if effect != .left, effect != .errorReply { works[attempt]?.isRefused = true }
-        if remains == .marker, works[attempt]?.end?.how != .succeeded {
+        if remains.isMarker, works[attempt]?.end?.how != .succeeded {
             violate(.work, "\(name(attempt)) marked work as done that did not end by itself and with success")
         } else if works[attempt] == nil {
             violate(.work, "\(name(attempt)) left a minimum hold, and its work never began")

@@ -11,11 +11,26 @@ struct Connection: Sendable {
         case close
     }
 
+    struct Reply: Sendable {
+        var answer: Answer
+        /// What it answers; nil for another command.
+        var verb: Verb?
+        /// When the look was sent that it answers; -1 for other commands.
+        var lookedAt: Int64
+
+        /// Whether it says that an attempt has the key.
+        var isGrant: Bool {
+            switch (verb, answer) {
+            case (.take, .granted), (.raise, .granted), (_, .tooLow): true
+            default: false
+            }
+        }
+    }
+
     enum ToClient: Sendable {
         /// The connection is accepted; with the node's answer to the greeting.
         case connected(Greeting)
-        /// `lookedAt` is when the look that this answers was sent; -1 for other commands.
-        case reply(Reply, lookedAt: Int64)
+        case reply(Reply)
         case push(Push)
         case closed(String)
     }

@@ -37,7 +37,7 @@ struct Network: Sendable {
     /// The number of the link between a client and a node.
     func link(_ client: Int, _ node: Int) -> Int { client * nodes + node }
 
-    func link(of slot: Int) -> Int { link(connections[slot].client, connections[slot].node) }
+    func link(of place: Int) -> Int { link(connections[place].client, connections[place].node) }
 
     /// Whether an arrival is for the present use of its connection's place in the table.
     @inline(__always)
@@ -67,32 +67,34 @@ extension Network {
         return delay
     }
 
-    mutating func send(_ message: Connection.ToNode, over slot: Int, _ timeline: inout Timeline) {
-        connections[slot].toNode.append(message, arrival: timeline.now + transit(link(of: slot), lane: 0))
-        scheduleToNode(slot, &timeline)
+    mutating func send(_ message: Connection.ToNode, over place: Int, _ timeline: inout Timeline) {
+        connections[place].toNode.append(message, arrival: timeline.now + transit(link(of: place), lane: 0))
+        scheduleToNode(place, &timeline)
     }
 
     /// Sends a message from the node after a delay.
     mutating func send(
-        _ message: Connection.ToClient, over slot: Int, after delay: Int64 = 0, _ timeline: inout Timeline
+        _ message: Connection.ToClient, over place: Int, after delay: Int64 = 0, _ timeline: inout Timeline
     ) {
-        connections[slot].toClient.append(message, arrival: timeline.now + delay + transit(link(of: slot), lane: 1))
-        scheduleToClient(slot, &timeline)
+        connections[place].toClient.append(message, arrival: timeline.now + delay + transit(link(of: place), lane: 1))
+        scheduleToClient(place, &timeline)
     }
 
     /// Schedules an event at the arrival of the oldest message to the node, but not before `time`.
-    mutating func scheduleToNode(_ slot: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
-        guard !connections[slot].toNode.isScheduled, let next = connections[slot].toNode.messages.first else { return }
-        connections[slot].toNode.isScheduled = true
-        timeline.add(.toNode, slot, connections[slot].generation, at: max(next.arrival, time, timeline.now))
-    }
-
-    mutating func scheduleToClient(_ slot: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
-        guard !connections[slot].toClient.isScheduled, let next = connections[slot].toClient.messages.first else {
+    mutating func scheduleToNode(_ place: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
+        guard !connections[place].toNode.isScheduled, let next = connections[place].toNode.messages.first else {
             return
         }
-        connections[slot].toClient.isScheduled = true
-        timeline.add(.toClient, slot, connections[slot].generation, at: max(next.arrival, time, timeline.now))
+        connections[place].toNode.isScheduled = true
+        timeline.add(.toNode, place, connections[place].generation, at: max(next.arrival, time, timeline.now))
+    }
+
+    mutating func scheduleToClient(_ place: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
+        guard !connections[place].toClient.isScheduled, let next = connections[place].toClient.messages.first else {
+            return
+        }
+        connections[place].toClient.isScheduled = true
+        timeline.add(.toClient, place, connections[place].generation, at: max(next.arrival, time, timeline.now))
     }
 }
 
@@ -104,67 +106,67 @@ extension Network {
         _ client: Int, _ node: Int, nodeOfClient: Int, _ id: ConnectionID, isListener: Bool,
         _ timeline: inout Timeline
     ) {
-        let slot: Int
+        let place: Int
         if let free = freeConnections.popLast() {
-            slot = free
+            place = free
         } else {
-            slot = connections.count
+            place = connections.count
             connections.append(Connection())
         }
         connectionCount += 1
-        connections[slot].isInUse = true
-        connections[slot].client = client
-        connections[slot].node = node
-        connections[slot].nodeOfClient = nodeOfClient
-        connections[slot].id = id
-        connections[slot].serial = connectionCount
-        connections[slot].isListener = isListener
-        connections[slot].dialledAt = timeline.now
+        connections[place].isInUse = true
+        connections[place].client = client
+        connections[place].node = node
+        connections[place].nodeOfClient = nodeOfClient
+        connections[place].id = id
+        connections[place].serial = connectionCount
+        connections[place].isListener = isListener
+        connections[place].dialledAt = timeline.now
         if isListener {
-            links[link(client, node)].listener = slot
+            links[link(client, node)].listener = place
         } else {
-            links[link(client, node)].connection = slot
+            links[link(client, node)].connection = place
         }
-        send(.hello, over: slot, &timeline)
+        send(.hello, over: place, &timeline)
     }
 
     /// Frees a connection that is gone at both ends.
-    mutating func free(_ slot: Int) {
-        let generation = connections[slot].generation
-        connections[slot] = Connection()
-        connections[slot].generation = generation &+ 1
-        freeConnections.append(slot)
+    mutating func free(_ place: Int) {
+        let generation = connections[place].generation
+        connections[place] = Connection()
+        connections[place].generation = generation &+ 1
+        freeConnections.append(place)
     }
     /// Closes the client's end. Its sent messages are still delivered, and answers are dropped.
-    mutating func closeByClient(_ slot: Int, _ timeline: inout Timeline) {
-        connections[slot].isClosedByClient = true
-        if connections[slot].isClosedByNode { free(slot) } else { send(.close, over: slot, &timeline) }
+    mutating func closeByClient(_ place: Int, _ timeline: inout Timeline) {
+        connections[place].isClosedByClient = true
+        if connections[place].isClosedByNode { free(place) } else { send(.close, over: place, &timeline) }
     }
 
     /// Closes the node's end. Its kernel reports this to the client.
-    mutating func closeByNode(_ slot: Int, _ reason: String, _ timeline: inout Timeline) {
-        connections[slot].isClosedByNode = true
-        connections[slot].toNode.messages.removeAll()
-        if connections[slot].isClosedByClient { return free(slot) }
-        send(.closed(reason), over: slot, &timeline)
+    mutating func closeByNode(_ place: Int, _ reason: String, _ timeline: inout Timeline) {
+        connections[place].isClosedByNode = true
+        connections[place].toNode.messages.removeAll()
+        if connections[place].isClosedByClient { return free(place) }
+        send(.closed(reason), over: place, &timeline)
     }
 
     /// Closes all accepted connections after the death of the node's process, as its kernel does.
     mutating func closeAll(of node: Int, _ timeline: inout Timeline) {
-        for slot in connections.indices
-        where connections[slot].isInUse && connections[slot].node == node && !connections[slot].isClosedByNode
-            && connections[slot].incarnation != nil
+        for place in connections.indices
+        where connections[place].isInUse && connections[place].node == node && !connections[place].isClosedByNode
+            && connections[place].incarnation != nil
         {
-            closeByNode(slot, "the node closed the connection", &timeline)
+            closeByNode(place, "the node closed the connection", &timeline)
         }
     }
 
     /// The connections that are subscribed to a resource's channel on the node, in this incarnation of the node.
     func subscribers(to resource: Int, on node: Int, incarnation: UInt32) -> [Int] {
         let bit = UInt32(1) << UInt32(resource)
-        return connections.indices.filter { slot in
-            connections[slot].subscriptions & bit != 0 && connections[slot].isInUse && connections[slot].node == node
-                && !connections[slot].isClosedByNode && connections[slot].incarnation == incarnation
+        return connections.indices.filter { place in
+            connections[place].subscriptions & bit != 0 && connections[place].isInUse && connections[place].node == node
+                && !connections[place].isClosedByNode && connections[place].incarnation == incarnation
         }
     }
 }
@@ -184,37 +186,37 @@ extension Network {
         if direction != .toNode { links[link].blocksToClient -= 1 }
         let toNode = direction != .toClient && links[link].blocksToNode == 0
         let toClient = direction != .toNode && links[link].blocksToClient == 0
-        for slot in connections.indices where connections[slot].isInUse && self.link(of: slot) == link {
-            if toNode { retryToNode(slot, &timeline) }
-            if toClient, connections[slot].toClient.blockedSince >= 0 {
+        for place in connections.indices where connections[place].isInUse && self.link(of: place) == link {
+            if toNode { retryToNode(place, &timeline) }
+            if toClient, connections[place].toClient.blockedSince >= 0 {
                 let next = Retransmission.next(
-                    after: connections[slot].toClient.blockedSince, notBefore: timeline.now)
-                scheduleToClient(slot, notBefore: next, &timeline)
+                    after: connections[place].toClient.blockedSince, notBefore: timeline.now)
+                scheduleToClient(place, notBefore: next, &timeline)
             }
         }
     }
 
-    private mutating func retryToNode(_ slot: Int, _ timeline: inout Timeline) {
-        guard connections[slot].toNode.blockedSince >= 0 else { return }
-        let next = Retransmission.next(after: connections[slot].toNode.blockedSince, notBefore: timeline.now)
-        scheduleToNode(slot, notBefore: next, &timeline)
+    private mutating func retryToNode(_ place: Int, _ timeline: inout Timeline) {
+        guard connections[place].toNode.blockedSince >= 0 else { return }
+        let next = Retransmission.next(after: connections[place].toNode.blockedSince, notBefore: timeline.now)
+        scheduleToNode(place, notBefore: next, &timeline)
     }
 
     /// Delivers waiting messages to a node that runs again or has power again.
     mutating func deliverWaiting(toNode node: Int, _ timeline: inout Timeline) {
-        for slot in connections.indices where connections[slot].isInUse && connections[slot].node == node {
-            if connections[slot].toNode.blockedSince < 0 {
-                scheduleToNode(slot, &timeline)
-            } else if links[link(of: slot)].blocksToNode == 0 {
-                retryToNode(slot, &timeline)
+        for place in connections.indices where connections[place].isInUse && connections[place].node == node {
+            if connections[place].toNode.blockedSince < 0 {
+                scheduleToNode(place, &timeline)
+            } else if links[link(of: place)].blocksToNode == 0 {
+                retryToNode(place, &timeline)
             }
         }
     }
 
     /// Delivers waiting messages to a client that runs again.
     mutating func deliverWaiting(toClient client: Int, _ timeline: inout Timeline) {
-        for slot in connections.indices where connections[slot].isInUse && connections[slot].client == client {
-            if connections[slot].toClient.blockedSince < 0 { scheduleToClient(slot, &timeline) }
+        for place in connections.indices where connections[place].isInUse && connections[place].client == client {
+            if connections[place].toClient.blockedSince < 0 { scheduleToClient(place, &timeline) }
         }
     }
 }

@@ -42,7 +42,7 @@ extension Randomness {
             guard chance(perMille: 500) else { return (.once, nil) }
             return (.exclusive, chance(perMille: 700) ? Nanoseconds(1 + below(options.memory)) : nil)
         case .shared: return (chance(perMille: 600) ? .shared : .exclusive, nil)
-        case .permits: return (.permit(slot: 0, of: UInt16(WorldOptions.permits)), nil)
+        case .permits: return (.permit(0, of: UInt16(WorldOptions.permits)), nil)
         // Whoever wants one name asks for a plain lock.
         case .several: return (.exclusive, nil)
         }

@@ -132,7 +132,7 @@ enum Snippets {
     }
 
     static func sharing(_ redlock: Redlock) async throws {
-        try await redlock.withLock("catalogue", mode: .shared, ttl: .seconds(10), waitingUpTo: .seconds(30)) { _ in
+        try await redlock.withLock("catalogue", .shared, ttl: .seconds(10), waitingUpTo: .seconds(30)) { _ in
             try await read()
         }
         try await redlock.withPermit("licences", of: 10, ttl: .seconds(10), waitingUpTo: .seconds(60)) { lease in
@@ -140,8 +140,15 @@ enum Snippets {
         }
     }
 
+    static func kinds(_ redlock: Redlock) async throws {
+        let reader = try await redlock.acquire("catalogue", .shared, ttl: .seconds(10))
+        let licence = try await redlock.tryLock("licences", .permit(of: 10), ttl: .seconds(10))
+        await reader.release()
+        await licence?.release()
+    }
+
     static func atLeast(_ redlock: Redlock) async throws {
-        try await redlock.withLock("report", ttl: .seconds(10), holdingAtLeast: .seconds(840)) { _ in
+        try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), ttl: .seconds(10)) { _ in
             try await report()
         }
     }

@@ -1,4 +1,4 @@
-import ChildProcesses
+import HostSystem
 import LocalCluster
 import Testing
 

@@ -1,7 +1,7 @@
 #if Etcd
 import Glibc
 import JSONText
-import LocalStores
+import LocalCluster
 import RedlockCore
 import TestSupport
 

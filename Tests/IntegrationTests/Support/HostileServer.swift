@@ -1,6 +1,6 @@
 import Dispatch
-import Folders
 import Glibc
+import HostSystem
 import LocalCluster
 import PosixLock
 import TCPProxy

@@ -1,5 +1,5 @@
 #if MySQL
-import LocalStores
+import LocalCluster
 import TestSupport
 
 extension MySQLServer: SQLTestServer {

@@ -1,5 +1,5 @@
 #if PostgreSQL || MySQL || Etcd
-import LocalStores
+import LocalCluster
 import Testing
 
 /// The stores of this build other than Redis.

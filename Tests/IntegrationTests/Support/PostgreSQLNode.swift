@@ -1,5 +1,5 @@
 #if PostgreSQL
-import LocalStores
+import LocalCluster
 import RedlockSQL
 import TestSupport
 

@@ -1,6 +1,5 @@
-import ChildProcesses
-import Folders
 import Glibc
+import HostSystem
 import PosixLock
 import TestSupport
 import Testing

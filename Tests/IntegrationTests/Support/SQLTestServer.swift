@@ -1,6 +1,6 @@
 #if PostgreSQL || MySQL
-import LocalStores
-import RedlockRedis
+import LocalCluster
+import NodeLinks
 import RedlockSQL
 import TestSupport
 import Testing

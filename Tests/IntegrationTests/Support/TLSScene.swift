@@ -1,4 +1,4 @@
-import Folders
+import HostSystem
 import LocalCluster
 import Redlock
 import TestSupport

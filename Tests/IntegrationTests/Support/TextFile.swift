@@ -1,4 +1,4 @@
-import Folders
+import HostSystem
 
 /// The files of this repository, for tests of their contents.
 enum TextFile {

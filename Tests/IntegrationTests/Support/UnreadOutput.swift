@@ -1,5 +1,5 @@
-import ChildProcesses
 import Glibc
+import HostSystem
 import PosixLock
 
 /// An output for a program, which nobody reads until the test does.

@@ -1,0 +1,65 @@
+import CommandSupport
+import RedlockCLI
+
+/// The arguments of `redlock bench`.
+struct BenchArguments: Sendable {
+    let options: BenchOptions
+    let asJSON: Bool
+
+    static let declared: [Option] =
+        [Nodes.options[0]] + [
+            .init("local", "start servers here even if REDLOCK_NODES is set"),
+            .init(
+                "case", .choice("NAME", BenchOptions.Case.allCases.map(\.rawValue)),
+                "what to measure; repeatable (all)"),
+            .init("tls", "also measure TLS, on servers that the bench starts"),
+            .init("rounds", .text("N"), "number of rounds; the results are medians (3)"),
+            .init("time", .text("TIME"), "length of each measurement (1s)"),
+            .init("callers", .text("LIST"), "numbers of concurrent tasks (1,16,64,256)"),
+            .init("contenders", .text("N"), "clients of one lock, in the case contended (8)"),
+            .init("leases", .text("N"), "number of leases, in the case memory (100000)"),
+            .init("quick", "one short round, to check that it works"),
+            .init("json", "print the report as JSON"),
+        ]
+
+    init(_ arguments: Arguments) throws(UsageError) {
+        _ = try arguments.words(atMost: 0)
+        var options = arguments.has("quick") ? BenchOptions.quick : BenchOptions()
+        options.rounds = try arguments.number("rounds", BenchOptions.roundLimits, otherwise: options.rounds)
+        options.time = try arguments.time("time", BenchOptions.timeLimits) ?? options.time
+        if let list = arguments.value("callers") { options.callers = try Self.callers(list) }
+        options.contenders = try arguments.number(
+            "contenders", BenchOptions.contenderLimits, otherwise: options.contenders)
+        options.memoryCount = try arguments.number("leases", BenchOptions.memoryLimits, otherwise: options.memoryCount)
+        let given = try Nodes.given(arguments)
+        if arguments.has("local"), !given.isEmpty { throw UsageError("give either --local or --node") }
+        options.nodes = try given.isEmpty && !arguments.has("local") ? Nodes.ofEnvironment : given
+        guard !options.nodes.contains(where: { $0.lowercased().hasPrefix("rediss:") }) else {
+            throw UsageError("bench needs redis:// nodes; to measure TLS, use --local --tls")
+        }
+        let cases = arguments.values("case").compactMap { BenchOptions.Case(rawValue: $0) }
+        if !cases.isEmpty {
+            options.cases = cases
+        } else if options.hasOtherStores {
+            options.cases = [.single]
+        } else if !options.nodes.isEmpty {
+            options.cases.removeAll(where: \.needsOwnNodes)
+        }
+        options.usesTLS = arguments.has("tls")
+        if let complaint = options.complaint { throw UsageError(complaint) }
+        self.options = options
+        asJSON = arguments.has("json")
+    }
+
+    private static func callers(_ list: String) throws(UsageError) -> [Int] {
+        var callers: [Int] = []
+        for word in list.split(separator: ",", omittingEmptySubsequences: false) {
+            guard let number = Int(word) else {
+                throw UsageError(
+                    "--callers '\(list.withoutCredentials)' is not a list of whole numbers such as 1,16,64")
+            }
+            callers.append(number)
+        }
+        return callers
+    }
+}

@@ -1,0 +1,117 @@
+/// The results of the bench: medians over its rounds.
+struct BenchReport: Sendable {
+    /// One load in one case.
+    struct Row: Sendable {
+        var benchCase: BenchOptions.Case
+        var callers: Int
+        var library: Figures
+        var floor: Figures
+        /// The library with all nodes healthy, in the same rounds; nil in the healthy case itself.
+        var healthy: Figures?
+        var ratios: Ratios
+        /// The library with callers on the coordinator's own thread, and the ratios to the floor; nil if it was not
+        /// measured.
+        var onItsThread: (figures: Figures, ratios: Ratios)?
+        /// The floor with tasks as callers, and the library's ratios to it; nil if it was not measured.
+        var tasks: (figures: Figures, ratios: Ratios)?
+        /// The wire with hiredis in its usual form, and the library's ratios to it; nil if it was not measured.
+        var hiredis: (figures: Figures, ratios: Ratios)?
+        /// The library by TLS, and its ratios to the library without; nil if it was not measured.
+        var secure: (figures: Figures, ratios: Ratios)?
+    }
+
+    /// The library's figure divided by the floor's figure of the same round: the median over the rounds.
+    struct Ratios: Sendable {
+        /// The ratio of the medians of a cycle.
+        var latency: Double
+        /// The ratio of the medians of an acquire.
+        var acquireLatency: Double
+        var throughput: Double
+        var cpu: Double?
+        /// The ratio of the median of a cycle to the median with all nodes healthy.
+        var toHealthy: Double?
+    }
+
+    struct Contended: Sendable {
+        var figures: ContentionFigures
+        /// The time of a cycle of a single caller, in microseconds.
+        var uncontendedCycle: Double
+        /// Medians over the rounds.
+        var releaseToGrantInCycles: Double
+        var commandsToUncontended: Double
+    }
+
+    /// The lock on one node alone.
+    struct Single: Sendable {
+        var node: String
+        var store: String
+        var callers: Int
+        var figures: Figures
+    }
+
+    /// One kind of lock.
+    struct Kind: Sendable {
+        var kind: KindOfLoad
+        var callers: Int
+        var figures: Figures
+        /// To the plain lock in the same round.
+        var ratios: Ratios
+    }
+
+    var nodes: Int
+    var ownNodes: Bool
+    var rounds: Int
+    var seconds: Double
+    var rows: [Row] = []
+    var singles: [Single] = []
+    var contended: [Contended] = []
+    var kinds: [Kind] = []
+    var fencing: FencingFigures?
+    var memory: MemoryFigures?
+}
+
+/// The measurements of one round.
+struct RoundResult: Sendable {
+    var floor: Figures
+    var library: Figures
+    var healthy: Figures?
+    var onItsThread: Figures?
+    var tasks: Figures?
+    var hiredis: Figures?
+    var secure: Figures?
+
+    static func row(_ benchCase: BenchOptions.Case, callers: Int, _ rounds: [RoundResult]) -> BenchReport.Row {
+        let healthy = rounds.compactMap(\.healthy)
+        let onItsThread = rounds.compactMap(\.onItsThread)
+        let tasks = rounds.compactMap(\.tasks)
+        let hiredis = rounds.compactMap(\.hiredis)
+        let secure = rounds.compactMap(\.secure)
+        return BenchReport.Row(
+            benchCase: benchCase, callers: callers, library: Figures(medianOf: rounds.map(\.library)),
+            floor: Figures(medianOf: rounds.map(\.floor)),
+            healthy: healthy.isEmpty ? nil : Figures(medianOf: healthy),
+            ratios: ratios(rounds, to: { $0.floor }),
+            onItsThread: onItsThread.isEmpty
+                ? nil : (Figures(medianOf: onItsThread), ratios(rounds, of: { $0.onItsThread! }, to: { $0.floor })),
+            tasks: tasks.isEmpty ? nil : (Figures(medianOf: tasks), ratios(rounds, to: { $0.tasks! })),
+            hiredis: hiredis.isEmpty ? nil : (Figures(medianOf: hiredis), ratios(rounds, to: { $0.hiredis! })),
+            secure: secure.isEmpty
+                ? nil : (Figures(medianOf: secure), ratios(rounds, of: { $0.secure! }, to: { $0.library })))
+    }
+
+    static func ratios(
+        _ rounds: [RoundResult], of library: (RoundResult) -> Figures = { $0.library },
+        to floor: (RoundResult) -> Figures
+    ) -> BenchReport.Ratios {
+        func ratio(_ figure: (Figures) -> Double) -> Double {
+            rounds.map { figure(library($0)) / figure(floor($0)) }.median
+        }
+        let cpu = rounds.compactMap { round in
+            library(round).cpuPerCycle.flatMap { ours in floor(round).cpuPerCycle.map { ours / $0 } }
+        }
+        let toHealthy = rounds.compactMap { round in round.healthy.map { round.library.median / $0.median } }
+        return BenchReport.Ratios(
+            latency: ratio(\.median), acquireLatency: ratio(\.acquireMedian), throughput: ratio(\.cyclesPerSecond),
+            cpu: cpu.isEmpty ? nil : cpu.median, toHealthy: toHealthy.isEmpty ? nil : toHealthy.median)
+    }
+}

@@ -1,0 +1,361 @@
+internal import CLinux
+internal import Glibc
+internal import PosixLock
+
+/// Watches the sockets and a timer, and runs turns. Only the thread that is in a turn touches the state of the loop.
+///
+/// The loop has a thread of its own, which waits for the sockets and the timer. A thread that requests a turn while no
+/// other is in one runs the turn itself, so that its command is sent without waking another thread. If the loop's
+/// thread wakes meanwhile, the caller serves the sockets for it. When the loop is busy, requests gather for the loop's
+/// thread instead: one turn for all of them, and one write to each node.
+///
+/// epoll watches the sockets, not Dispatch: on Linux, a Dispatch source loses events or corrupts memory when the peer
+/// of its socket hangs up (swift-corelibs-libdispatch #949 and #833).
+@safe package final class EventLoop: @unchecked Sendable {
+    package enum Interest {
+        case read
+        case readAndWrite
+    }
+
+    /// Identifies a watch. IDs are never reused, so an event that arrives after its socket was closed matches no watch.
+    package struct WatchID: Hashable {
+        fileprivate let number: UInt64
+    }
+
+    private struct Watch {
+        let descriptor: Int32
+        let handler: (_ writable: Bool) -> Void
+    }
+
+    /// Most bytes of one read from a socket.
+    private static let readBytes = 16_384
+    /// Most events of one turn. The others wait for the next turn.
+    private static let eventsPerTurn = 64
+    /// How often a caller's thread serves the sockets in one turn before it leaves them to the loop's thread.
+    static let passesPerCaller = 8
+    /// Watch numbers of the two descriptors that are not sockets. The numbers of sockets begin above them.
+    private static let wakeUp: UInt64 = 0
+    private static let timerExpiry: UInt64 = 1
+
+    package let time: TimeSource
+    private let epoll: Int32
+    private let timer: Int32
+    private let wakeUpEvent: Int32
+    let gate = TurnGate()
+    /// Tasks that run on the loop's thread.
+    let jobs = Locked(Jobs())
+    /// Nil once the loop has stopped. Actions that will never run must not be kept, because they may hold a reference
+    /// to the loop.
+    private let actions = Locked<[@Sendable () -> Void]?>([])
+
+    // All properties below are used in a turn only.
+    /// Holds the bytes of one read, until the next read.
+    package let readBuffer = UnsafeMutableRawBufferPointer.allocate(byteCount: readBytes, alignment: 1)
+    /// Holds the plaintext of one TLS record, until the next is decrypted.
+    private var plaintextBuffer: UnsafeMutableRawBufferPointer?
+    private var watches: [UInt64: Watch] = [:]
+    private var lastWatch = timerExpiry
+    /// When the timer expires. Nil if it is not set or has expired.
+    private var timerDeadline: Int64?
+    private var onTurn: () -> Void = {}
+    private var onTimer: () -> Void = {}
+    private var isBusy = false
+    private var turnThread: pthread_t?
+    /// The jobs that the loop's thread is running. Empty at other times, and kept for its capacity.
+    var runningJobs: [UnownedJob] = []
+
+    /// An error of the operating system, usually that no descriptor is left.
+    package struct SystemError: Error, CustomStringConvertible {
+        package var description: String
+    }
+
+    package init(time: TimeSource = .machine) throws(SystemError) {
+        self.time = time
+        epoll = epoll_create1(Int32(EPOLL_CLOEXEC))
+        timer = timerfd_create(CLOCK_BOOTTIME, Int32(TFD_CLOEXEC | TFD_NONBLOCK))
+        wakeUpEvent = eventfd(0, Int32(EFD_CLOEXEC | EFD_NONBLOCK))
+        guard epoll >= 0, timer >= 0, wakeUpEvent >= 0 else {
+            throw SystemError(description: "a descriptor for the event loop: \(describeError(errno))")
+        }
+        guard control(EPOLL_CTL_ADD, wakeUpEvent, Self.wakeUp, .read),
+            control(EPOLL_CTL_ADD, timer, Self.timerExpiry, .read)
+        else {
+            throw SystemError(description: "epoll_ctl: \(describeError(errno))")
+        }
+    }
+
+    /// Runs also if `init` throws, because all properties are set by then.
+    deinit {
+        unsafe readBuffer.deallocate()
+        unsafe plaintextBuffer?.deallocate()
+        for descriptor in [epoll, timer, wakeUpEvent] where descriptor >= 0 { _ = close(descriptor) }
+    }
+}
+
+// MARK: - Turns
+
+extension EventLoop {
+    /// Starts the loop's thread, which keeps the loop alive until ``stop()``.
+    ///
+    /// - Parameters:
+    ///   - onTimer: Called in a turn after the time that ``wake(at:)`` set, when the sockets have been served.
+    ///   - onTurn: Called at the end of every turn, and again if another request or event has arrived meanwhile.
+    package func start(onTimer: @escaping () -> Void, onTurn: @escaping () -> Void) throws(SystemError) {
+        self.onTimer = onTimer
+        self.onTurn = onTurn
+        do throws(ThreadError) {
+            try startThread { [self] in run() }
+            if case .manual(let time) = time { time.register(self) }
+        } catch {
+            // The handlers refer to the owner of this loop: break the cycle.
+            self.onTimer = {}
+            self.onTurn = {}
+            throw SystemError(description: error.description)
+        }
+    }
+
+    /// Requests a turn. If no thread is in one, the turn runs on this thread at once, with this `onTurn`. Otherwise the
+    /// thread that is in a turn, or the loop's thread, does the work.
+    ///
+    /// If the loop's thread wakes while this thread is in the turn, this thread serves the sockets for it, and then
+    /// calls `onTurn` again. A busy loop does not do that.
+    package func requestTurn(_ onTurn: () -> Void) {
+        switch gate.requestEntry(onThisThread: true) {
+        case .entered:
+            turnThread = pthread_self()
+            runTurn(onTurn, isOwnThread: false)
+        case .wake:
+            wakeLoopThread()
+        case .occupied, .alreadyWoken:
+            break
+        }
+    }
+
+    /// Requests a turn on another thread. Does nothing after ``stop()``.
+    package func requestTurnOnAnotherThread() {
+        if gate.requestEntry(onThisThread: false) == .wake { wakeLoopThread() }
+    }
+
+    /// Runs an action in a turn on another thread. May be called from any thread. Does nothing after ``stop()``.
+    package func perform(_ action: @escaping @Sendable () -> Void) {
+        actions.withLock { $0?.append(action) }
+        requestTurnOnAnotherThread()
+    }
+
+    /// Sets whether the loop is busy, so that requests gather for its thread. Call this in a turn.
+    package func setBusy(_ isBusy: Bool) {
+        self.isBusy = isBusy
+    }
+
+    package func preconditionInTurn() {
+        // Reading this without a lock is safe: only a thread that is in a turn can find its own ID here.
+        precondition(turnThread == pthread_self(), "the event loop is used outside of a turn")
+    }
+
+    /// Stops the loop at the end of this turn, and releases the handlers.
+    package func stop() {
+        preconditionInTurn()
+        precondition(watches.isEmpty, "a socket is still being watched")
+        gate.stop()
+        actions.withLock { $0 = nil }
+        onTimer = {}
+        onTurn = {}
+        if case .manual(let time) = time { time.forget(self) }
+        wakeLoopThread()
+    }
+
+    /// Runs a turn to its end.
+    ///
+    /// A caller serves the sockets if the loop's thread has woken for them and waits. Usually the first nodes have
+    /// answered before the caller has sent to all. If the caller gets its own answer here, its task need not be woken,
+    /// and may not even have been suspended.
+    ///
+    /// - Parameter isOwnThread: Whether this is the loop's thread.
+    private func runTurn(_ onTurn: () -> Void, isOwnThread: Bool) {
+        var passes = isOwnThread ? 0 : Self.passesPerCaller
+        while true {
+            for action in takeActions() { action() }
+            onTurn()
+            if passes > 0, !isBusy, gate.isAwaited, serveReadyEvents() {
+                passes -= 1
+                continue
+            }
+            turnThread = nil
+            switch gate.leave(isBusy: isBusy, mayStay: isOwnThread) {
+            case .again: turnThread = pthread_self()
+            case .wake: return wakeLoopThread()
+            case .left: return
+            }
+        }
+    }
+
+    private func takeActions() -> [@Sendable () -> Void] {
+        actions.withLock { actions in
+            guard let taken = actions else { return [] }
+            actions = []
+            return taken
+        }
+    }
+
+    private func wakeLoopThread() {
+        _ = eventfd_write(wakeUpEvent, 1)
+    }
+
+    private func run() {
+        unsafe withEventBuffer { buffer in
+            beginJobs()
+            while true {
+                var events = unsafe wait(buffer, milliseconds: hasJobs ? 0 : -1)
+                switch gate.enter() {
+                case .entered: break
+                // The thread that was in the turn may have served these events.
+                case .enteredLate: unsafe events = wait(buffer, milliseconds: 0)
+                case .stopped: return endJobs()
+                }
+                turnThread = pthread_self()
+                unsafe serve(events, buffer)
+                // Run the jobs in this turn, so that their commands are sent together with those that follow from the
+                // events.
+                runJobs()
+                runTurn(onTurn, isOwnThread: true)
+            }
+        }
+    }
+
+    /// Serves the sockets on a caller's thread. Returns false if there was no event.
+    private func serveReadyEvents() -> Bool {
+        unsafe withEventBuffer { buffer in
+            let events = unsafe wait(buffer, milliseconds: 0)
+            unsafe serve(events, buffer)
+            return !events.isEmpty
+        }
+    }
+
+    private typealias Events = UnsafeMutableBufferPointer<epoll_event>
+
+    private func withEventBuffer<Result>(_ body: (Events) -> Result) -> Result {
+        unsafe withUnsafeTemporaryAllocation(of: epoll_event.self, capacity: Self.eventsPerTurn, body)
+    }
+
+    private func wait(_ buffer: Events, milliseconds: Int32) -> Events {
+        let count = unsafe epoll_wait(epoll, buffer.baseAddress!, Int32(buffer.count), milliseconds)
+        return unsafe Events(rebasing: buffer[..<max(0, Int(count))])
+    }
+
+    /// - Parameter buffer: The buffer that holds the events. It is used again if the timer has expired.
+    private func serve(_ events: Events, _ buffer: Events) {
+        guard unsafe serveSockets(events) else { return }
+        // Replies may have arrived while this process was paused. Read them before the timer counts them as timed out.
+        _ = unsafe serveSockets(wait(buffer, milliseconds: 0))
+        onTimer()
+    }
+
+    /// Returns whether the timer has expired.
+    private func serveSockets(_ events: Events) -> Bool {
+        var hasExpired = false
+        for index in events.indices {
+            let event = unsafe events[index]
+            switch unsafe event.data.u64 {
+            case Self.wakeUp:
+                var count: eventfd_t = 0
+                _ = unsafe eventfd_read(wakeUpEvent, &count)
+            case Self.timerExpiry:
+                var count: UInt64 = 0
+                _ = unsafe read(timer, &count, MemoryLayout<UInt64>.size)
+                timerDeadline = nil
+                hasExpired = true
+            case let number:
+                guard let watch = watches[number] else { continue }
+                // A hang-up or an error counts as readable and writable: the next read or write reports it.
+                watch.handler(unsafe event.events & ~EPOLLIN.rawValue != 0)
+            }
+        }
+        return hasExpired
+    }
+}
+
+// MARK: - Sockets
+
+extension EventLoop {
+    package var plaintext: UnsafeMutableRawBufferPointer {
+        if let buffer = unsafe plaintextBuffer { return unsafe buffer }
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.readBytes, alignment: 1)
+        unsafe plaintextBuffer = unsafe buffer
+        return unsafe buffer
+    }
+}
+
+extension EventLoop {
+    /// Watches a socket until ``unwatch(_:)``. The handler should always read. `writable` is true if the socket can be
+    /// written or has failed.
+    package func watch(
+        _ descriptor: Int32, _ interest: Interest, handler: @escaping (_ writable: Bool) -> Void
+    ) throws(SystemError) -> WatchID {
+        preconditionInTurn()
+        lastWatch += 1
+        watches[lastWatch] = Watch(descriptor: descriptor, handler: handler)
+        guard control(EPOLL_CTL_ADD, descriptor, lastWatch, interest) else {
+            let error = SystemError(description: "epoll_ctl: \(describeError(errno))")
+            watches.removeValue(forKey: lastWatch)
+            throw error
+        }
+        return WatchID(number: lastWatch)
+    }
+
+    package func change(_ watch: WatchID, to interest: Interest) {
+        guard let descriptor = watches[watch.number]?.descriptor else { return }
+        let isChanged = control(EPOLL_CTL_MOD, descriptor, watch.number, interest)
+        precondition(isChanged, "epoll_ctl: \(describeError(errno))")
+    }
+
+    /// Stops watching a socket. Call this before you close the socket.
+    package func unwatch(_ watch: WatchID) {
+        guard let descriptor = watches.removeValue(forKey: watch.number)?.descriptor else { return }
+        let isRemoved = control(EPOLL_CTL_DEL, descriptor, watch.number, .read)
+        precondition(isRemoved, "epoll_ctl: \(describeError(errno))")
+    }
+
+    private func control(_ operation: Int32, _ descriptor: Int32, _ number: UInt64, _ interest: Interest) -> Bool {
+        var event = unsafe epoll_event()
+        unsafe event.events = EPOLLIN.rawValue | (interest == .readAndWrite ? EPOLLOUT.rawValue : 0)
+        unsafe event.data.u64 = number
+        return unsafe epoll_ctl(epoll, operation, descriptor, &event) == 0
+    }
+}
+
+// MARK: - Timer
+
+extension EventLoop {
+    /// Sets the timer, so that `onTimer` is called at this time or earlier. It may be earlier because the timer is not
+    /// set again for a later time: one early wake-up costs less than a system call for each change.
+    ///
+    /// - Parameter time: Nanoseconds of the loop's time source.
+    package func wake(at time: Int64) {
+        if let timerDeadline, timerDeadline <= time { return }
+        timerDeadline = time
+        if case .manual(let source) = self.time { return source.wake(self, at: time) }
+        // Zero would switch the timer off.
+        let time = max(1, time)
+        var value = itimerspec()
+        value.it_value = timespec(tv_sec: Int(time / 1_000_000_000), tv_nsec: Int(time % 1_000_000_000))
+        let status = unsafe timerfd_settime(timer, Int32(TFD_TIMER_ABSTIME), &value, nil)
+        precondition(status == 0, "timerfd_settime: \(describeError(errno))")
+    }
+}
+
+extension EventLoop {
+    /// Called by a manual clock at the time that ``wake(at:)`` set.
+    func timerIsDue() {
+        timerDeadline = nil
+        onTimer()
+    }
+}
+
+/// The system's message for an error number.
+package func describeError(_ number: Int32) -> String {
+    unsafe withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
+        // This is the POSIX variant: it is thread-safe, fills the buffer and returns a status.
+        unsafe strerror_r(number, buffer.baseAddress!, buffer.count) == 0
+            ? unsafe String(cString: buffer.baseAddress!) : "error \(number)"
+    }
+}

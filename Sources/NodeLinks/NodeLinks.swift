@@ -1,0 +1,59 @@
+package import RedlockCore
+
+/// An event on a link to a node, delivered in a turn of the event loop.
+package enum LinkEvent {
+    /// The link is open. The node accepted the client and described itself in the greeting.
+    case connected(Greeting)
+    /// The first error in reply to the greeting. The link may still open.
+    case complained(String)
+    /// Answers to the oldest unanswered commands, in order: all that arrived together.
+    case answers([Answer])
+    /// What arrived on a link for subscriptions.
+    case pushes([Push])
+    /// The link has ended. This is its last event.
+    case closed(reason: String, kind: Outage)
+}
+
+/// The links to all nodes of a lock: the seam between the driver, which knows no store, and a store.
+///
+/// A link takes commands in order and answers them in the same order. It opens with a greeting and ends with one last
+/// event. Bytes, TLS, statements and batches are details of the link. Each node has a link for commands, and a second
+/// one for subscriptions while clients wait.
+///
+/// Call all methods in turns of the event loop; handlers are called there too. A handler may be called before the
+/// method that caused the event returns. Nodes are numbered as in the configuration.
+package protocol NodeLinks: AnyObject {
+    /// Starts to open the link for commands. Commands that were taken for an earlier link are dropped.
+    func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void)
+
+    /// Ends the link for commands without an event.
+    ///
+    /// - Parameter discardUnsent: Whether to drop commands that have not left this machine, so that they never arrive.
+    func disconnect(_ node: Int, discardUnsent: Bool)
+
+    /// Starts to open the link for subscriptions.
+    func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void)
+    func stopListening(_ node: Int)
+
+    /// Takes a command for these nodes, which ``flush()`` sends. Nodes without an open link do not get it.
+    func send(_ command: Command, to nodes: NodeSet)
+
+    /// Takes a subscription to the channel of a key, or the end of one, for the link for subscriptions.
+    func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int)
+
+    /// Sends all commands that were taken, with one write per node and link. Called at the end of every turn.
+    func flush()
+
+    /// When to call ``timer()`` next, in nanoseconds of the loop's time source. Nil for never.
+    var deadline: Int64? { get }
+    /// Called when ``deadline`` may have passed.
+    func timer()
+
+    /// Releases all handlers. By then all links are closed or have ended, and there are no more events.
+    func close()
+}
+
+extension NodeLinks {
+    package var deadline: Int64? { nil }
+    package func timer() {}
+}

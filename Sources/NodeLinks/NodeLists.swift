@@ -1,0 +1,80 @@
+package import RedlockCore
+
+/// The nodes of a lock: one list, or, while the list changes, the old and the new one.
+package struct NodeLists: Sendable {
+    /// The entry between the old and the new list.
+    package static let separator = "|"
+
+    /// Every node once. A node that is in both lists has one connection, and counts for both.
+    package private(set) var addresses: [NodeAddress] = []
+    /// The places of the nodes of the old and of the new list in ``addresses``; empty for one list.
+    package private(set) var lists: [NodeSet] = []
+
+    /// Parses the URLs of a lock's nodes: 1 to 15, all with different endpoints. Between two lists stands
+    /// ``separator``.
+    ///
+    /// - Parameter parse: Reads one URL.
+    package init(_ urls: [String], parse: (String) throws(NodeAddress.ParseError) -> NodeAddress) throws(NodeAddress
+        .ParseError)
+    {
+        let parts = urls.split(separator: Self.separator, omittingEmptySubsequences: false)
+        try Self.check(parts)
+        for part in parts {
+            var list = NodeSet()
+            for url in part {
+                let address = try parse(url)
+                let node = try place(of: address, notIn: list)
+                list.insert(node)
+            }
+            lists.append(list)
+        }
+        if lists.count == 1 { lists = [] }
+    }
+
+    private static func check(_ parts: [ArraySlice<String>]) throws(NodeAddress.ParseError) {
+        func error(_ text: String) -> NodeAddress.ParseError { NodeAddress.ParseError(description: text) }
+        guard parts.contains(where: { !$0.isEmpty }) else {
+            throw error("no nodes are given; at least one is needed, five are usual")
+        }
+        guard parts.count <= 2 else {
+            throw error(
+                "\(parts.count) lists of nodes are given; '\(separator)' stands between two lists, the old and the new one"
+            )
+        }
+        guard parts.allSatisfy({ !$0.isEmpty }) else {
+            throw error(
+                "no node stands \(parts[0].isEmpty ? "before" : "behind") '\(separator)'; it stands between the old list of "
+                    + "nodes and the new one")
+        }
+        if let long = parts.first(where: { $0.count > Limits.nodes }) {
+            throw error("\(long.count) nodes are given; at most \(Limits.nodes) are allowed")
+        }
+    }
+
+    /// The place of a node, which is added unless the other list has it.
+    private mutating func place(
+        of address: NodeAddress, notIn list: NodeSet
+    ) throws(NodeAddress.ParseError) -> Int {
+        guard let known = addresses.firstIndex(where: { $0.endpoint == address.endpoint }) else {
+            guard addresses.count < Limits.nodes else {
+                throw NodeAddress.ParseError(
+                    description:
+                        "the old and the new list have more than \(Limits.nodes) nodes together; replace fewer at a time"
+                )
+            }
+            addresses.append(address)
+            return addresses.count - 1
+        }
+        // Two databases of one server are not independent nodes.
+        guard !list.contains(known) else {
+            throw NodeAddress.ParseError(
+                description: "the node \(address) is given twice; a quorum needs independent nodes")
+        }
+        // Clients that know only one of the lists would look for the lock in another database.
+        guard addresses[known] == address else {
+            throw NodeAddress.ParseError(
+                description: "the node \(address) is in both lists with different URLs; write the same URL in both")
+        }
+        return known
+    }
+}

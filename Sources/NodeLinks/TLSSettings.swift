@@ -1,0 +1,40 @@
+/// TLS settings of a node: which certificates to trust, and which one to present.
+package struct TLSSettings: Hashable, Sendable {
+    /// PEM file with the certificates of trusted authorities. Nil for those of the system.
+    package var authorities: String?
+    /// PEM file with this client's certificate and its chain. Nil for none.
+    package var certificate: String?
+    /// PEM file with the key of the client's certificate, without a passphrase. Nil for none.
+    package var key: String?
+    /// The name that the server's certificate must have. Nil for the host of the address.
+    package var serverName: String?
+    /// Whether to accept any certificate. If true, an attacker in the network can pose as the server.
+    package var acceptsAnyCertificate = false
+
+    package init() {}
+
+    /// Whether this build supports TLS.
+    package static let isSupported: Bool = {
+        #if TLS
+        true
+        #else
+        false
+        #endif
+    }()
+
+    /// What to say if it does not.
+    package static let missing =
+        "this build has no TLS; build with the package trait TLS (swift build --traits TLS; it needs libssl-dev), "
+        + "or write redis:// and use a tunnel"
+
+    /// Returns these settings, with the other settings where a value is missing here.
+    package func filled(from others: TLSSettings) -> TLSSettings {
+        var filled = self
+        filled.authorities = authorities ?? others.authorities
+        // A certificate and its key belong together.
+        if certificate == nil, key == nil { (filled.certificate, filled.key) = (others.certificate, others.key) }
+        filled.serverName = serverName ?? others.serverName
+        filled.acceptsAnyCertificate = acceptsAnyCertificate || others.acceptsAnyCertificate
+        return filled
+    }
+}

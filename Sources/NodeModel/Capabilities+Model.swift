@@ -1,0 +1,18 @@
+package import RedlockCore
+
+extension Capabilities {
+    /// What a node of the store says where ``StoredKeys`` gives this answer.
+    package func reported(_ answer: Answer, to command: Command) -> Answer {
+        switch answer {
+        case .released where !hasChannels:
+            return .released(subscribers: command.notice == .nothing ? 0 : nil)
+        case .refused(let obstacle, let remaining?) where self == .etcd:
+            return .refused(obstacle, remaining: .seconds(remaining.count / 1_000_000_000 + 1))
+        case .key(var report) where !hasChannels:
+            report.subscribers = nil
+            return .key(report)
+        default:
+            return answer
+        }
+    }
+}

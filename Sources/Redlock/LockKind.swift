@@ -1,0 +1,122 @@
+internal import RedlockCore
+
+/// What a lock excludes, and what its release leaves on the nodes.
+///
+/// ```swift
+/// let reader = try await redlock.acquire("catalogue", .shared, ttl: .seconds(10))
+/// let licence = try await redlock.tryLock("licences", .permit(of: 10), ttl: .seconds(10))
+/// ```
+///
+/// An exclusive lock can have several names: see ``Resource``. For a lock that leaves a marker when its work is done, see
+/// ``Redlock/once(_:slot:ttl:waitingUpTo:rememberedFor:_:)``.
+///
+/// Shared locks, permits, several names and markers need a quorum of Redis or Valkey nodes. Without it, and for a number out of
+/// its range, a request fails at once with the code `invalidArgument`.
+public struct LockKind: Hashable, Sendable {
+    private enum Form: Hashable {
+        case exclusive
+        case shared
+        case permit(of: Int)
+        case minimumHold(Duration)
+        case once(rememberedFor: Duration)
+        case leader
+    }
+
+    private let form: Form
+
+    /// One holder, and nobody beside it. It is the lock of other Redlock clients too.
+    public static var exclusive: LockKind { LockKind(form: .exclusive) }
+
+    /// Any number of readers, and no exclusive holder beside them.
+    ///
+    /// A writer that waits keeps new readers out, so it gets its turn when those before it are done. There is no upgrade: a
+    /// reader must release before it asks for the exclusive lock. A reader has no fencing token.
+    public static var shared: LockKind { LockKind(form: .shared) }
+
+    /// One of a number of permits. There are never more holders than permits, and ``Lease/permit`` is the number of the permit.
+    ///
+    /// - Parameter count: 1 to 256. All clients must name the same number. While somebody holds a permit, another number is an
+    ///   error that names the right one.
+    public static func permit(of count: Int) -> LockKind { LockKind(form: .permit(of: count)) }
+
+    /// An exclusive lock that keeps other clients out for a minimum time, even if it is released earlier.
+    ///
+    /// The release leaves the rest of the time on the nodes in place of deleting the keys. So a job that several machines
+    /// start at about the same time runs once, even if it takes a second and a clock is minutes late:
+    ///
+    /// ```swift
+    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), ttl: .seconds(10)) { _ in
+    ///     try await report()
+    /// }
+    /// ```
+    ///
+    /// The minimum applies once the caller has the lease, even if its work fails. Choose it shorter than the job's period: with
+    /// the same length, the next run finds the lock still held.
+    ///
+    /// If this process dies, the lock expires with its ttl. Nodes that are restarted without their data forget the rest of
+    /// the time: see "Work that is done once" in docs/algorithm.md.
+    ///
+    /// - Parameter minimum: For how long nobody else gets the lock, from its acquisition: zero to 366 days.
+    public static func exclusive(holdingAtLeast minimum: Duration) -> LockKind { LockKind(form: .minimumHold(minimum)) }
+
+    /// An exclusive lock that leaves a marker for this time if its work is done.
+    package static func once(rememberedFor memory: Duration) -> LockKind {
+        LockKind(form: .once(rememberedFor: memory))
+    }
+
+    /// An exclusive lock with a fencing token and without a maximum hold, whatever the configuration says.
+    static var leader: LockKind { LockKind(form: .leader) }
+
+    /// The numbers of permits that a resource may have.
+    package static let permits = 1...Limits.permits
+    /// The longest minimum hold, and the longest time for which nodes remember that work is done: 366 days.
+    package static let longest = Duration.seconds(366 * 86_400)
+}
+
+// MARK: - What follows from a kind
+
+extension LockKind {
+    var hasMinimumHold: Bool { if case .minimumHold = form { true } else { false } }
+
+    /// For how long the nodes remember that the work is done; nil for not at all.
+    var memory: Duration? { if case .once(let memory) = form { memory } else { nil } }
+
+    /// Turns the request for an exclusive lock into one of this kind. The engine asks nothing else about a kind.
+    func apply(to request: inout AcquireRequest, hasFencing: inout Bool, _ resource: Resource) throws(RedlockError) {
+        func invalid(_ message: String) -> RedlockError { RedlockError(.invalidArgument, message, resource: resource) }
+        switch form {
+        case .exclusive:
+            break
+        case _ where resource.isSeveral:
+            throw invalid(
+                "several resources have only a plain lock together: not a shared one, a permit, a minimum hold, a slot or a leader"
+            )
+        case .shared:
+            (request.mode, hasFencing) = (.shared, false)
+        case .permit(let count):
+            guard Self.permits.contains(count) else {
+                throw invalid("the number of permits is \(count); it must be from 1 to \(Limits.permits)")
+            }
+            (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
+        case .minimumHold(let minimum):
+            guard (.zero...Self.longest).contains(minimum) else {
+                throw invalid("the minimum hold is \(minimum); it must be from zero to 366 days")
+            }
+            request.minimumHold = Nanoseconds(minimum)
+        case .once:
+            (request.mode, hasFencing) = (.once, false)
+        case .leader:
+            (request.maximumHold, hasFencing) = (nil, true)
+        }
+    }
+
+    /// Whether a lease in this mode gives all that the kind promises.
+    func isCovered(by mode: Mode) -> Bool {
+        switch (form, mode) {
+        case (.permit(let count), .permit(_, let held)): count == held
+        case (.shared, .shared): true
+        case (.exclusive, _), (.shared, _): !mode.hasRows
+        default: false
+        }
+    }
+}

@@ -1,0 +1,36 @@
+internal import RedlockCore
+
+extension Redlock {
+    /// Runs `body` while it holds one of a number of permits, otherwise like ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``.
+    ///
+    /// There are never more holders than permits. ``Lease/permit`` is the number of the permit.
+    ///
+    /// ```swift
+    /// try await redlock.withPermit("licences", of: 10, ttl: .seconds(10), waitingUpTo: .seconds(60)) { lease in
+    ///     try await simulate(licence: lease.permit)
+    /// }
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - resource: The name of the pool.
+    ///   - count: The number of permits, 1 to 256. All clients must name the same number. While somebody holds a permit,
+    ///     another number is an error that names the right one.
+    ///   - ttl: How long a permit outlives a client that dies: within ``Configuration/ttlLimits``.
+    ///   - wait: How long to wait for a permit; zero or more. Default zero: it fails if none is free.
+    ///   - body: The work that needs the permit. Its argument is the lease.
+    /// - Returns: The value that `body` returned.
+    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``.
+    public func withPermit<Value: Sendable>(
+        _ resource: Resource, of count: Int, ttl: Duration, waitingUpTo wait: Duration = .zero,
+        _ body: @escaping @Sendable (Lease) async throws -> Value
+    ) async throws -> Value {
+        try await withLock(resource, .permit(of: count), ttl: ttl, waitingUpTo: wait, body)
+    }
+}
+
+extension Lease {
+    /// The number of the permit, counted from zero; nil for a lock without permits. No other holder has the same number.
+    public var permit: Int? {
+        if case .permit(let number, _) = mode { Int(number) } else { nil }
+    }
+}

@@ -1,0 +1,31 @@
+/// Inputs that are handled together: their moment, and the directives that result. Every part of the engine is handed it.
+struct Batch: ~Copyable {
+    var moment: Moment
+    /// Whether anybody observes.
+    var reports = false
+    var isShuttingDown = false
+    /// Swapped in for the batch.
+    var directives: [Directive] = []
+    /// Parts of broadcasts that are over. They leave in one directive at the end.
+    var finishedParts: [BroadcastPart] = []
+
+    var now: Instant { moment.now }
+
+    mutating func answer(_ answer: consuming CallerAnswer) { directives.append(.answer(answer)) }
+
+    @inline(__always)
+    mutating func report(_ report: @autoclosure () -> Report) {
+        if reports { directives.append(.report(report())) }
+    }
+
+    mutating func endPart(of broadcast: BroadcastID?, _ node: Int) {
+        if let broadcast { finishedParts.append(BroadcastPart(broadcast: broadcast, node: node)) }
+    }
+
+    /// Appends the directive for the finished parts, and gives their array away.
+    mutating func flushParts() -> [BroadcastPart] {
+        if !finishedParts.isEmpty { directives.append(.endParts(finishedParts)) }
+        defer { finishedParts = [] }
+        return finishedParts
+    }
+}

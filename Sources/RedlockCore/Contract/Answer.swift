@@ -1,0 +1,103 @@
+/// What a node says to one ``Command``, in the same terms for every store.
+package enum Answer: Hashable, Sendable {
+    /// The node did it. If a fencing number was offered, the node accepted that very number.
+    case granted
+    /// The key is ours, but the node has this fencing number, which is not lower than the offered one.
+    case tooLow(Int64)
+    /// The key is another client's. `remaining`: how long that lasts; `forever` without an expiry, nil if it was not asked.
+    case refused(Obstacle = .holder, remaining: Nanoseconds? = nil)
+    /// The node has no key of ours.
+    case missing
+    /// The key was ours, and is deleted. `subscribers`: zero if the release has no notice; nil if the node could not
+    /// announce or count.
+    case released(subscribers: Int?)
+    indirect case failed(NodeError)
+
+    /// The time since 1970.
+    case clock(Nanoseconds)
+    indirect case identity(Greeting)
+    indirect case key(KeyReport)
+
+    /// A refusal with a time that a server reported, whatever that is.
+    package static func refused(_ obstacle: Obstacle = .holder, milliseconds: Int64) -> Answer {
+        .refused(obstacle, remaining: Nanoseconds(clampingMilliseconds: milliseconds))
+    }
+
+    /// The reading of a clock that a server reported; a failure unless it is between 1970 and 2100.
+    package static func clock(microseconds: Int64?) -> Answer {
+        guard let microseconds, (0..<4_102_444_800_000_000).contains(microseconds) else {
+            return .failed(.invalid, "its clock has no valid time")
+        }
+        return .clock(.microseconds(microseconds))
+    }
+
+    package static func failed(_ kind: NodeError.Kind, _ text: String) -> Answer { .failed(NodeError(kind, text)) }
+
+    /// Nil unless it failed.
+    package var errorKind: NodeError.Kind? { if case .failed(let error) = self { error.kind } else { nil } }
+}
+
+/// Why a node refuses a key.
+package enum Obstacle: Hashable, Sendable {
+    case holder
+    /// Of several names, the one at this position is taken.
+    case name(UInt8)
+    /// A marker says that the work is done.
+    case done
+    /// The resource has this number of permits, and the request names another.
+    case otherPermits(Int)
+    /// The permit is taken. For each permit, whether it is free.
+    case permitTaken(free: [Bool])
+}
+
+/// Why a node did not do what it was asked.
+package struct NodeError: Hashable, Sendable {
+    /// The kinds differ in what the engine does.
+    package enum Kind: Hashable, Sendable {
+        /// The user has no right to it, or the server has no such command. To ask again is useless.
+        case denied
+        /// The server takes no writes, because it is a replica.
+        case replica
+        /// The server must be sent the command again, with ``Command/Spelling/source``.
+        case unknownScript
+        /// The server's reply is no answer to the command.
+        case invalid
+        case other
+    }
+
+    package var kind: Kind
+    /// For people. Nothing is decided by it.
+    package var text: String
+
+    package init(_ kind: Kind, _ text: String) {
+        self.kind = kind
+        self.text = text
+    }
+
+    /// The value of the key is too long to be read.
+    package static let tooLong = NodeError(.invalid, "a string that is too long")
+
+    package var failure: Vote.Failure {
+        switch kind {
+        case .invalid: .protocolViolation(text)
+        case .replica: .errorReply("\(Greeting.replica) (\(text))")
+        case .denied, .unknownScript, .other: .errorReply(text)
+        }
+    }
+}
+
+extension Answer {
+    /// The vote that the answer to a verb is.
+    package var vote: Vote {
+        switch self {
+        case .granted, .released: .granted
+        case .tooLow(let highest):
+            highest < Limits.fencingNumber ? .numberTooLow(highest) : .failed(.implausibleNumber(highest))
+        case .refused(.otherPermits(let count), _): .failed(.errorReply("the resource has \(count) permits"))
+        case .refused: .heldByAnother
+        case .missing: .missing
+        case .failed(let error): .failed(error.failure)
+        case .clock, .identity, .key: .failed(.protocolViolation("the answer to a question"))
+        }
+    }
+}

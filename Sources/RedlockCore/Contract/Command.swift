@@ -1,0 +1,113 @@
+/// What a node is asked to do. A link translates it for its store, and returns one ``Answer``.
+package struct Command: Hashable, Sendable {
+    package enum Operation: Hashable, Sendable {
+        case verb(Verb)
+        /// Announce the release of the key to waiters, in place of a node that failed to.
+        case announce
+        case ask(Question)
+    }
+
+    /// What the command announces to waiters on the key's channel.
+    package enum Notice: Hashable, Sendable {
+        case nothing
+        /// Nothing, but the answer has the number of subscribers. For releases only.
+        case count
+        /// What becomes of the key of this node.
+        case node
+        /// That the resource was released on all nodes. One node announces it for all, and a client that hears it asks
+        /// that node first. Only for a release, or for an announcement in its place.
+        case everywhere
+    }
+
+    /// How a script is sent: as its digest, or as its source to a node that does not know it.
+    package enum Spelling: Hashable, Sendable {
+        case digest
+        case source
+    }
+
+    package var operation: Operation
+    package var key: [UInt8]
+    package var token: Token
+    package var spelling: Spelling
+    package var notice: Notice
+    package var mode: Mode
+
+    package init(
+        _ operation: Operation, key: [UInt8], token: Token, notice: Notice = .node, mode: Mode = .exclusive
+    ) {
+        self.mode = mode
+        self.operation = operation
+        self.key = key
+        self.token = token
+        self.notice = notice
+        // A script that a node does not know is sent again as source, after what went out meanwhile. A repair must not
+        // come after the release of its key, and a release that leaves something must not come after the end of its key.
+        // So both are sent as source from the start. They are rare.
+        switch operation {
+        case .verb(.repair), .verb(.release(.lock)), .verb(.release(.marker)): spelling = .source
+        default: spelling = .digest
+        }
+    }
+
+    package init(asking question: Question, key: [UInt8] = []) {
+        self.init(.ask(question), key: key, token: Token(number: 0))
+    }
+
+    /// Nil for a command that changes no key.
+    package var verb: Verb? { if case .verb(let verb) = operation { verb } else { nil } }
+
+    package var isTake: Bool { if case .verb(.take) = operation { true } else { false } }
+    package var isExtension: Bool { if case .verb(.extend) = operation { true } else { false } }
+    var isRepair: Bool { if case .verb(.repair) = operation { true } else { false } }
+    package var isRelease: Bool { if case .verb(.release) = operation { true } else { false } }
+
+    /// Whether a node's answer is a vote. A node whose clock or role has changed must not vote, so both are asked for
+    /// before.
+    var isVote: Bool { !isRelease && !isRepair }
+
+    /// Whether it leaves a key behind that must be released.
+    package var setsKey: Bool { isTake || isRepair }
+}
+
+// MARK: - Keys and markers
+
+extension Command {
+    /// The key under which a node keeps a resource's number: `{r}:fencing` for the resource `r`.
+    ///
+    /// The braces are a hash tag. A server in cluster mode runs a script only if its keys are in one slot, and the slot
+    /// depends on the text between the first `{` and the next `}`. A key that contains `}` gets no braces: either it
+    /// has a hash tag of its own, as `a{b}c`, and the suffix alone keeps the slot; or no tag can stand for it.
+    package static func numberKey(of key: [UInt8]) -> [UInt8] {
+        let suffix = [UInt8](numberSuffix.utf8)
+        let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
+        return key.contains(close) ? key + suffix : [open] + key + [close] + suffix
+    }
+
+    /// The suffix of every key that holds a number.
+    package static let numberSuffix = ":fencing"
+
+    /// The key of a node's floor: a number that is at least as high as every number that was deleted on the node.
+    ///
+    /// There is one floor for all resources, whatever prefix a client puts before their names. Two clients that build
+    /// one key in two ways must find the same floor.
+    package static let floorKey = "redlock:fencing-floor"
+
+    /// The prefix of a marker's value. The token of the client that set it follows, reversed. So an operator who
+    /// breaks a lease a moment too late does not delete its marker.
+    package static let markerPrefix = "redlock:done "
+
+    /// Sets or deletes the marker that has this token in its value.
+    static func marker(_ token: Token, key: [UInt8], milliseconds: Int64) -> Command {
+        let verb = Verb.release(leaving: .marker(milliseconds: milliseconds))
+        return Command(.verb(verb), key: key, token: token.reversed, notice: .nothing)
+    }
+
+    /// A release as it is sent after this time: what it leaves must not stay for longer because of the delay.
+    func delayed(by time: Nanoseconds) -> Command {
+        guard case .release(let remains) = verb, remains.milliseconds > 0 else { return self }
+        let left = remains.milliseconds - time.millisecondsRoundedUp
+        var command = self
+        command.operation = .verb(.release(leaving: left > 0 ? remains.lasting(left) : .nothing))
+        return command
+    }
+}

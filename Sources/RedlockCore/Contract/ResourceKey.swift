@@ -1,0 +1,26 @@
+/// The name of a resource, as a key for look-ups; or a ``NameList`` of several.
+package struct ResourceKey: Hashable, Sendable {
+    package let bytes: [UInt8]
+    /// The hash of the bytes, computed once because there may be many bytes. The lowest bit says whether they are a list.
+    private let digest: Int
+
+    /// Hashes eight bytes at a time. An array hashes them one by one.
+    package init(bytes: [UInt8], isList: Bool = false) {
+        self.bytes = bytes
+        var hasher = Hasher()
+        var word: UInt64 = 0
+        for (index, byte) in bytes.enumerated() {
+            word = word << 8 | UInt64(byte)
+            if index & 7 == 7 { hasher.combine(word) }
+        }
+        hasher.combine(word)
+        hasher.combine(bytes.count)
+        digest = hasher.finalize() & ~1 | (isList ? 1 : 0)
+    }
+
+    var isList: Bool { digest & 1 == 1 }
+    /// The names of the list, or the one name.
+    var names: [ResourceKey] { isList ? NameList.names(in: bytes).map { ResourceKey(bytes: $0) } : [self] }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(digest) }
+}

@@ -1,0 +1,66 @@
+/// The five things that a lock asks of a node. Each is atomic on the node, and each may be answered with `failed`.
+package enum Verb: Hashable, Sendable {
+    /// Set the key if it is free. Answers: `granted`, `refused`, and with a number `tooLow`.
+    case take(milliseconds: Int64, Take = .plain)
+    /// If the key holds our token, raise its expiry to the ttl. Never lower it, and never set the key. Answers: `granted`,
+    /// `refused`, `missing`.
+    case extend(milliseconds: Int64)
+    /// If the key is missing, set it. If it holds our token, raise its expiry to the ttl. Answers: `granted`, `refused`.
+    case repair(milliseconds: Int64)
+    /// If the key holds our token, accept the fencing number if it is higher than the node's. Answers: `granted`, `tooLow`,
+    /// `refused`, `missing`.
+    case raise(to: Int64)
+    /// If the key holds our token, delete it, or replace it by the remains. Answers: `released`, `missing`; with remains
+    /// `granted`, `refused`, `missing`.
+    case release(leaving: Remains = .nothing)
+
+    /// What a node does beside setting the key.
+    package enum Take: Hashable, Sendable {
+        /// Nothing: `SET key token NX PX ttl`. Only for exclusive locks.
+        case plain
+        /// It announces a grant to waiters, and a refusal has the remaining time of the other key.
+        case contended
+        /// The same. With a grant it accepts this fencing number, if that is higher than every number that it accepted.
+        case numbered(Int64)
+
+        package var number: Int64? { if case .numbered(let number) = self { number } else { nil } }
+    }
+}
+
+/// What a release leaves on a node in place of the lock. It keeps other clients out for a time.
+package enum Remains: Hashable, Sendable {
+    case nothing
+    /// The lock itself, for the rest of a minimum hold.
+    case lock(milliseconds: Int64)
+    /// A marker that says that the work is done. It is set also if the key is missing. A time of zero deletes the marker
+    /// with our token.
+    case marker(milliseconds: Int64)
+
+    package var isMarker: Bool { if case .marker = self { true } else { false } }
+
+    package var milliseconds: Int64 {
+        switch self {
+        case .nothing: 0
+        case .lock(let milliseconds), .marker(let milliseconds): milliseconds
+        }
+    }
+
+    /// The same remains for another time.
+    package func lasting(_ milliseconds: Int64) -> Remains {
+        switch self {
+        case .nothing: .nothing
+        case .lock: .lock(milliseconds: milliseconds)
+        case .marker: .marker(milliseconds: milliseconds)
+        }
+    }
+}
+
+/// What is asked about a node or a key. It changes nothing, and gets the ``Answer`` of the same name.
+package enum Question: Hashable, Sendable {
+    /// The node's wall clock.
+    case clock
+    /// What the greeting asks: run ID, persistence, role. To ask it again on an open connection is called a look.
+    case identity
+    /// The holders of the key, its expiry, its fencing number and its subscribers.
+    case key
+}

@@ -1,0 +1,86 @@
+/// Something that must hold after every batch. Most of them say that two parts of the engine agree.
+package enum Invariant: String, CaseIterable, Sendable {
+    case news = "all news of the nodes is routed"
+    case turns = "all turns are taken"
+    case changes = "every change of a request is followed up"
+    case deadline = "the timer has the deadline of each request"
+    case standing = "a request and its contention agree whether it is queued, waits, acquires or holds"
+    case contenders = "every request in a contention is being served"
+    case front = "every queue has a front"
+    case heldCount = "the count of leases is that of the held requests"
+    case lostList = "the list of lost leases is that of the lost requests"
+    case lostCount = "the contentions count every lost lease"
+    case rivals = "the count of contentions with rivals is right"
+    case demand = "the nodes listen if and only if a resource is watched"
+    case subscriptions = "every subscription has a connection"
+}
+
+/// Where a request stands in the contention for its resource.
+enum Standing {
+    case queued, waiting, acquiring, held
+}
+
+/// What all contentions have, counted anew.
+struct Census {
+    /// Requests that are in front or queued.
+    var contenders = 0
+    var lostLeases = 0
+    var rivalled = 0
+    var queuesWithoutFront = 0
+    var subscribed = NodeSet()
+}
+
+extension Engine {
+    /// Returns the first invariant that does not hold; nil if all do.
+    ///
+    /// It reads every request. Script tests and the simulator call it after every batch, and the library does not.
+    package func check() -> Invariant? {
+        guard !nodes.hasNews else { return .news }
+        guard !waiting.hasTurns else { return .turns }
+        guard !requests.locks.hasChanges else { return .changes }
+        let census = waiting.census
+        guard census.queuesWithoutFront == 0 else { return .front }
+        guard census.rivalled == waiting.counts.rivalled else { return .rivals }
+        guard nodes.wantsSubscriptions == waiting.isWatching else { return .demand }
+        guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
+        return checkRequests(against: census)
+    }
+
+    private func checkRequests(against census: Census) -> Invariant? {
+        var (contenders, held, lost, lostContenders) = (0, 0, 0, 0)
+        for place in requests.locks.indices {
+            var machine = requests.locks[place]
+            let isUsed = requests.locks.isUsed(place)
+            guard requests.deadlines[place] == (isUsed ? machine.deadline(policy) : .distantFuture) else {
+                return .deadline
+            }
+            guard isUsed else { continue }
+            let contends = machine.readAttempt { $0.adoption == nil } ?? true
+            let standing = contends ? machine.standing : nil
+            guard standing == waiting.standing(of: place) else { return .standing }
+            if standing != nil { contenders += 1 }
+            if machine.isHeld { held += 1 }
+            guard machine.lossReason != nil, !machine.request.mode.hasRows else { continue }
+            guard requests.lostLeases.contains(place) else { return .lostList }
+            lost += 1
+            if contends { lostContenders += 1 }
+        }
+        guard contenders == census.contenders else { return .contenders }
+        guard held == requests.locks.heldCount else { return .heldCount }
+        guard lost == requests.lostLeases.count else { return .lostList }
+        return lostContenders == census.lostLeases ? nil : .lostCount
+    }
+}
+
+extension LockMachine {
+    /// A holder beside others leaves the front to the next request.
+    fileprivate var standing: Standing? {
+        switch state {
+        case .queued: .queued
+        case .waiting: .waiting
+        case .acquiring: .acquiring
+        case .held: request.mode.hasRows ? nil : .held
+        case .lost, .releasing, .ended: nil
+        }
+    }
+}

@@ -1,0 +1,14 @@
+/// What an engine knows about its nodes and its locks, without asking anybody.
+package struct Health: Hashable, Sendable {
+    /// Nodes whose votes count now: connected, not hanging, not barred.
+    package var voting: NodeSet
+    /// Whether these nodes make a quorum.
+    package var hasQuorum: Bool
+    /// How many of these nodes may fail, whichever they are, and the others still make a quorum.
+    package var spare: Int
+    package var leases: Int
+    /// Requests that were neither granted nor refused.
+    package var waiting: Int
+    /// Releases that nodes have not been sent because they are away.
+    package var owedReleases: Int
+}

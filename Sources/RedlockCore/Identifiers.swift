@@ -1,0 +1,58 @@
+/// Names one lock request for as long as its engine serves it. Never reused.
+package struct LockID: Hashable, Sendable {
+    package let place: Int32
+    let generation: UInt64
+}
+
+/// Names one call of extend.
+package struct ExtensionID: Hashable, Sendable {
+    package let number: UInt64
+
+    package init(number: UInt64) {
+        self.number = number
+    }
+}
+
+/// Names one connection to a node. A later connection has a higher number.
+package struct ConnectionID: Hashable, Sendable {
+    package let number: UInt64
+
+    package init(number: UInt64) {
+        self.number = number
+    }
+}
+
+/// Names one broadcast: an attempt, an extension, a release.
+package struct BroadcastID: Hashable, Sendable {
+    package let number: UInt64
+}
+
+/// Names one use of an index in the table of contentions.
+struct ContentionID: Hashable, Sendable {
+    let index: Int
+    let generation: UInt64
+
+    /// A name that no contention has.
+    static let none = ContentionID(index: 0, generation: .max)
+}
+
+/// A name for a survey, which the shell chooses.
+package struct SurveyID: Hashable, Sendable {
+    package let number: UInt64
+
+    package init(number: UInt64) {
+        self.number = number
+    }
+}
+
+/// What a command that is under way is for.
+enum Purpose: Hashable, Sendable {
+    case attempt(LockID, number: UInt32)
+    case raise(LockID, attempt: UInt32, round: UInt32)
+    case extend(LockID, round: UInt32)
+    case repair(LockID, round: UInt32)
+    case release(LockID)
+    case survey(SurveyID)
+    /// Nobody counts its vote.
+    case none
+}

@@ -1,0 +1,145 @@
+/// Compares the wall clock of one node with the client's clock. If it gains more than is allowed, it was set forward or
+/// runs too fast, and the node's keys end early.
+///
+/// A sample is what the node's clock read at some moment between sending the question and getting the answer. The clock
+/// offset is how far that clock is ahead of ours, less the gain that is allowed since our origin. A sample gives two
+/// bounds for it. While the clock keeps to the allowance, the offset never rises. So the lowest offset is kept: gains
+/// by steps, or by a rate that is a little too high, then add up, however often the clock is sampled.
+struct ClockWatch: Sendable {
+    /// The shortest time between two samples, except before extensions.
+    static let interval = Nanoseconds.seconds(1)
+
+    /// Lower and upper bound of the clock offset.
+    private struct Figure {
+        var least: Int64
+        var most: Int64
+
+        func lowest(_ other: Figure) -> Figure {
+            Figure(least: min(least, other.least), most: min(most, other.most))
+        }
+    }
+
+    /// The lowest offset so far.
+    private var lowest: Figure?
+    /// When the offset was last found to have risen, and the lowest offset since then. Keys that are set from then on
+    /// compare with that.
+    private var rise: (at: Instant, lowest: Figure)?
+    private(set) var lastSample: Instant?
+    var isReportedUnreadable = false
+    /// The run ID of the present server, if it is known, and when this client first met that server. A key that was
+    /// granted before was granted by another server.
+    private var run: (id: String?, since: Instant) = (nil, Instant(nanoseconds: Int64.min / 2))
+    /// The run whose negative uptime was noticed. The uptime stays negative, and is no news then.
+    private var runSetBack: String?
+
+    var due: Instant { lastSample.map { $0 + Self.interval } ?? Instant(nanoseconds: Int64.min / 2) }
+
+    mutating func began(at now: Instant) {
+        lastSample = now
+    }
+
+    /// Notes a connection to the server. True if its uptime shows for the first time that its clock was set back since
+    /// its start. Then the clock was ahead while the server loaded its keys, and keys may have ended early.
+    mutating func met(_ greeting: Greeting, at now: Instant) -> Bool {
+        guard case .server(let facts) = greeting else {
+            run = (nil, now)
+            return false
+        }
+        if run.id != facts.runID { run = (facts.runID, now) }
+        guard facts.uptime < .zero, runSetBack != facts.runID else { return false }
+        runSetBack = facts.runID
+        return true
+    }
+
+    /// Whether this client had met the present server by this instant.
+    func isSameRun(as instant: Instant) -> Bool { run.since <= instant }
+
+    struct Jump: Hashable, Sendable {
+        var by: Nanoseconds
+        /// How long keys that were set before the jump may end too early.
+        var lasting: Nanoseconds
+    }
+
+    /// Takes a sample; nil if the clock has kept to the allowance.
+    mutating func detectJump(wall: Nanoseconds, sentAt: Instant, at moment: borrowing Moment) -> Jump? {
+        let now = moment.now
+        let latest = Figure(least: figure(wall, now, moment.policy), most: figure(wall, sentAt, moment.policy))
+        let longest = moment.parameters.longestTTL
+        // All keys from before the last rise are over.
+        if let rise, rise.at + longest <= now {
+            lowest = rise.lowest
+            self.rise = nil
+        }
+        guard let kept = lowest else {
+            lowest = latest
+            return nil
+        }
+        lowest = kept.lowest(latest)
+        let gained = Nanoseconds(latest.least - kept.most)
+        let lasting = moment.rules.clockQuarantine(
+            gainedAtLeast: gained, atMost: Nanoseconds(latest.most - kept.least),
+            partsPerMillion: moment.parameters.driftPartsPerMillion, longestTTL: longest)
+        guard let lasting else {
+            rise = nil
+            return nil
+        }
+        let rise = rise(with: latest, at: moment)
+        self.rise = rise
+        return Jump(by: gained, lasting: min(lasting, rise.at + longest - now))
+    }
+
+    /// The samples after a jump show the same jump. The offset has risen again only if a sample is higher than those.
+    private func rise(with latest: Figure, at moment: borrowing Moment) -> (at: Instant, lowest: Figure) {
+        guard let rise, latest.least - rise.lowest.most <= moment.policy.drift(of: .zero).count else {
+            return (moment.now, latest)
+        }
+        return (rise.at, rise.lowest.lowest(latest))
+    }
+
+    private func figure(_ wall: Nanoseconds, _ instant: Instant, _ policy: Policy) -> Int64 {
+        wall.count - instant.nanoseconds - gain(instant.nanoseconds, policy)
+    }
+
+    /// How much a clock may gain in this many nanoseconds.
+    private func gain(_ time: Int64, _ policy: Policy) -> Int64 {
+        let (millions, rest) = time.quotientAndRemainder(dividingBy: 1_000_000)
+        let rate = policy.rules.clockGain(partsPerMillion: policy.parameters.driftPartsPerMillion)
+        return millions * rate + rest * rate / 1_000_000
+    }
+}
+
+// MARK: - What follows for the node
+
+extension NodeSession {
+    /// Compares the node's clock with the client's, and bars the node if its clock jumped. Returns that quarantine.
+    mutating func compareClock(_ answer: Answer, of node: Int, sentAt: Instant, _ batch: inout Batch) -> Quarantine? {
+        // A failing server may answer every command with another kind of error for a time.
+        if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid,
+            !clock.isReportedUnreadable
+        {
+            clock.isReportedUnreadable = true
+            batch.report(.unverified(node: node, error.text))
+        }
+        guard case .clock(let wall) = answer, let jump = clock.detectJump(wall: wall, sentAt: sentAt, at: batch.moment)
+        else { return nil }
+        var quarantine = Quarantine(.clockJumped(by: jump.by), since: batch.now, until: batch.now + jump.lasting)
+        var isNews = true
+        // The samples after a jump show the same jump again.
+        if let known = memory.quarantine(at: batch.now), case .clockJumped(let by) = known.reason {
+            quarantine.since = known.since
+            quarantine.reason = .clockJumped(by: max(by, jump.by))
+            isNews = false
+        }
+        if memory.extendQuarantine(quarantine, at: batch.now), isNews {
+            batch.report(.quarantined(node: node, quarantine))
+        }
+        return quarantine
+    }
+
+    /// Bars the node if the uptime in its greeting shows that its clock was set back. Returns that quarantine.
+    mutating func barIfSetBack(_ greeting: Greeting, at moment: borrowing Moment) -> Quarantine? {
+        guard clock.met(greeting, at: moment.now), moment.parameters.watchesClocks else { return nil }
+        let quarantine = Quarantine(.clockSetBack, since: moment.now, until: moment.now + moment.parameters.longestTTL)
+        return memory.extendQuarantine(quarantine, at: moment.now) ? quarantine : nil
+    }
+}

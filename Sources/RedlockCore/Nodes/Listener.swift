@@ -1,0 +1,106 @@
+/// One node's subscription connection. It is opened when a request waits, and closed when none has waited for a while.
+///
+/// It only makes attempts earlier. Nothing waits for it, and its loss only costs time.
+struct Listener: Sendable {
+    enum Phase: Hashable, Sendable {
+        /// No request waits, or the node's other connection is down. Can become connecting.
+        case idle
+        /// Can become ready, backing off, or idle.
+        case connecting(ConnectionID, deadline: Instant)
+        /// Can become backing off, or idle.
+        case ready(ConnectionID)
+        /// Can become connecting, or idle.
+        case backingOff(until: Instant)
+    }
+
+    private(set) var phase = Phase.idle
+    /// Contentions whose subscription is not answered yet, oldest first.
+    private var unanswered = Deque<ContentionID>()
+    /// The node refused a subscription on this connection, so no more are sent.
+    private(set) var isDenied = false
+    private var failures = 0
+    private var connectedAt = Instant(nanoseconds: 0)
+
+    var connection: ConnectionID? {
+        switch phase {
+        case .connecting(let connection, _), .ready(let connection): connection
+        case .idle, .backingOff: nil
+        }
+    }
+
+    var isReady: Bool { if case .ready = phase { true } else { false } }
+
+    /// When ``onTimer(at:)`` must next be called.
+    var deadline: Instant {
+        switch phase {
+        case .connecting(_, let deadline): deadline
+        case .backingOff(let until): until
+        case .idle, .ready: .distantFuture
+        }
+    }
+}
+
+extension Listener {
+    enum TimerStep: Hashable, Sendable {
+        case connect
+        /// The connection was not made in time: close it.
+        case giveUp(ConnectionID)
+    }
+
+    func onTimer(at now: Instant) -> TimerStep? {
+        switch phase {
+        case .connecting(let connection, let deadline) where deadline <= now: .giveUp(connection)
+        case .backingOff(let until) where until <= now: .connect
+        case .idle, .connecting, .ready, .backingOff: nil
+        }
+    }
+
+    mutating func connect(_ connection: ConnectionID, at moment: borrowing Moment) {
+        precondition(self.connection == nil, "a node has one subscription connection")
+        phase = .connecting(connection, deadline: moment.now + moment.parameters.connectTimeout)
+    }
+
+    /// Notes that the connection is made; false if it is not the one that was being dialled.
+    mutating func connected(_ connection: ConnectionID, at now: Instant) -> Bool {
+        guard case .connecting(connection, _) = phase else { return false }
+        phase = .ready(connection)
+        connectedAt = now
+        isDenied = false
+        return true
+    }
+
+    /// Notes that a subscription was sent for this contention.
+    mutating func subscribed(for contention: ContentionID) {
+        precondition(isReady, "a subscription needs a connection")
+        unanswered.append(contention)
+    }
+
+    /// Notes that the oldest subscription was answered.
+    mutating func answered() -> ContentionID? { unanswered.popFirst() }
+
+    mutating func refused() -> ContentionID? {
+        precondition(isReady, "a refusal comes over a connection")
+        isDenied = true
+        return answered()
+    }
+
+    /// Notes that the connection ended, or was never made.
+    mutating func disconnected(at moment: inout Moment) {
+        precondition(connection != nil, "a subscription connection ends once")
+        unanswered = Deque()
+        forgetFailures(at: moment.now)
+        phase = .backingOff(until: moment.now + Limits.reconnectDelay(after: failures, random: moment.random()))
+        failures += 1
+    }
+
+    mutating func close(at now: Instant) {
+        unanswered = Deque()
+        forgetFailures(at: now)
+        phase = .idle
+    }
+
+    /// Call it while the phase is still that of the connection that ends.
+    private mutating func forgetFailures(at now: Instant) {
+        if isReady, Limits.isProven(connectedAt: connectedAt, at: now) { failures = 0 }
+    }
+}

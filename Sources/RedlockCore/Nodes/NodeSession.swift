@@ -1,0 +1,460 @@
+/// One node, as this client knows it: its connection, the commands that it has not answered, and the releases that it
+/// is owed.
+///
+/// Answers come in the order of the commands. So an answer belongs to the oldest unanswered command, and commands need no
+/// numbers.
+struct NodeSession: Sendable {
+    /// Every phase can also become closed, by a shutdown.
+    enum Phase: Hashable, Sendable {
+        /// Not dialled yet. Can become connecting.
+        case idle
+        /// Being dialled and greeted. Can become ready, or backing off.
+        case connecting(ConnectionID, deadline: Instant)
+        /// Commands may be sent. Can become backing off.
+        case ready(ConnectionID)
+        /// Will be dialled again. Can become connecting.
+        case backingOff(until: Instant, reason: String)
+        /// Shut down. The last phase.
+        case closed
+    }
+
+    /// A command and its purpose. It is a class that never changes, so that all nodes of a broadcast share one copy.
+    final class Order: Sendable {
+        let command: Command
+        let purpose: Purpose
+
+        init(_ command: Command, _ purpose: Purpose) {
+            self.command = command
+            self.purpose = purpose
+        }
+    }
+
+    struct Entry: Sendable {
+        var order: Order
+        /// Nil once its part in the broadcast is over.
+        var broadcast: BroadcastID?
+        var sentAt: Instant
+        var deadline: Instant
+
+        var purpose: Purpose { order.purpose }
+        var command: Command {
+            @inline(__always) _read { yield order.command }
+            set { order = Order(newValue, purpose) }
+        }
+
+        /// A command that is sent now, and times out after the node timeout.
+        init(
+            _ command: Command, _ purpose: Purpose = .none, _ broadcast: BroadcastID? = nil,
+            at moment: borrowing Moment
+        ) {
+            order = Order(command, purpose)
+            self.broadcast = broadcast
+            sentAt = moment.now
+            deadline = moment.now + moment.parameters.nodeTimeout
+        }
+    }
+
+    private(set) var phase = Phase.idle
+    /// Commands that were sent and not answered, oldest first. The first `timedOut` of them have timed out.
+    private var unanswered = Deque<Entry>()
+    private var timedOut = 0
+    /// Commands that wait for the connection. A command that is still here at its deadline was never sent, so it was
+    /// never applied.
+    private var queued = Deque<Entry>()
+    /// Releases for the next connection. They do not expire: a hanging node may wake and apply a SET that it was sent
+    /// long ago.
+    private var owed = Deque<Entry>()
+    /// Which server it is, and whether it may have lost locks.
+    var memory = NodeMemory()
+    var clock = ClockWatch()
+    /// When the server is next asked again what it is; the distant future if it is not asked.
+    var lookDue = Instant.distantFuture
+    /// The servers that its address led to lately.
+    var names = ServerNames()
+    /// The node that has this server's vote, if it is another node.
+    var twin: Twin?
+    private var lastHeard = Instant(nanoseconds: 0)
+    private(set) var dialledAt = Instant(nanoseconds: 0)
+    private var connectedAt = Instant(nanoseconds: 0)
+    private var failures = 0
+    /// The first error in answer to the greeting that is under way.
+    private var complaint: String?
+    /// The outage that was reported last; nil while there is a connection, and before the first one.
+    private var reportedOutage: Outage?
+
+    /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
+    /// has answered what timed out.
+    var isStalled: Bool { timedOut > 0 }
+    /// A release or an announcement was sent, and has neither been answered nor timed out.
+    var awaitsReleases: Bool {
+        (timedOut..<unanswered.count).contains {
+            let command = unanswered[$0].command
+            return command.isRelease || command.operation == .announce
+        }
+    }
+    /// Whether a command is unanswered, so that a reply can come.
+    var isAsked: Bool { !unanswered.isEmpty }
+    var owedCount: Int { owed.count }
+    var waitingCount: Int { unanswered.count + queued.count }
+
+    /// Whether it is connected and not stalled, and its votes count.
+    func isUsable(at now: Instant) -> Bool {
+        guard case .ready = phase else { return false }
+        return !isStalled && twin == nil && quarantineFailure(at: now) == nil
+    }
+
+    /// Whether it is connected and not stalled, and its answer to a release counts.
+    var isResponsive: Bool {
+        if case .ready = phase { !isStalled && twin == nil } else { false }
+    }
+
+    /// Why its votes do not count; nil if they do. Inlined, because a call would copy the session.
+    @inline(__always)
+    func barredFailure(at now: Instant) -> Vote.Failure? {
+        if let twin { .sameServer(as: twin.first) } else { quarantineFailure(at: now) }
+    }
+
+    var connection: ConnectionID? {
+        switch phase {
+        case .connecting(let connection, _), .ready(let connection): connection
+        case .idle, .backingOff, .closed: nil
+        }
+    }
+}
+
+// MARK: - Commands
+
+extension NodeSession {
+    enum Submission: Hashable, Sendable {
+        /// Send it now.
+        case send
+        /// It is sent when the connection is ready, or fails at its deadline.
+        case queued
+        /// A release that is sent first on the next connection.
+        case owed(droppedOldest: Bool)
+        /// It was not sent, and will not be.
+        case failed(Vote.Failure)
+    }
+
+    /// Takes a command. A release follows its SET on the same connection, so it need not wait for the answer to the SET.
+    ///
+    /// The limits of the other commands do not apply to releases: each of those has one release at most, and must have
+    /// it.
+    mutating func submit(_ entry: Entry) -> Submission {
+        if entry.command.isRelease {
+            guard case .ready = phase else { return .owed(droppedOldest: owe(entry)) }
+        } else if let failure = objection(to: entry.order, at: entry.sentAt) {
+            return .failed(failure)
+        } else if case .connecting = phase {
+            queued.append(entry)
+            return .queued
+        }
+        unanswered.append(entry)
+        return .send
+    }
+
+    /// Why the session refuses a command other than a release; nil if it accepts the command.
+    ///
+    /// A repair is sent now or not at all. It is never queued, so it delays nothing else, and a lease that ends meanwhile
+    /// has nothing to take back. Mutating, because Swift would otherwise copy the session.
+    private mutating func objection(to order: Order, at now: Instant) -> Vote.Failure? {
+        let limit = order.command.isRepair ? Limits.commandsBeforeRepairs : Limits.commandsPerNode
+        guard waitingCount < limit else { return .overloaded }
+        switch phase {
+        case .ready:
+            guard twin != nil || !isStalled else { return .stalled }
+            return barrier(to: order, at: now)
+        case .connecting:
+            return order.command.isRepair ? .unreachable("not connected") : nil
+        case .backingOff(_, let reason):
+            return .unreachable(reason)
+        case .idle, .closed:
+            return .unreachable("not connected")
+        }
+    }
+
+    /// Why the node is not sent this command, because its votes do not count; nil if it is sent.
+    private mutating func barrier(to order: Order, at now: Instant) -> Vote.Failure? {
+        guard let failure = barredFailure(at: now), twin != nil || !Self.isSent(order.command, in: failure) else {
+            return nil
+        }
+        return failure
+    }
+
+    /// Keeps a release for the next connection. Nobody counts its vote from here on. True if the oldest release was
+    /// dropped for it.
+    private mutating func owe(_ release: Entry) -> Bool {
+        guard phase != .closed else { return false }
+        var release = release
+        release.order = Order(release.command, .none)
+        release.broadcast = nil
+        // The next SET of this process no longer follows this release at once. So the node announces
+        // its own key.
+        release.command.notice = .node
+        owed.append(release)
+        guard owed.count > Limits.owedReleasesPerNode else { return false }
+        _ = owed.popFirst()
+        return true
+    }
+}
+
+// MARK: - Connection
+
+extension NodeSession {
+    /// Begins to dial, unless the node is connected, being dialled, or shut down.
+    mutating func connect(_ connection: ConnectionID, at moment: borrowing Moment) -> Bool {
+        switch phase {
+        case .idle, .backingOff:
+            phase = .connecting(connection, deadline: moment.now + moment.parameters.connectTimeout)
+            dialledAt = moment.now
+            complaint = nil
+            return true
+        case .connecting, .ready, .closed:
+            return false
+        }
+    }
+
+    mutating func complained(_ connection: ConnectionID, _ text: String) {
+        if case .connecting(connection, _) = phase, complaint == nil { complaint = text }
+    }
+
+    /// What to do when a connection is made.
+    struct Arrival: Sendable {
+        var news: [NodeMemory.News] = []
+        var send: [Command] = []
+        /// Queued commands that nobody wants any more.
+        var drop: [Entry] = []
+        /// Queued commands that are not sent, because their votes would not count.
+        var failed: [(entry: Entry, failure: Vote.Failure)] = []
+    }
+
+    /// Notes that the connection is made and greeted. Owed releases go out before any command that may set a key; then
+    /// the queued commands that are still wanted. Nil if it is not the connection that was being dialled.
+    mutating func connected(
+        _ connection: ConnectionID, _ greeting: Greeting, at moment: borrowing Moment, isWanted: (Purpose) -> Bool
+    ) -> Arrival? {
+        guard case .connecting(connection, _) = phase else { return nil }
+        phase = .ready(connection)
+        lastHeard = moment.now
+        connectedAt = moment.now
+        reportedOutage = nil
+        var arrival = Arrival()
+        arrival.news = memory.met(greeting, dialledAt: dialledAt, at: moment)
+        scheduleLook(after: greeting, at: moment)
+        // Deadlines must not fall along the queue, and queued commands keep theirs.
+        let deadline = queued.first?.deadline
+        if moment.parameters.watchesClocks { arrival.send.append(beginSample(at: moment, deadline: deadline)) }
+        while var release = owed.popFirst() {
+            release.command = release.command.delayed(by: moment.now - release.sentAt)
+            release.sentAt = moment.now
+            release.deadline = deadline ?? moment.now + moment.parameters.nodeTimeout
+            unanswered.append(release)
+            arrival.send.append(release.command)
+        }
+        while var entry = queued.popFirst() {
+            guard isWanted(entry.purpose) else {
+                arrival.drop.append(entry)
+                continue
+            }
+            if let failure = barrier(to: entry.order, at: moment.now) {
+                arrival.failed.append((entry, failure))
+                continue
+            }
+            entry.sentAt = moment.now
+            unanswered.append(entry)
+            arrival.send.append(entry.command)
+        }
+        return arrival
+    }
+
+    /// Notes that the connection ended, or was never made. Returns the commands that this leaves undecided.
+    ///
+    /// Releases that were not confirmed are owed from here on. Acquires are not: the attempt or the lease releases them
+    /// at its end, on every node that was asked. `isNews`: the outage has begun, or is of another kind than before.
+    mutating func disconnected(_ connection: ConnectionID, reason: String, kind: Outage, at moment: inout Moment) -> (
+        undecided: [(entry: Entry, failure: Vote.Failure)], droppedReleases: Int, isNews: Bool
+    )? {
+        guard connection == self.connection else { return nil }
+        var failure = Vote.Failure.unreachable(reason)
+        if case .ready = phase {
+            failure = .connectionLost(reason)
+            if Limits.isProven(connectedAt: connectedAt, at: moment.now) { failures = 0 }
+        }
+
+        if case .connecting = phase, kind.servesNobody { memory.servedNobody(dialledAt: dialledAt, at: moment) }
+
+        var undecided: [(entry: Entry, failure: Vote.Failure)] = []
+        var droppedReleases = 0
+        while let entry = unanswered.popFirst() {
+            if entry.command.isRelease, owe(entry) { droppedReleases += 1 }
+            if timedOut > 0 {
+                timedOut -= 1
+            } else {
+                undecided.append((entry, failure))
+            }
+        }
+        while let entry = queued.popFirst() { undecided.append((entry, failure)) }
+        phase = .backingOff(
+            until: moment.now + Limits.reconnectDelay(after: failures, random: moment.random()), reason: reason)
+        failures += 1
+        defer { reportedOutage = kind.reported }
+        return (undecided, droppedReleases, isNews: kind.reported != reportedOutage)
+    }
+
+    mutating func close() {
+        precondition(connection == nil, "a node is disconnected before it is closed")
+        phase = .closed
+        owed = Deque()
+    }
+}
+
+// MARK: - Asking for the clock, and what the server is
+
+extension NodeSession {
+    /// Begins to read the node's clock. The answer comes before those of all commands that are sent later.
+    private mutating func beginSample(at moment: borrowing Moment, deadline: Instant? = nil) -> Command {
+        clock.began(at: moment.now)
+        var entry = Entry(Command(asking: .clock), at: moment)
+        entry.deadline = deadline ?? entry.deadline
+        unanswered.append(entry)
+        return entry.command
+    }
+
+    /// Plans the next look. A server that may not be asked is not asked again before the next connection.
+    mutating func scheduleLook(after greeting: Greeting, at moment: borrowing Moment) {
+        let isWanted = moment.parameters.looksAgain && moment.parameters.quarantine > .zero
+        if case .unknown = greeting {
+            lookDue = .distantFuture
+        } else {
+            lookDue = isWanted ? moment.now + Limits.lookInterval : .distantFuture
+        }
+    }
+
+    /// When to read the node's clock while a lease is held. A stalled node is asked nothing.
+    func sampleDeadline(_ policy: Policy) -> Instant {
+        guard case .ready = phase, policy.parameters.watchesClocks, !isStalled,
+            waitingCount < Limits.commandsPerNode
+        else { return .distantFuture }
+        return clock.due
+    }
+
+    /// When to ask the server again what it is, while a lease is held.
+    func lookDeadline(_ policy: Policy) -> Instant {
+        guard case .ready = phase, !isStalled, waitingCount < Limits.commandsPerNode else { return .distantFuture }
+        return lookDue
+    }
+
+    /// Asks the server again what it is, if that is due. Call it before sending anything that counts, so that a changed
+    /// role is known before the vote.
+    mutating func lookIfDue(at moment: borrowing Moment) -> Command? {
+        guard lookDue <= moment.now, lookDeadline(moment.policy) <= moment.now else { return nil }
+        lookDue = moment.now + Limits.lookInterval
+        let look = Command(asking: .identity)
+        unanswered.append(Entry(look, at: moment))
+        return look
+    }
+
+    /// Begins to read the clock if that is due. Call it before sending anything that counts, so that a clock jump is
+    /// known before the vote. No extension is sent without reading the clock; extensions that are sent together share
+    /// one reading.
+    mutating func sampleIfDue(beforeExtension: Bool = false, at moment: borrowing Moment) -> Command? {
+        let due = sampleDeadline(moment.policy)
+        let isWanted = beforeExtension && due < .distantFuture && clock.lastSample != moment.now
+        guard due <= moment.now || isWanted else { return nil }
+        return beginSample(at: moment)
+    }
+}
+
+// MARK: - Answers and time
+
+extension NodeSession {
+    /// Takes the oldest unanswered command, which was answered. ``isAsked`` must be true. If ``isStalled`` was true, the
+    /// command had timed out, and that was counted as its vote.
+    mutating func answered(at moment: borrowing Moment) -> Entry {
+        let entry = unanswered.removeFirst()
+        if timedOut > 0 { timedOut -= 1 }
+        lastHeard = moment.now
+        memory.heard(fromAfter: entry.sentAt)
+        return entry
+    }
+
+    /// Sends a command again, with the source of its script, because the node does not know the script. Returns nil if
+    /// it had the source already.
+    ///
+    /// - Parameters:
+    ///   - isWanted: Whether its purpose is still wanted. If not, a script that sets a key is not sent again, because it
+    ///     would come after its own release.
+    ///   - isLate: Whether it had timed out. Its part in the broadcast ended then, but its vote may still come.
+    mutating func resend(_ entry: Entry, isWanted: Bool, isLate: Bool, at moment: borrowing Moment) -> Command? {
+        precondition(connection != nil, "a command is repeated on its own connection")
+        var again = entry
+        guard again.command.spelling == .digest, isWanted || !again.command.setsKey else { return nil }
+        again.command.spelling = .source
+        again.sentAt = moment.now
+        again.deadline = moment.now + moment.parameters.nodeTimeout
+        if isLate { again.broadcast = nil }
+        unanswered.append(again)
+        return again.command
+    }
+
+    enum TimerStep: Sendable {
+        case connect
+        /// Close the connection for this reason.
+        case disconnect(reason: String, Outage)
+        case timedOut(Entry)
+        case quarantineOver
+        /// Check again whether the server has its vote under another name.
+        case appoint
+        /// Read the node's clock, or ask what the server is.
+        case send(Command)
+    }
+
+    /// When this session next needs ``onTimer(at:isHolding:)``. `isHolding`: this client holds a lease.
+    mutating func deadline(isHolding: Bool, _ policy: Policy) -> Instant {
+        var deadline = Instant.distantFuture
+        switch phase {
+        case .idle, .closed: return .distantFuture
+        case .connecting(_, let end): deadline = end
+        case .backingOff(let until, _): deadline = until
+        case .ready: deadline = silenceDeadline(policy)
+        }
+        if timedOut < unanswered.count { deadline = min(deadline, unanswered.look(at: timedOut) { $0.deadline }) }
+        if !queued.isEmpty { deadline = min(deadline, queued.look(at: 0) { $0.deadline }) }
+        if let twin { deadline = min(deadline, twin.until) }
+        if let end = memory.quarantineEnd { deadline = min(deadline, end) }
+        return isHolding ? min(deadline, sampleDeadline(policy), lookDeadline(policy)) : deadline
+    }
+
+    /// Returns one thing that is due. Call it until it returns nil.
+    mutating func onTimer(at moment: borrowing Moment, isHolding: Bool) -> TimerStep? {
+        if timedOut < unanswered.count, unanswered[timedOut].deadline <= moment.now {
+            timedOut += 1
+            return .timedOut(unanswered[timedOut - 1])
+        }
+        if let first = queued.first, first.deadline <= moment.now {
+            _ = queued.popFirst()
+            return .timedOut(first)
+        }
+        if phase != .closed, memory.endQuarantine(at: moment.now) { return .quarantineOver }
+        if phase != .closed, let twin, twin.until <= moment.now { return .appoint }
+        if isHolding, let command = sampleIfDue(at: moment) { return .send(command) }
+        if isHolding, let command = lookIfDue(at: moment) { return .send(command) }
+        switch phase {
+        case .connecting(_, let deadline) where deadline <= moment.now:
+            let late = "not connected within the connect timeout"
+            guard let complaint else { return .disconnect(reason: late, .unreachable) }
+            return .disconnect(reason: "\(complaint); \(late)", .turnedAway)
+        case .backingOff(let until, _) where until <= moment.now:
+            return .connect
+        case .ready where silenceDeadline(moment.policy) <= moment.now:
+            return .disconnect(reason: "silent for longer than the silence timeout", .unreachable)
+        case .idle, .connecting, .backingOff, .ready, .closed:
+            return nil
+        }
+    }
+
+    private mutating func silenceDeadline(_ policy: Policy) -> Instant {
+        guard !unanswered.isEmpty else { return .distantFuture }
+        return max(lastHeard, unanswered.look(at: 0) { $0.sentAt }) + policy.parameters.silenceTimeout
+    }
+}

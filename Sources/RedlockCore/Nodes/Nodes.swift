@@ -1,0 +1,431 @@
+/// The part of the engine that knows the nodes: their connections, their unanswered commands, and whose votes count.
+///
+/// In: events of links, and commands to send. Out: votes and ``News``. It knows no request and no waiter, and is handed no
+/// other part. Its state is private to this file.
+struct Nodes: Sendable {
+    /// What the other parts must learn about a node.
+    enum News: Sendable {
+        /// A command gets no answer.
+        case failed(Purpose, Vote.Failure)
+        /// Its clock jumped, so grants that were counted already may end too early.
+        case distrusted(Quarantine)
+        /// It takes subscriptions from now on.
+        case listening
+        /// All subscriptions on it have ended.
+        case deaf
+        case subscription(ContentionID?, isConfirmed: Bool)
+        case heard(Channel.Message, ResourceKey)
+    }
+
+    /// Work that waits until the news before it has been followed up.
+    private enum Pending: Sendable {
+        case news(News)
+        case unanswered(NodeSession.Entry, Vote.Failure)
+        case listen
+        case turnAwayReplica
+    }
+
+    let all: NodeSet
+    private var sessions: [NodeSession]
+    private var subscriptions: Subscriptions
+    /// Nodes that were reported because they deny notifications.
+    private var denying = NodeSet()
+    private var connections: UInt64 = 0
+    private var broadcasts: UInt64 = 0
+    /// Empty between inputs.
+    private var pending = Deque<(node: Int, Pending)>()
+
+    init(count: Int) {
+        all = NodeSet(first: count)
+        sessions = [NodeSession](repeating: NodeSession(), count: count)
+        subscriptions = Subscriptions(nodes: count)
+    }
+
+    var hasNews: Bool { !pending.isEmpty }
+
+    /// Returns the next news. Call it after each event until it returns nil.
+    mutating func nextNews(_ batch: inout Batch) -> (node: Int, News)? {
+        while let (node, work) = pending.popFirst() {
+            switch work {
+            case .news(let news):
+                return (node, news)
+            case .unanswered(let entry, let failure):
+                batch.endPart(of: entry.broadcast, node)
+                announceElsewhere(entry.command, besides: node, &batch)
+                return (node, .failed(entry.purpose, failure))
+            case .listen:
+                listen(node, &batch)
+            case .turnAwayReplica:
+                sessions[node].memory.answeredAsReplica()
+                disconnect(node, Greeting.replica, .turnedAway, &batch)
+            }
+        }
+        return nil
+    }
+
+    private mutating func post(_ news: News, of node: Int) { pending.append((node, .news(news))) }
+}
+
+// MARK: - Trust
+
+extension Nodes {
+    /// Whether the node is connected and not stalled, and its votes count.
+    func isUsable(_ node: Int, at now: Instant) -> Bool { sessions[node].isUsable(at: now) }
+    /// Whether the node is connected and not stalled, and its answer to a release counts.
+    func isResponsive(_ node: Int) -> Bool { sessions[node].isResponsive }
+    /// Whether this client had met the node's present server by this instant.
+    func isSameRun(_ node: Int, as instant: Instant) -> Bool { sessions[node].clock.isSameRun(as: instant) }
+    func quarantine(of node: Int, at now: Instant) -> Quarantine? { sessions[node].memory.quarantine(at: now) }
+    func owedReleases(of node: Int) -> Int { sessions[node].owedCount }
+
+    /// All nodes but second names of a server.
+    var distinct: NodeSet { all.filter { sessions[$0].twin == nil } }
+    var awaitsReleases: Bool { sessions.contains { $0.awaitsReleases } }
+
+    /// Bars a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
+    /// no key that was set before is certain, and the last of them ends after the longest ttl.
+    mutating func bar(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) -> Quarantine {
+        let end = batch.now + batch.moment.parameters.longestTTL
+        let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
+        if sessions[node].memory.extendQuarantine(quarantine, at: batch.now) {
+            batch.report(.quarantined(node: node, quarantine))
+        }
+        return quarantine
+    }
+
+    /// Judges the server again after a look. The connection ends if the server gives no locks, as after such a greeting.
+    private mutating func judge(_ greeting: Greeting, of node: Int, sentAt: Instant, _ batch: inout Batch) {
+        let (news, ending) = sessions[node].memory.looked(greeting, sentAt: sentAt, at: batch.moment)
+        for news in news { batch.report(news.report(on: node)) }
+        if case .unknown = greeting { sessions[node].scheduleLook(after: greeting, at: batch.moment) }
+        if let ending { disconnect(node, ending, .turnedAway, &batch) }
+    }
+}
+
+// MARK: - Commands and answers
+
+extension Nodes {
+    /// Sends a command to the nodes that can be asked. Returns the votes of the others. The caller counts those once all
+    /// nodes have been asked, so that no decision comes before a send.
+    ///
+    /// A release is kept for nodes that cannot be reached. They are neither asked nor failed.
+    @discardableResult
+    mutating func broadcast(_ command: Command, to nodes: NodeSet, purpose: Purpose, _ batch: inout Batch)
+        -> (asked: NodeSet, failed: [(node: Int, failure: Vote.Failure)])
+    {
+        broadcasts += 1
+        let id = BroadcastID(number: broadcasts)
+        let entry = NodeSession.Entry(command, purpose, id, at: batch.moment)
+        let isVote = command.isVote
+        var sent = NodeSet()
+        var asked = NodeSet()
+        var failed: [(node: Int, failure: Vote.Failure)] = []
+        for node in nodes {
+            if isVote, let sample = sessions[node].sampleIfDue(beforeExtension: command.isExtension, at: batch.moment) {
+                batch.directives.append(.send(sample, to: node))
+            }
+            if isVote, let look = sessions[node].lookIfDue(at: batch.moment) {
+                batch.directives.append(.send(look, to: node))
+            }
+            switch sessions[node].submit(entry) {
+            case .send:
+                sent.insert(node)
+                asked.insert(node)
+            case .queued:
+                asked.insert(node)
+            case .owed(let droppedOldest):
+                if droppedOldest { batch.report(.releaseDropped(node: node)) }
+            case .failed(let failure):
+                failed.append((node, failure))
+            }
+        }
+        if !asked.isEmpty {
+            batch.directives.append(.broadcast(command, to: sent, id: id, awaiting: asked))
+        }
+        return (asked, failed)
+    }
+
+    /// Matches an answer with the oldest unanswered command. Returns nil if it concerns no other part.
+    ///
+    /// - Parameter isWanted: Whether a command that has to be sent again is still of use.
+    @inline(__always)
+    mutating func match(
+        _ answer: Answer, of node: Int, _ connection: ConnectionID, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+    ) -> (order: NodeSession.Order, vote: Vote)? {
+        precondition(pending.isEmpty, "a node is distrusted before its next vote is counted")
+        guard case .ready(connection) = sessions[node].phase else { return nil }
+        guard sessions[node].isAsked else {
+            disconnect(node, "it answered what was not asked", .unreachable, &batch)
+            return nil
+        }
+        let isLate = sessions[node].isStalled
+        let entry = sessions[node].answered(at: batch.moment)
+        let error = answer.errorKind
+        if isLate, !sessions[node].isStalled { batch.report(.answersAgain(node: node)) }
+        if error == .unknownScript,
+            let again = sessions[node].resend(
+                entry, isWanted: isWanted(entry.purpose), isLate: isLate, at: batch.moment)
+        {
+            batch.directives.append(.send(again, to: node))
+            return nil
+        }
+        if !isLate { batch.endPart(of: entry.broadcast, node) }
+        switch entry.command.operation {
+        case .ask(.clock):
+            let quarantine = sessions[node].compareClock(answer, of: node, sentAt: entry.sentAt, &batch)
+            if let quarantine { post(.distrusted(quarantine), of: node) }
+            return nil
+        case .ask(.identity):
+            if case .identity(let greeting) = answer { judge(greeting, of: node, sentAt: entry.sentAt, &batch) }
+            return nil
+        case .verb(.release(.nothing)):
+            if case .released(subscribers: _?) = answer { break }
+            if case .released = answer, entry.command.notice != .count { reportDenied(node, "publish", &batch) }
+            if !isLate { announceElsewhere(entry.command, besides: node, &batch) }
+        case .announce where !isLate && error == .denied:
+            reportDenied(node, "publish", &batch)
+            announceElsewhere(entry.command, besides: node, &batch)
+        case .verb, .announce, .ask(.key):
+            break
+        }
+        if case .survey = entry.purpose {
+            // The survey has counted the time-out in its place.
+            if isLate { return nil }
+        } else if error == .replica {
+            pending.append((node, .turnAwayReplica))
+        }
+        let vote = sessions[node].vote(answer, isRelease: entry.command.isRelease, at: batch.now)
+        return (entry.order, vote)
+    }
+}
+
+// MARK: - Announcing a release
+
+extension Nodes {
+    /// The node that announces a release, among those that have the key; nil if none of them can be asked.
+    ///
+    /// It is the last one. A shell writes to the nodes in order, and a woken waiter must not come before the other
+    /// nodes have been sent their release.
+    func announcer(among nodes: NodeSet, at now: Instant) -> Int? {
+        var last: Int?
+        for node in nodes where sessions[node].isUsable(at: now) && !denying.contains(node) { last = node }
+        return last
+    }
+
+    /// Makes another node announce a release if the node that was to announce it has failed. Otherwise the waiters
+    /// would have to wait for the clock.
+    private mutating func announceElsewhere(_ command: Command, besides node: Int, _ batch: inout Batch) {
+        guard command.notice == .everywhere,
+            let announcer = announcer(among: all.subtracting(NodeSet(node)), at: batch.now)
+        else { return }
+        let command = Command(
+            .announce, key: command.key, token: command.token, notice: .everywhere,
+            mode: command.mode == .several ? .several : .exclusive)
+        guard sessions[announcer].submit(.init(command, at: batch.moment)) == .send else { return }
+        batch.directives.append(.send(command, to: announcer))
+    }
+
+    private mutating func reportDenied(_ node: Int, _ reason: String, _ batch: inout Batch) {
+        guard !denying.contains(node) else { return }
+        denying.insert(node)
+        batch.report(.notificationsDenied(node: node, reason: reason))
+    }
+}
+
+// MARK: - Connections
+
+extension Nodes {
+    private mutating func newConnection() -> ConnectionID {
+        connections += 1
+        return ConnectionID(number: connections)
+    }
+
+    mutating func connect(_ node: Int, _ batch: inout Batch) {
+        let connection = newConnection()
+        guard sessions[node].connect(connection, at: batch.moment) else { return }
+        batch.directives.append(.connect(node: node, connection))
+    }
+
+    mutating func complained(_ node: Int, _ connection: ConnectionID, _ text: String) {
+        sessions[node].complained(connection, text)
+    }
+
+    /// - Parameter isWanted: Whether a command that was queued for the connection is still of use.
+    mutating func connected(
+        _ node: Int, _ connection: ConnectionID, _ greeting: Greeting, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+    ) {
+        if subscriptions[node].connected(connection, at: batch.now) { return post(.listening, of: node) }
+        guard case .connecting(connection, _) = sessions[node].phase else { return }
+        if let reason = greeting.unfitness {
+            sessions[node].memory.metUnfit(greeting, dialledAt: sessions[node].dialledAt)
+            return disconnect(node, reason, .turnedAway, &batch)
+        }
+        sessions.identify(node, greeting, &batch)
+        // Before queued commands are sent, because what the node grants now does not count.
+        let setBack = sessions[node].barIfSetBack(greeting, at: batch.moment)
+        guard let arrival = sessions[node].connected(connection, greeting, at: batch.moment, isWanted: isWanted) else {
+            return
+        }
+        batch.report(.connected(node: node))
+        if let setBack { batch.report(.quarantined(node: node, setBack)) }
+        for news in arrival.news { batch.report(news.report(on: node)) }
+        for command in arrival.send { batch.directives.append(.send(command, to: node)) }
+        for entry in arrival.drop { batch.endPart(of: entry.broadcast, node) }
+        for (entry, failure) in arrival.failed { pending.append((node, .unanswered(entry, failure))) }
+        if let setBack { post(.distrusted(setBack), of: node) }
+        pending.append((node, .listen))
+    }
+
+    mutating func disconnected(
+        _ node: Int, _ connection: ConnectionID, _ reason: String, _ kind: Outage, _ batch: inout Batch
+    ) {
+        if subscriptions[node].connection == connection { return backOffListener(node, &batch) }
+        guard let end = sessions[node].disconnected(connection, reason: reason, kind: kind, at: &batch.moment) else {
+            return
+        }
+        sessions.startHandover(of: node, at: batch.moment)
+        if end.isNews, case .backingOff(let until, _) = sessions[node].phase, !batch.isShuttingDown {
+            batch.report(.disconnected(node: node, reason: reason, retryAt: until))
+        }
+        // The cause may have ended the other connection too, and nothing would show that.
+        stopListening(node, &batch)
+        for _ in 0..<end.droppedReleases { batch.report(.releaseDropped(node: node)) }
+        for (entry, failure) in end.undecided { pending.append((node, .unanswered(entry, failure))) }
+    }
+
+    private mutating func disconnect(
+        _ node: Int, _ reason: String, _ kind: Outage, discardUnsent: Bool = true, _ batch: inout Batch
+    ) {
+        guard let connection = sessions[node].connection else { return }
+        batch.directives.append(.disconnect(node: node, connection, discardUnsent: discardUnsent))
+        disconnected(node, connection, reason, kind, &batch)
+    }
+
+    /// Closes a node for good. Its unanswered commands fail.
+    mutating func close(_ node: Int, _ batch: inout Batch) {
+        disconnect(node, "shut down", .unreachable, discardUnsent: false, &batch)
+        sessions[node].close()
+    }
+}
+
+// MARK: - Subscriptions
+
+extension Nodes {
+    var wantsSubscriptions: Bool { subscriptions.areWanted }
+    func isListening(_ node: Int) -> Bool { subscriptions[node].isReady }
+
+    /// Subscribes to the channels of a resource; false if that is not possible now. If the node has no connection for it, one
+    /// is dialled, and ``News/listening`` follows.
+    mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, _ batch: inout Batch) -> Bool {
+        subscriptions.setWanted(true, at: batch.now)
+        listen(node, &batch)
+        return subscriptions.subscribe(to: key, on: node, for: id, &batch)
+    }
+
+    /// - Parameter isLast: Whether no other resource is subscribed to.
+    mutating func unsubscribe(from names: [ResourceKey], on nodes: NodeSet, isLast: Bool, _ batch: inout Batch) {
+        precondition(nodes.allSatisfy(isListening), "a subscription ends on its own connection")
+        for name in names {
+            for node in nodes { batch.directives.append(.unsubscribe(key: name.bytes, node: node)) }
+        }
+        if isLast { subscriptions.setWanted(false, at: batch.now) }
+    }
+
+    mutating func pushed(_ node: Int, _ connection: ConnectionID, _ push: Push, _ batch: inout Batch) {
+        guard subscriptions[node].phase == .ready(connection) else { return }
+        switch push {
+        case .message(let message, let key): post(.heard(message, ResourceKey(bytes: key)), of: node)
+        case .subscribed: post(.subscription(subscriptions[node].answered(), isConfirmed: true), of: node)
+        case .unsubscribed: break
+        case .refused(let text):
+            post(.subscription(subscriptions[node].refused(), isConfirmed: false), of: node)
+            reportDenied(node, text, &batch)
+        }
+    }
+
+    /// Dials a subscription connection, if it is of use and the node's other connection is ready.
+    private mutating func listen(_ node: Int, _ batch: inout Batch) {
+        guard subscriptions.areWanted, case .ready = sessions[node].phase, sessions[node].twin == nil,
+            subscriptions[node].phase == .idle
+        else { return }
+        dialListener(node, &batch)
+    }
+
+    private mutating func dialListener(_ node: Int, _ batch: inout Batch) {
+        let connection = newConnection()
+        subscriptions[node].connect(connection, at: batch.moment)
+        batch.directives.append(.listen(node: node, connection))
+    }
+
+    private mutating func backOffListener(_ node: Int, _ batch: inout Batch) {
+        subscriptions[node].disconnected(at: &batch.moment)
+        post(.deaf, of: node)
+    }
+
+    mutating func stopListening(_ node: Int, _ batch: inout Batch) {
+        if let connection = subscriptions[node].connection {
+            batch.directives.append(.stopListening(node: node, connection))
+        }
+        subscriptions[node].close(at: batch.now)
+        post(.deaf, of: node)
+    }
+}
+
+// MARK: - Time
+
+extension Nodes {
+    /// - Parameter isHolding: Whether a lease is held. If so, the timer also reads the node's clock and looks at its server.
+    mutating func deadline(of node: Int, isHolding: Bool, _ policy: Policy) -> Instant {
+        sessions[node].deadline(isHolding: isHolding, policy)
+    }
+
+    var subscriptionsDeadline: Instant { subscriptions.deadline }
+
+    /// The progress of one node through one timer input.
+    struct Timer {
+        fileprivate let node: Int
+        fileprivate let wasStalled: Bool
+        fileprivate var stepsLeft: Int
+    }
+
+    func timer(of node: Int) -> Timer {
+        // Each command times out once.
+        Timer(
+            node: node, wasStalled: sessions[node].isStalled,
+            stepsLeft: sessions[node].waitingCount + Limits.callsPerTimer)
+    }
+
+    /// Does one thing that is due; false if nothing is left.
+    mutating func step(_ timer: inout Timer, isHolding: Bool, _ batch: inout Batch) -> Bool {
+        precondition(pending.isEmpty, "time-outs are counted one by one")
+        let node = timer.node
+        guard timer.stepsLeft > 0, let step = sessions[node].onTimer(at: batch.moment, isHolding: isHolding) else {
+            if !timer.wasStalled, sessions[node].isStalled { batch.report(.stalled(node: node)) }
+            return false
+        }
+        timer.stepsLeft -= 1
+        switch step {
+        case .quarantineOver: batch.report(.quarantineOver(node: node))
+        case .appoint: sessions.appoint(node, &batch)
+        case .send(let command): batch.directives.append(.send(command, to: node))
+        case .connect: connect(node, &batch)
+        case .disconnect(let reason, let kind): disconnect(node, reason, kind, &batch)
+        case .timedOut(let entry): pending.append((node, .unanswered(entry, .timedOut)))
+        }
+        return true
+    }
+
+    mutating func subscriptionsTimer(_ batch: inout Batch) {
+        if subscriptions.expire(at: batch.now) { for node in all { stopListening(node, &batch) } }
+        for node in all {
+            switch subscriptions[node].onTimer(at: batch.now) {
+            case .connect where !subscriptions.areWanted: subscriptions[node].close(at: batch.now)
+            case .connect: dialListener(node, &batch)
+            case .giveUp(let connection):
+                batch.directives.append(.stopListening(node: node, connection))
+                backOffListener(node, &batch)
+            case nil: break
+            }
+        }
+    }
+}

@@ -1,0 +1,101 @@
+// Nodes that are names of one server. Only the name that was connected first has the server's vote.
+//
+// If a second name voted too, it would refuse acquires, because its key is there already. But it would confirm
+// extensions, repairs and releases a second time, and in another database of the server it would grant everything a
+// second time. One crash would then cost several votes. So a second name is asked nothing.
+//
+// The vote moves to another name only when the longest ttl has passed since the first name was last seen to be this
+// server. By then no tally and no lease counts what the server granted under the first name.
+
+extension [NodeSession] {
+    /// Records which server a node is, after the greeting and before the node is asked anything.
+    mutating func identify(_ node: Int, _ greeting: Greeting, _ batch: inout Batch) {
+        guard case .server(let facts) = greeting else { return }
+        self[node].names.met(facts.runID, at: batch.now, remembering: batch.moment.parameters.longestTTL)
+        appoint(node, &batch)
+        updateTwins(at: batch.now)
+    }
+
+    /// Starts the time after which another name may get the vote of a node whose connection has ended.
+    mutating func startHandover(of node: Int, at moment: borrowing Moment) {
+        self[node].names.left(at: moment.now, remembering: moment.parameters.longestTTL)
+        updateTwins(at: moment.now)
+    }
+
+    /// Checks again whether the server has its vote under another name.
+    mutating func appoint(_ node: Int, _ batch: inout Batch) {
+        let now = batch.now
+        let known = self[node].twin?.first
+        if let known, isShared(node, with: known, at: now) { return }
+        self[node].twin = nil
+        let first = indices.first {
+            $0 != node && self[$0].twin == nil && isShared(node, with: $0, at: now)
+        }
+        guard let first else { return }
+        self[node].twin = Twin(first: first, until: .distantFuture)
+        updateTwin(node, at: now)
+        if first != known { batch.report(.sameServer(node: node, as: first)) }
+    }
+
+    private func isShared(_ node: Int, with other: Int, at now: Instant) -> Bool {
+        self[node].names.shared(with: self[other].names, at: now) != nil
+    }
+
+    private mutating func updateTwins(at now: Instant) {
+        for node in indices { updateTwin(node, at: now) }
+    }
+
+    private mutating func updateTwin(_ node: Int, at now: Instant) {
+        guard let first = self[node].twin?.first else { return }
+        let until = self[node].names.shared(with: self[first].names, at: now)
+        self[node].twin = Twin(first: first, until: until ?? now)
+    }
+}
+
+/// The servers that answered at one node's address, now and recently, by their run IDs.
+///
+/// Two nodes that share a server are two names of it, and get one vote between them. A server counts as recent for the
+/// longest ttl. Until then a key that it granted under this name may exist, and may be a vote in some tally.
+struct ServerNames: Sendable {
+    private struct Server: Sendable {
+        var runID: String
+        /// The distant future while it is connected.
+        var until: Instant
+    }
+
+    /// Oldest first.
+    private var servers: [Server] = []
+
+    /// Notes that a server was greeted.
+    mutating func met(_ runID: String, at now: Instant, remembering length: Nanoseconds) {
+        left(at: now, remembering: length)
+        servers.removeAll { $0.until <= now || $0.runID == runID }
+        if servers.count == Limits.recentServers { servers.removeFirst() }
+        servers.append(Server(runID: runID, until: .distantFuture))
+    }
+
+    /// Notes that the connection to the present server has ended.
+    mutating func left(at now: Instant, remembering length: Nanoseconds) {
+        guard let last = servers.indices.last, servers[last].until == .distantFuture else { return }
+        servers[last].until = now + length
+    }
+
+    /// Until when both are names of one server; nil if they are not now.
+    func shared(with other: ServerNames, at now: Instant) -> Instant? {
+        var end: Instant?
+        for server in servers {
+            guard let match = other.servers.first(where: { $0.runID == server.runID }) else { continue }
+            let until = min(server.until, match.until)
+            if until > now { end = max(end ?? until, until) }
+        }
+        return end
+    }
+}
+
+/// Why a node has no vote: its server has one under the name of another node.
+struct Twin: Hashable, Sendable {
+    /// The node that has the server's vote.
+    var first: Int
+    /// When to check this again; the distant future while both are connected.
+    var until: Instant
+}

@@ -1,0 +1,148 @@
+/// One try of a request at all nodes, with a token of its own.
+struct Attempt: Sendable {
+    /// Counted from 1.
+    var number: UInt32
+    /// If several names are asked for, the position of the first that a node reported as taken. Here it needs no more space.
+    var takenName: UInt8?
+    var token: Token
+    var start: Instant
+    var tally: Tally
+    /// When nodes were last asked: first the arbiter, then the others.
+    var askedAt = Instant(nanoseconds: 0)
+    /// The nodes that the SET was sent to, or will be sent to.
+    var asked = NodeSet()
+    /// Nodes that are asked after the arbiter, unless it refuses.
+    var heldBack = NodeSet()
+    /// Nil for a lock without fencing.
+    var fencing: Fencing?
+    /// Nil until a node says more than its vote. It is one reference, because each makes every copy of an attempt slower.
+    var storedRemarks: OnHeap<Remarks>?
+
+    /// What few attempts have: what nodes that refused have said about other holders, and the lease that is adopted.
+    struct Remarks: Sendable {
+        /// On how many nodes each permit is free. Empty for a lock without permits.
+        var freePermits: [UInt8] = []
+        var objections = Objections()
+        var adoption: Adoption?
+    }
+
+    /// Nil unless it adopts a lease.
+    var adoption: Adoption? { storedRemarks?.value.adoption }
+
+    var remarks: Remarks {
+        get { storedRemarks?.value ?? Remarks() }
+        set { storedRemarks = OnHeap(newValue) }
+    }
+}
+
+// MARK: - Votes
+
+extension Attempt {
+    /// What the votes so far decide.
+    enum Step: Hashable, Sendable {
+        /// A quorum granted.
+        case won
+        case refused(Refusal.Reason)
+        /// Refused, and another attempt is useless.
+        case objected(Refusal.Reason)
+        /// Ask these nodes too.
+        case ask(NodeSet)
+        /// Offer a higher fencing number.
+        case raise(Raise)
+    }
+
+    /// Counts a vote, and decides as soon as the missing votes cannot change the outcome.
+    mutating func count(_ vote: Vote, of node: Int, at moment: borrowing Moment) -> Step? {
+        let vote = record(vote, of: node, moment.policy)
+        if !heldBack.isEmpty { return hearArbiter(vote, at: moment.now) }
+        if let raise = fencing?.lateOffer(to: node, &tally) { return .raise(raise) }
+        return decide(moment.policy)
+    }
+
+    /// Counts a vote on the last raise.
+    mutating func countRaise(_ vote: Vote, of node: Int, _ policy: Policy) -> Step? {
+        precondition(fencing != nil, "only an attempt with fencing raises")
+        _ = record(vote, of: node, policy)
+        return decide(policy)
+    }
+
+    /// Records a vote, and returns it as it counts.
+    mutating func record(_ vote: Vote, of node: Int, _ policy: Policy) -> Vote {
+        let vote = fencing?.hear(vote, of: node, &tally, policy) ?? vote
+        tally.record(vote, of: node)
+        return vote
+    }
+
+    private mutating func decide(_ policy: Policy) -> Step? {
+        if isWon(policy) { return .won }
+        if isLost(policy) { return refusal(policy.quorum) }
+        return fencing?.nextRaise(&tally, policy.quorum).map { .raise($0) }
+    }
+
+    /// Why the attempt is lost; nil if missing votes can still confirm an objection.
+    private func refusal(_ quorum: Quorum) -> Step? {
+        let objections = remarks.objections
+        if !objections.nodes.isEmpty {
+            guard objections.areConfirmed(quorum) || tally.isComplete else { return nil }
+            if let reason = objections.verdict(tally, quorum) { return .objected(reason) }
+        }
+        // An outage, and not contention, if a quorum is out of reach whatever the others say.
+        let useless = tally.failed.union(objections.nodes)
+        return .refused(quorum.isOutOfReach(without: useless) ? .unavailable : .heldByAnother)
+    }
+
+    /// Whether a quorum granted and, with fencing, accepted the number.
+    func isWon(_ policy: Policy) -> Bool {
+        policy.quorum.isMet(by: tally.locked)
+            && (fencing == nil || policy.acceptanceQuorum.isMet(by: tally.granted))
+    }
+
+    /// Whether the missing votes cannot make a quorum any more; with fencing, also if too few can accept and no raise
+    /// is left.
+    func isLost(_ policy: Policy) -> Bool {
+        if policy.quorum.isOutOfReach(without: tally.declined) { return true }
+        guard let fencing, !fencing.mayRaise else { return false }
+        return policy.quorum.isOutOfReach(without: tally.declined.union(tally.tooLow))
+    }
+
+    /// Follows up the vote of the arbiter, which is asked first. If it refuses, another client was faster, and the
+    /// attempt is over. If it does not answer, nothing is decided, and the others are asked as if it had not been asked
+    /// first.
+    private mutating func hearArbiter(_ vote: Vote, at now: Instant) -> Step {
+        let rest = heldBack
+        heldBack = NodeSet()
+        askedAt = now
+        guard vote != .heldByAnother || !remarks.objections.nodes.isEmpty else {
+            // The arbiter has no key of ours, and no other node was asked.
+            asked = NodeSet()
+            return .refused(.heldByAnother)
+        }
+        for node in rest { tally.record(.pending, of: node) }
+        return .ask(rest)
+    }
+
+    /// Nodes that are known to have our key, including nodes that have not answered a raise yet.
+    var owners: NodeSet { fencing?.owned ?? tally.granted }
+
+    /// The votes on commands that were sent at this instant or later; pending if there were none.
+    func votes(on instant: Instant) -> [Vote] {
+        askedAt >= instant ? tally.votes : [Vote](repeating: .pending, count: tally.votes.count)
+    }
+}
+
+// MARK: - Validity
+
+extension AcquireRequest {
+    /// The end of validity of a lease that is won by an attempt that began at `start`. It is never later than the end
+    /// of the maximum hold: an attempt that took so long has nothing left to grant.
+    func validUntil(start: Instant, wonAt: Instant, _ policy: Policy) -> Instant {
+        min(
+            policy.rules.validUntil(start: start, wonAt: wonAt, ttl: ttl, drift: policy.drift(of: ttl)),
+            end(from: start))
+    }
+
+    /// The end of the maximum hold of a lease.
+    func end(from start: Instant) -> Instant {
+        maximumHold.map { start + $0 } ?? .distantFuture
+    }
+}

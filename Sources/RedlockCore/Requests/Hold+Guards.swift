@@ -1,0 +1,267 @@
+// Which nodes keep other clients out while the lease is held, and how lost guards are replaced.
+
+extension Hold {
+    /// The guards of the lease. A quorum of them keeps other clients out. Each guard more is a node that may be lost.
+    struct Guard: Sendable {
+        /// The keys of the last round that a quorum granted. Their nodes are the guards: they granted, extended, or were
+        /// repaired. Validity ends before the keys do.
+        var keys: Keys
+        /// The number of that round; 0 is the attempt.
+        var round: UInt32 = 0
+        /// The keys of guards of the previous round that have not answered in this round yet.
+        var unheard: Keys?
+        /// The votes of that round; nil for the attempt, which keeps its own.
+        var tally: Tally?
+        /// The last extension failed. Nothing is repaired until one is won.
+        var isFailing = false
+        /// When the nodes that are not guards are tried next, and how often they were tried since the round.
+        var nextRepair = Instant.distantFuture
+        var repairs = 0
+        /// Nodes that were given the key again, but whose votes do not count. They are not guards.
+        var uncounted = NodeSet()
+        /// Every node that a repair was sent to.
+        var repaired = NodeSet()
+        /// The risk that was last reported to the holder.
+        var risk: Risk?
+        /// Since when it is known that there is no spare node; the distant future if there is one.
+        var bareSince = Instant.distantFuture
+
+        var nodes: NodeSet { keys.nodes }
+    }
+
+    /// Keys that nodes are known to have.
+    struct Keys: Sendable {
+        var nodes: NodeSet
+        var until: Instant
+        var ttl: Nanoseconds
+        /// When the round that set or extended them was won. These nodes had answered by then.
+        var wonAt: Instant
+
+        /// How long they must still last on a clock that keeps to the drift; nil if they may be over.
+        func left(at moment: borrowing Moment) -> Nanoseconds? {
+            let left = until - moment.policy.drift(of: ttl) - moment.now
+            return left > .zero ? left : nil
+        }
+    }
+
+    /// One try to set the key on the nodes that are not guards.
+    struct Repair: Hashable, Sendable {
+        var nodes: NodeSet
+        var round: UInt32
+        var milliseconds: Int64
+    }
+}
+
+// MARK: - The guards
+
+extension Hold {
+    /// Notes what a vote says about a guard. The vote is of the round that was won, before or after its decision, or of
+    /// a round under way.
+    ///
+    /// A node that does not answer an extension keeps its key until the old end. It stops being a guard when the next
+    /// round is won without it. A node that reports its key gone stops being one at once.
+    mutating func updateGuard(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) {
+        switch vote {
+        case .granted, .numberTooLow: if round == guarding.round { guarding.keys.nodes.insert(node) }
+        case .missing, .heldByAnother:
+            guard moment.rules.guardsNeedTheKey else { break }
+            guarding.keys.nodes.remove(node)
+            guarding.uncounted.remove(node)
+        case .pending, .notAsked, .failed: break
+        }
+        if round == guarding.round { guarding.unheard?.nodes.remove(node) }
+        planRepair(at: &moment)
+    }
+
+    /// Counts a vote of an extension after its decision. If that extension is the last one that was won, a node that
+    /// extended is one more guard.
+    mutating func countLateExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) {
+        keepLateVote(vote, of: node, round: round)
+        if round == guarding.round { guarding.tally?.record(vote, of: node) }
+        updateGuard(vote, of: node, round: round, at: &moment)
+    }
+
+    /// Makes the nodes that extended the guards, because a quorum of them did. But if an extension by a longer ttl had
+    /// made the keys last longer already, its nodes stay the guards: only they have such keys.
+    mutating func guarded(by round: ExtensionRound, at moment: inout Moment) {
+        precondition(moment.policy.extensionQuorum.isMet(by: round.tally.granted), "guards come from a quorum")
+        precondition(round.number > guarding.round, "guards come from a later round")
+        let keysUntil = round.start + round.ttl
+        if keysUntil >= guarding.keys.until {
+            var unheard = guarding.keys
+            unheard.nodes = unheard.nodes.subtracting(round.tally.locked).subtracting(round.tally.refused)
+            guarding.unheard = unheard
+            guarding.keys = Keys(
+                nodes: round.tally.granted, until: keysUntil, ttl: round.ttl, wonAt: moment.now)
+            guarding.round = round.number
+            guarding.tally = round.tally
+        }
+        guarding.isFailing = false
+        guarding.repairs = 0
+        guarding.nextRepair = .distantFuture
+        planRepair(at: &moment)
+    }
+
+    /// Whether the result of every node is known in the round that was won, and no extension is under way.
+    private var isGuardKnown: Bool {
+        extending == nil && (guarding.tally?.isComplete ?? attempt.tally.isComplete)
+    }
+}
+
+// MARK: - Repair
+
+extension Hold {
+    /// When ``beginRepair(isHeld:at:)`` must be called.
+    func repairDeadline(isHeld: Bool, _ policy: Policy) -> Instant {
+        let mayRepair = policy.rules.mayRepair(
+            isHeld: isHeld, isExtending: extending != nil, hasFailed: guarding.isFailing)
+        return mayRepair ? guarding.nextRepair : .distantFuture
+    }
+
+    /// Plans a repair as soon as it is known which nodes are not guards, unless one is planned already.
+    mutating func planRepair(at moment: inout Moment) {
+        if guarding.nodes.count == moment.parameters.nodes {
+            guarding.nextRepair = .distantFuture
+        } else if guarding.nextRepair == .distantFuture, guarding.repairs < Limits.repairsPerRound,
+            isGuardKnown
+        {
+            let delay = moment.rules.repairDelay(ttl: request.ttl, repairs: guarding.repairs, random: moment.random())
+            // By then the previous repair is answered, or has timed out.
+            let pause = guarding.repairs == 0 ? delay : max(delay, moment.parameters.nodeTimeout)
+            guarding.nextRepair = moment.now + pause
+        }
+    }
+
+    /// Begins a repair of the nodes that are not guards, with keys that end when the others do.
+    mutating func beginRepair(isHeld: Bool, at moment: inout Moment) -> Repair? {
+        guard repairDeadline(isHeld: isHeld, moment.policy) <= moment.now else { return nil }
+        guarding.nextRepair = .distantFuture
+        guarding.repairs += 1
+        planRepair(at: &moment)
+        let milliseconds = moment.rules.repairMilliseconds(left: guarding.keys.until - moment.now, ttl: request.ttl)
+        guard milliseconds > 0 else { return nil }
+        let nodes = NodeSet(first: moment.parameters.nodes).subtracting(guarding.nodes)
+            .subtracting(guarding.uncounted)
+        return Repair(nodes: nodes, round: guarding.round, milliseconds: milliseconds)
+    }
+
+    mutating func addRepaired(_ nodes: NodeSet) {
+        guarding.repaired = guarding.repaired.union(nodes)
+    }
+
+    /// Counts the vote on a repair; true if the repair set the key. A repair votes on nothing: its round was won
+    /// without it, and the next round asks the node like all others.
+    mutating func countRepair(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) -> Bool {
+        precondition(round <= guarding.round, "a repair follows a round that was won")
+        // The lease was extended since. This key ends too early to count, and the extension has asked the node itself.
+        guard round == guarding.round else { return false }
+        // The node set the key, but its vote does not count.
+        if case .failed(.quarantined) = vote { guarding.uncounted.insert(node) }
+        updateGuard(vote, of: node, round: round, at: &moment)
+        return vote == .granted || guarding.uncounted.contains(node)
+    }
+}
+
+// MARK: - Risk
+
+extension Hold {
+    /// Returns what to report to the holder, or nil if nothing is new. Call it after every vote and at the deadline.
+    ///
+    /// A risk is reported only if it is greater than the one reported last. When no risk is left, that is reported
+    /// once.
+    mutating func updateRisk(at moment: borrowing Moment) -> RiskNews? {
+        updateBareSince(at: moment)
+        let reported = guarding.risk
+        let risk = risk(at: moment)
+        if let risk {
+            if let reported, reported >= risk { return nil }
+            guarding.risk = risk
+            var report = RiskReport(risk: risk, validUntil: validUntil, votes: riskVotes(risk))
+            report.clockGain = doubt?.gain
+            return .atRisk(report)
+        }
+        guard reported != nil else { return nil }
+        guarding.risk = nil
+        return .recovered(validUntil: validUntil)
+    }
+
+    /// When validity has run down so far, or a spare node has been missing for so long, that the holder must know.
+    @inline(__always)
+    func riskDeadline(_ policy: Policy) -> Instant {
+        let isNews = policy.rules.isNews(.notExtended, reported: guarding.risk)
+        let deadline = wantsExtension && isNews ? riskInstant : .distantFuture
+        guard guarding.bareSince < .distantFuture, guarding.risk == nil, isGuardKnown else {
+            return deadline
+        }
+        return min(deadline, repairEnd(policy))
+    }
+
+    /// When repairs have had their time.
+    private func repairEnd(_ policy: Policy) -> Instant {
+        guarding.bareSince
+            + policy.rules.repairTime(ttl: request.ttl, nodeTimeout: policy.parameters.nodeTimeout)
+    }
+
+    /// Notes whether there is a spare node. While votes are missing this is unknown, and the state does not change.
+    private mutating func updateBareSince(at moment: borrowing Moment) {
+        if moment.policy.quorum.hasSpare(among: guarding.nodes) {
+            guarding.bareSince = .distantFuture
+        } else if guarding.bareSince == .distantFuture, isGuardKnown {
+            guarding.bareSince = moment.now
+        }
+    }
+
+    private mutating func risk(at moment: borrowing Moment) -> Risk? {
+        if doubt != nil { return .clockGained }
+        if guarding.isFailing || (wantsExtension && moment.now >= riskInstant) { return .notExtended }
+        guard !moment.policy.quorum.hasSpare(among: guarding.nodes) else { return nil }
+        // A reported risk ends only when there is a spare node again.
+        guard isGuardKnown else { return guarding.risk }
+        return guarding.risk != nil || moment.now >= repairEnd(moment.policy) ? .noSpareNode : nil
+    }
+
+    /// It extends itself, and has not reached the maximum hold.
+    private var wantsExtension: Bool { request.extendsItself && validUntil < end }
+
+    /// When only half of the ttl is left. A lease that extends itself begins to do so after a third of the ttl, so it
+    /// is late by then.
+    private var riskInstant: Instant { validUntil - request.ttl / 2 }
+
+    private func riskVotes(_ risk: Risk) -> [Vote] {
+        switch risk {
+        case .clockGained: lastVotes
+        case .notExtended: guarding.isFailing ? lastVotes : extending?.tally.votes ?? lastVotes
+        case .noSpareNode: (guarding.tally ?? attempt.tally).votes
+        }
+    }
+}
+
+// MARK: - Guards whose keys may end too early
+
+extension Hold {
+    /// Begins an extension because a node says that its key is gone; nil if the node does not guard the lease, or if an
+    /// extension is under way.
+    mutating func check(_ node: Int, at moment: borrowing Moment) -> ExtendStep? {
+        guard extending == nil, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
+        // No key may end earlier than it was to.
+        let left = guarding.keys.until - moment.now
+        return beginExtension(ttl: request.extendsItself ? max(left, request.ttl) : left, callers: [], at: moment)
+    }
+
+    /// The extension under way, if the node granted it.
+    func extensionGranted(by node: Int) -> UInt32? {
+        guard let round = extending, round.tally.granted.contains(node) else { return nil }
+        return round.number
+    }
+
+    /// Drops the node from the guards, because its keys that were to end by this instant may end too early. True if the
+    /// lease is left without a quorum of guards, so that another client may get the lock at any moment.
+    mutating func distrust(_ node: Int, _ vote: Vote, endingBefore end: Instant, _ policy: Policy) -> Bool {
+        guard guarding.nodes.contains(node), guarding.keys.until <= end else { return false }
+        guarding.keys.nodes.remove(node)
+        var votes = lastVotes
+        votes[node] = vote
+        laterVotes = votes
+        return !policy.quorum.isMet(by: guarding.nodes)
+    }
+}

@@ -1,0 +1,309 @@
+/// A lease, from its grant until its release is over.
+struct Hold: Sendable {
+    let request: AcquireRequest
+    let wonAt: Instant
+    /// The attempt that won it.
+    var attempt: Attempt
+    var validUntil: Instant
+    /// The end of the maximum hold. Validity never goes beyond it.
+    let end: Instant
+    var nextExtension: Instant
+    /// When the last round that a quorum granted began.
+    var grantedRoundStart: Instant
+    /// When the nodes were asked for ``Hold/lastVotes``.
+    var votesAskedAt: Instant
+    /// The votes when the lease was last in question, if that was after the attempt; see ``Hold/lastVotes``.
+    var laterVotes: [Vote]?
+    /// The round of ``Hold/lastVotes``; 0 is the attempt.
+    var lastRound: UInt32 = 0
+    var guarding: Guard
+    var keyAnswers = KeyAnswers()
+    /// Set until an extension that began later is decided.
+    var doubt: Doubt?
+    var extending: ExtensionRound?
+    var queued: QueuedExtension?
+    /// The number of extension rounds so far.
+    var rounds: UInt32 = 0
+    /// See ``Input/beginWork(_:)``.
+    var hasWorked = false
+    /// What its release leaves; nil for nothing, and before the release.
+    var leaving: OnHeap<Leaving>?
+
+    init(_ attempt: Attempt, _ request: AcquireRequest, wonAt: Instant, _ policy: Policy) {
+        precondition(attempt.isWon(policy), "a lease needs a quorum")
+        self.request = request
+        self.wonAt = wonAt
+        self.attempt = attempt
+        validUntil = request.validUntil(start: attempt.start, wonAt: wonAt, policy)
+        end = request.end(from: attempt.start)
+        nextExtension = .distantFuture
+        grantedRoundStart = attempt.start
+        votesAskedAt = attempt.askedAt
+        guarding = Guard(
+            keys: Keys(nodes: attempt.owners, until: attempt.start + request.ttl, ttl: request.ttl, wonAt: wonAt))
+        nextExtension = regularExtension(after: attempt.start)
+    }
+
+    func grant(_ policy: Policy) -> Grant {
+        Grant(
+            validUntil: validUntil, attempts: Int(attempt.number), tally: attempt.tally,
+            fencingToken: attempt.fencing.map {
+                policy.rules.fencingToken(accepted: $0.number, highestReported: $0.highestReported)
+            } ?? attempt.adoption?.fencingToken, mode: request.mode)
+    }
+}
+
+// MARK: - The end of the lease
+
+extension Hold {
+    /// When the machine of a held lease must next be called. Mutating, because a lease is large, and would be copied.
+    mutating func deadline(_ policy: Policy) -> Instant {
+        min(lossInstant(policy), extensionDeadline, repairDeadline(isHeld: true, policy), riskDeadline(policy))
+    }
+}
+
+extension Hold {
+    func loss(_ reason: Loss.Reason) -> Loss {
+        var loss = Loss(reason: reason, validUntil: validUntil, votes: lastVotes)
+        loss.clockGain = doubt?.gain
+        return loss
+    }
+
+    /// When the lease is lost if it is not extended: ahead of the end of validity, so that the holder can stop before
+    /// it. Never ahead by more than half of the ttl, which leaves room for extensions, or half of the maximum hold.
+    func lossInstant(_ policy: Policy) -> Instant {
+        let longest = min(request.ttl, request.maximumHold ?? .forever) / 2
+        return validUntil - min(policy.parameters.lossMargin ?? request.ttl / 10, longest)
+    }
+
+    func lossReason(at now: Instant) -> Loss.Reason {
+        if now >= validUntil { return .expired }
+        return validUntil == end ? .maximumHold : .notExtended
+    }
+}
+
+// MARK: - Votes
+
+extension Hold {
+    /// The votes that requests queued behind this lease are refused with while it is held.
+    var evidence: [Vote] {
+        attempt.tally.votes.map { $0 == .granted ? .heldByAnother : .notAsked }
+    }
+
+    /// The votes when the lease was last in question: those of the last extension that failed, or else of the attempt.
+    /// They include answers that came after the decision, so that a later loss names them.
+    var lastVotes: [Vote] { laterVotes ?? attempt.tally.votes }
+
+    /// Counts a vote on the attempt after it was won: a grant makes the node one more guard of the lease.
+    mutating func countLateVote(_ vote: Vote, of node: Int, at moment: inout Moment) {
+        let vote = attempt.record(vote, of: node, moment.policy)
+        keepLateVote(vote, of: node, round: 0)
+        updateGuard(vote, of: node, round: 0, at: &moment)
+    }
+
+    /// Records an answer that came after the decision. It is only evidence for later reports to the holder.
+    mutating func keepLateVote(_ vote: Vote, of node: Int, round: UInt32) {
+        if round == lastRound { laterVotes?[node] = vote }
+    }
+}
+
+struct ExtensionRound: Sendable {
+    var number: UInt32
+    var start: Instant
+    var ttl: Nanoseconds
+    var tally: Tally
+    var callers: [ExtensionID]
+}
+
+/// Extensions that were asked for while another is under way. They share the next round.
+struct QueuedExtension: Sendable {
+    var ttl: Nanoseconds
+    var callers: [ExtensionID]
+}
+
+// MARK: - Extension
+
+// How a lease outlives its first ttl: by rounds of extensions, each won by a quorum or not at all.
+
+extension Hold {
+    enum ExtendStep: Hashable, Sendable {
+        /// Ask all nodes.
+        case broadcast(round: UInt32, ttl: Nanoseconds)
+        /// It joined the round after the one under way.
+        case wait
+        case refused(ExtensionRefusal)
+    }
+
+    enum ExtensionOutcome: Hashable, Sendable {
+        case extended(validUntil: Instant, votes: [Vote], callers: [ExtensionID])
+        case failed(ExtensionRefusal, callers: [ExtensionID])
+        /// A quorum of nodes says that the key is not ours any more, so nothing is left to extend.
+        case lost(Loss, callers: [ExtensionID])
+    }
+
+    /// Extends the lease for a caller, so that it is valid for `ttl` from now.
+    mutating func extend(_ caller: ExtensionID, ttl: Nanoseconds, at moment: borrowing Moment) -> ExtendStep {
+        guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else {
+            return .refused(refusal(.expired))
+        }
+        guard extending == nil else {
+            queued = QueuedExtension(
+                ttl: max(queued?.ttl ?? ttl, ttl), callers: (queued?.callers ?? []) + [caller])
+            return .wait
+        }
+        return beginExtension(ttl: ttl, callers: [caller], at: moment)
+    }
+
+    mutating func beginExtension(ttl: Nanoseconds, callers: [ExtensionID], at moment: borrowing Moment) -> ExtendStep {
+        precondition(extending == nil, "one extension is under way at a time")
+        rounds += 1
+        extending = ExtensionRound(
+            number: rounds, start: moment.now, ttl: ttl, tally: Tally(nodes: moment.parameters.nodes), callers: callers)
+        return .broadcast(round: rounds, ttl: ttl)
+    }
+
+    /// Records all failed votes before the first is counted, as for an attempt, so that a refusal lists them all.
+    mutating func recordFailures(_ failed: [(node: Int, failure: Vote.Failure)]) {
+        precondition(extending != nil, "failures belong to an extension")
+        for (node, failure) in failed { extending?.tally.record(.failed(failure), of: node) }
+    }
+
+    /// Counts a vote of an extension. The extension is won only before the lease's validity ends: a lapsed lease is
+    /// never brought back.
+    mutating func countExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment)
+        -> ExtensionOutcome?
+    {
+        precondition(round <= rounds, "a vote follows its extension")
+        guard extending?.number == round else {
+            countLateExtension(vote, of: node, round: round, at: &moment)
+            return nil
+        }
+        extending?.tally.record(vote, of: node)
+        guard let current = extending else { return nil }
+        updateGuard(vote, of: node, round: round, at: &moment)
+
+        if moment.policy.extensionQuorum.isMet(by: current.tally.granted) {
+            extending = nil
+            guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else {
+                return failExtension(.expired, of: current, at: &moment)
+            }
+            let reached = moment.rules.validUntil(
+                start: current.start, wonAt: moment.now, ttl: current.ttl, drift: moment.policy.drift(of: current.ttl)
+            )
+            // A ttl shorter than what is left shortens nothing. The nodes do the same.
+            validUntil = min(max(validUntil, reached), end)
+            grantedRoundStart = current.start
+            doubt = nil
+            nextExtension = regularExtension(after: current.start)
+            guarded(by: current, at: &moment)
+            return .extended(
+                validUntil: validUntil, votes: current.tally.votes, callers: current.callers)
+        }
+        // In one list is enough: another client may know only that one.
+        if moment.policy.quorum.isMetInOneList(by: current.tally.refused) {
+            extending = nil
+            keepVotes(of: current)
+            return .lost(loss(.taken), callers: current.callers)
+        }
+        // Wait for every vote that could still turn this failure into a loss.
+        let undecided = current.tally.pending
+        let mayBeTaken =
+            !undecided.isEmpty && moment.policy.quorum.isMetInOneList(by: current.tally.refused.union(undecided))
+        if !mayBeTaken, moment.policy.extensionQuorum.isOutOfReach(without: current.tally.declined) {
+            extending = nil
+            if let doubt {
+                if doubt.isOver {
+                    keepVotes(of: current)
+                    return .lost(loss(.clockGained), callers: current.callers)
+                }
+                self.doubt = nil
+            }
+            return failExtension(.notExtended, of: current, at: &moment)
+        }
+        return nil
+    }
+
+    private mutating func failExtension(
+        _ reason: ExtensionRefusal.Reason, of round: ExtensionRound, at moment: inout Moment
+    ) -> ExtensionOutcome {
+        keepVotes(of: round)
+        guarding.isFailing = true
+        // Sooner than a regular extension, and random. Many tries fit between a third of the ttl and its end.
+        let pause = request.ttl / 20
+        nextExtension =
+            request.extendsItself
+            ? moment.now + pause + Nanoseconds(Int64(moment.random() % UInt64(pause.count + 1))) : .distantFuture
+        return .failed(ExtensionRefusal(reason: reason, votes: round.tally.votes), callers: round.callers)
+    }
+
+    private mutating func keepVotes(of round: ExtensionRound) {
+        laterVotes = round.tally.votes
+        lastRound = round.number
+        votesAskedAt = round.start
+    }
+
+    /// The votes on commands that were sent at this instant or later; pending if there were none.
+    func votes(on instant: Instant) -> [Vote] {
+        if let round = extending, round.start >= instant { return round.tally.votes }
+        let votes = lastVotes
+        return votesAskedAt >= instant ? votes : [Vote](repeating: .pending, count: votes.count)
+    }
+
+    /// Begins the extension that was asked for while another was under way, if there is one.
+    mutating func beginQueuedExtension(at moment: borrowing Moment) -> ExtendStep? {
+        guard extending == nil, let queued else { return nil }
+        self.queued = nil
+        return beginExtension(ttl: queued.ttl, callers: queued.callers, at: moment)
+    }
+
+    /// Takes the callers of extensions that will not be decided any more.
+    mutating func takeExtensionCallers() -> [ExtensionID] {
+        let callers = (extending?.callers ?? []) + (queued?.callers ?? [])
+        extending = nil
+        queued = nil
+        return callers
+    }
+
+    func refusal(_ reason: ExtensionRefusal.Reason) -> ExtensionRefusal {
+        ExtensionRefusal(reason: reason, votes: lastVotes)
+    }
+
+    /// When the lease extends itself next; never while an extension is under way.
+    var extensionDeadline: Instant { extending == nil ? nextExtension : .distantFuture }
+
+    /// A third of the ttl after the last round began; never once validity reaches the maximum hold.
+    func regularExtension(after start: Instant) -> Instant {
+        request.extendsItself && validUntil < end ? start + request.ttl / 3 : .distantFuture
+    }
+}
+
+// MARK: - Time that the boot clock may have missed
+
+extension Hold {
+    /// Time that the boot clock may have missed since a quorum last granted.
+    struct Doubt: Sendable {
+        var gain: Nanoseconds
+        /// If that time has passed, validity is over.
+        var isOver: Bool
+    }
+
+    /// Accounts for time that the boot clock may have missed. Begins an extension, which decides whether the lease is
+    /// still held. The new round replaces one that began before, because that one says nothing about the time after.
+    mutating func doubt(gain: Nanoseconds, at moment: borrowing Moment) -> ExtendStep? {
+        precondition(gain > .zero, "doubt never makes a lease longer")
+        guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else { return nil }
+        let known = doubt
+        let isOver = known?.isOver == true || validUntil - moment.now <= gain
+        doubt = Doubt(gain: (known?.gain ?? .zero) + gain, isOver: isOver)
+        if !isOver { validUntil = validUntil - gain }
+        let wanted = max(extending?.ttl ?? .zero, queued?.ttl ?? .zero)
+        // No key may end earlier than it was to, so that winning this round never shortens the lease.
+        let ttl = max(guarding.keys.until - moment.now, wanted, request.extendsItself ? request.ttl : .zero)
+        return beginExtension(ttl: ttl, callers: takeExtensionCallers(), at: moment)
+    }
+
+    /// Until when the holder may rely on a lease in doubt.
+    func validUntilInDoubt(at now: Instant) -> Instant {
+        doubt?.isOver == true ? now : validUntil
+    }
+}

@@ -1,0 +1,41 @@
+/// A release that leaves something. It is repeated until a quorum has it, because otherwise the work is done again.
+struct Leaving: Hashable, Sendable {
+    /// Whether it leaves a marker, and not the lock itself.
+    let isMarker: Bool
+    /// When the remains expire.
+    let expiry: Instant
+    /// When the client gives up: after one ttl, or at the expiry.
+    let deadline: Instant
+    /// Until when the lock is kept on nodes that refuse the marker. A node without free memory does so, and still extends.
+    let keepsLockUntil: Instant
+    var nextTry: Instant
+
+    /// Nil if the release deletes the keys.
+    ///
+    /// - Parameter remembered: For how long the nodes remember that the work is done; nil if it is not done.
+    init?(_ hold: Hold, isValid: Bool, remembered: Nanoseconds?, at moment: borrowing Moment) {
+        let ttl = hold.request.ttl
+        if let remembered {
+            (isMarker, expiry) = (true, moment.now + moment.rules.markerTime(remembered, ttl: ttl))
+        } else if let minimum = hold.request.minimumHold, moment.rules.keepsMinimumHold(hasWorked: hold.hasWorked) {
+            (isMarker, expiry) = (false, hold.attempt.start + minimum)
+        } else {
+            return nil
+        }
+        guard expiry > moment.now else { return nil }
+        deadline = min(moment.now + ttl, expiry)
+        keepsLockUntil = isValid && isMarker ? min(deadline, hold.end) : moment.now
+        nextTry = moment.now
+        planTry(ttl: ttl, at: moment)
+    }
+
+    func remains(at now: Instant) -> Remains {
+        precondition(now < expiry, "remains have time left, because a time of zero deletes a marker")
+        let milliseconds = (expiry - now).millisecondsRoundedUp
+        return isMarker ? .marker(milliseconds: milliseconds) : .lock(milliseconds: milliseconds)
+    }
+
+    mutating func planTry(ttl: Nanoseconds, at moment: borrowing Moment) {
+        nextTry = min(moment.now + min(moment.parameters.retryDelay, ttl / 10), deadline)
+    }
+}

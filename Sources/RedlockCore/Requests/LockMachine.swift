@@ -1,0 +1,634 @@
+/// One lock request, from its first attempt until its caller is answered and its releases are over.
+///
+/// A value: it decides, and ``Requests`` acts. Every method that decides returns a step, which is carried
+/// out. Time and random numbers are arguments.
+struct LockMachine: Sendable {
+    enum State: Sendable {
+        /// Other requests of this process are ahead. Can become waiting, acquiring, or ended. `isOverdue`: its wait is
+        /// over, but its answer is not known yet.
+        case queued(isOverdue: Bool)
+        /// An attempt is being voted on. Can become waiting, held, or ended.
+        case acquiring(OnHeap<Attempt>)
+        /// It will try again. The last attempt, if there was one, was refused. Can become acquiring, or ended.
+        case waiting(OnHeap<Attempt>?, until: Instant)
+        /// A quorum granted. Can become lost, or releasing.
+        case held(OnHeap<Hold>)
+        /// The loss is reported to the holder. Can become releasing.
+        case lost(OnHeap<Hold>, Loss.Reason)
+        /// The releases are under way. Can become ended.
+        case releasing(OnHeap<Hold>, ReleaseVotes)
+        /// The caller has its answer, and all releases are confirmed or given up. The last state. Has the last attempt,
+        /// if the request was refused or abandoned.
+        case ended(OnHeap<Attempt>?)
+    }
+
+    /// The results of the release, by node.
+    struct ReleaseVotes: Sendable {
+        /// Nodes that do not have the key any more.
+        var confirmed = NodeSet()
+        /// Nodes that had the key, and deleted it.
+        var deleted = NodeSet()
+        var failed = NodeSet()
+        /// Whether the release leaves something. Then `deleted` has the nodes that keep it.
+        var isLeaving = false
+
+        /// Whether more votes can change nothing that the holder has to know.
+        func isOver(_ policy: Policy) -> Bool {
+            let isComplete = confirmed.count + failed.count == policy.parameters.nodes
+            guard isLeaving else { return isComplete || policy.quorum.isMet(by: confirmed) }
+            let isHopeless = policy.quorum.isOutOfReach(without: confirmed.subtracting(deleted))
+            return policy.rules.isRemembered(by: deleted, policy.quorum)
+                || isComplete && (isHopeless || !policy.rules.repeatsRemains)
+        }
+
+        /// Records a vote. A later vote of a node replaces an earlier one.
+        mutating func record(_ vote: Vote, of node: Int) {
+            confirmed.remove(node)
+            failed.remove(node)
+            switch vote {
+            case .granted:
+                confirmed.insert(node)
+                deleted.insert(node)
+            case .heldByAnother, .missing: confirmed.insert(node)
+            case .failed: failed.insert(node)
+            case .pending, .notAsked, .numberTooLow: break
+            }
+        }
+    }
+
+    private(set) var request: AcquireRequest
+    /// When the request came.
+    let requestedAt: Instant
+    private(set) var state = State.queued(isOverdue: false)
+    /// Set by a shutdown: the machine releases the lease when its validity is over, because nobody else will.
+    private var releasesAtEnd = false
+
+    init(request: AcquireRequest, at now: Instant = Instant(nanoseconds: 0)) {
+        self.request = request
+        requestedAt = now
+    }
+
+    /// A placeholder where there is no request.
+    static let none = LockMachine(request: AcquireRequest(key: [], ttl: .zero, deadline: .distantFuture))
+
+    /// Frees the memory of a request that has ended.
+    mutating func forget() {
+        precondition(!isUndecided && !isHeld, "a request is answered before it is forgotten")
+        request.key = []
+        state = .ended(nil)
+    }
+
+    /// What the engine has to do after a change.
+    struct FollowUp {
+        /// It is queued for the lock, asks for it, or holds it.
+        var wantsLock = false
+        var isHeld = false
+        var hasEnded = false
+        /// When ``LockMachine/onTimer(at:)`` must be called.
+        var deadline: Instant
+        /// The change of risk to report to the holder.
+        var news: RiskNews?
+    }
+
+    /// Returns what follows from a change. Call it after every change.
+    mutating func followUp(at moment: borrowing Moment) -> FollowUp {
+        switch state {
+        case .queued, .acquiring, .waiting:
+            return FollowUp(wantsLock: true, deadline: deadline(moment.policy))
+        case .held:
+            let news = changeHeld { $0.updateRisk(at: moment) }
+            return FollowUp(wantsLock: true, isHeld: true, deadline: deadline(moment.policy), news: news)
+        case .lost, .releasing:
+            return FollowUp(deadline: deadline(moment.policy))
+        case .ended:
+            return FollowUp(hasEnded: true, deadline: .distantFuture)
+        }
+    }
+
+    /// When ``onTimer(at:)`` must next be called.
+    ///
+    /// Mutating, like ``changeHold(_:)``, so that the state is read in place and not copied.
+    mutating func deadline(_ policy: Policy) -> Instant {
+        switch state {
+        case .queued(let isOverdue):
+            return isOverdue ? .distantFuture : request.deadline
+        case .acquiring(let attempt):
+            let start = attempt.value.start
+            return request.validUntil(start: start, wonAt: start, policy)
+        case .waiting(_, let until):
+            return until
+        case .held:
+            return changeHeld { $0.deadline(policy) } ?? .distantFuture
+        case .lost(let hold, _):
+            let end = releasesAtEnd ? hold.value.validUntil : .distantFuture
+            return min(end, changeHold { $0.repairDeadline(isHeld: false, policy) } ?? .distantFuture)
+        case .releasing(let hold, let releases):
+            return releases.isLeaving ? hold.value.leaving?.value.nextTry ?? .distantFuture : .distantFuture
+        case .ended:
+            return .distantFuture
+        }
+    }
+}
+
+// MARK: - Contents of the states
+
+extension LockMachine {
+    var isQueued: Bool { if case .queued = state { true } else { false } }
+    var isAcquiring: Bool { if case .acquiring = state { true } else { false } }
+    var isHeld: Bool { if case .held = state { true } else { false } }
+
+    /// Whether the caller has no answer yet.
+    var isUndecided: Bool {
+        switch state {
+        case .queued, .acquiring, .waiting: true
+        case .held, .lost, .releasing, .ended: false
+        }
+    }
+
+    /// Why the lease was lost; nil if it was not lost, or is released.
+    var lossReason: Loss.Reason? { if case .lost(_, let reason) = state { reason } else { nil } }
+
+    /// Whether the holder may rely on the lease.
+    func isValid(at now: Instant) -> Bool { isHeld && now < (hold?.value.validUntil ?? now) }
+
+    /// The last attempt; nil before the first, and after the release.
+    var attempt: Attempt? { readAttempt { $0 } }
+
+    /// The number of the last attempt, counted from 1; 0 before the first.
+    var attemptNumber: UInt32 { readAttempt(\.number) ?? 0 }
+
+    /// The fencing number that the last attempt proposes; nil if it proposes none.
+    var fencingNumber: Int64? { readAttempt { $0.fencing?.number } ?? nil }
+
+    /// The command for a verb, with the key and the token of the last attempt. It is the only way of a request to a node.
+    func command(_ verb: Verb, notice: Command.Notice = .node) -> Command {
+        guard let token = readAttempt(\.token) else {
+            preconditionFailure("a request has no token before its first attempt")
+        }
+        return Command(.verb(verb), key: request.key, token: token, notice: notice, mode: request.mode)
+    }
+
+    /// Reads a part of the last attempt, without a copy of the rest.
+    @inline(__always)
+    func readAttempt<R>(_ part: (Attempt) -> R) -> R? {
+        switch state {
+        case .queued, .ended(nil), .waiting(nil, _): nil
+        case .acquiring(let attempt), .waiting(.some(let attempt), _), .ended(.some(let attempt)): part(attempt.value)
+        case .held(let hold), .lost(let hold, _), .releasing(let hold, _): part(hold.value.attempt)
+        }
+    }
+
+    /// The lease, from its grant until its release is over.
+    var hold: OnHeap<Hold>? {
+        switch state {
+        case .queued, .acquiring, .waiting, .ended: nil
+        case .held(let hold), .lost(let hold, _), .releasing(let hold, _): hold
+        }
+    }
+
+    /// Reads a part of the lease, without a copy of the rest.
+    @inline(__always)
+    func readHold<R>(_ part: (Hold) -> R) -> R? {
+        switch state {
+        case .queued, .acquiring, .waiting, .ended: nil
+        case .held(let hold), .lost(let hold, _), .releasing(let hold, _): part(hold.value)
+        }
+    }
+
+    /// Changes the last attempt, if there is one: in place, if no copy of it exists.
+    @discardableResult
+    mutating func changeAttempt<R>(_ body: (inout Attempt) -> R?) -> R? {
+        switch state {
+        case .queued, .ended(nil), .waiting(nil, _):
+            return nil
+        case .acquiring(var attempt):
+            state = .ended(nil)
+            defer { state = .acquiring(attempt) }
+            return body(&attempt.value)
+        case .waiting(.some(var attempt), let until):
+            state = .ended(nil)
+            defer { state = .waiting(attempt, until: until) }
+            return body(&attempt.value)
+        case .ended(.some(var attempt)):
+            state = .ended(nil)
+            defer { state = .ended(attempt) }
+            return body(&attempt.value)
+        case .held, .lost, .releasing:
+            return changeHold { body(&$0.attempt) }
+        }
+    }
+
+    /// Changes the lease in place, if it is held; nil if it is not.
+    @discardableResult
+    mutating func changeHeld<R>(_ body: (inout Hold) -> R?) -> R? {
+        guard case .held(var hold) = state else { return nil }
+        state = .ended(nil)
+        defer { state = .held(hold) }
+        return body(&hold.value)
+    }
+
+    /// Changes the lease in place, if it is held, lost, or being released.
+    @discardableResult
+    mutating func changeHold<R>(_ body: (inout Hold) -> R?) -> R? {
+        switch state {
+        case .queued, .acquiring, .waiting, .ended:
+            return nil
+        case .held:
+            return changeHeld(body)
+        case .lost(var hold, let reason):
+            state = .ended(nil)
+            defer { state = .lost(hold, reason) }
+            return body(&hold.value)
+        case .releasing(var hold, let releases):
+            state = .ended(nil)
+            defer { state = .releasing(hold, releases) }
+            return body(&hold.value)
+        }
+    }
+}
+
+// MARK: - Queue
+
+extension LockMachine {
+    /// Schedules the next attempt, at the request's deadline at the latest: a last attempt is made then, and not
+    /// skipped.
+    mutating func wait(until instant: Instant) {
+        let until = min(instant, request.deadline)
+        switch state {
+        case .queued: state = .waiting(nil, until: until)
+        case .waiting(let attempt, _): state = .waiting(attempt, until: until)
+        case .acquiring, .held, .lost, .releasing, .ended: preconditionFailure("a request cannot wait when \(self)")
+        }
+    }
+
+    /// Notes that the deadline came while the request is queued, before the outcome of those ahead is known.
+    mutating func becomeOverdue() {
+        precondition(isQueued, "only a queued request is overdue")
+        state = .queued(isOverdue: true)
+    }
+
+    /// Ends a request whose deadline came while it is queued.
+    mutating func endInQueue() {
+        precondition(isQueued, "a request is not in the queue when \(self)")
+        state = .ended(nil)
+    }
+}
+
+extension LockMachine: CustomStringConvertible {
+    var description: String {
+        switch state {
+        case .queued: "queued"
+        case .acquiring: "acquiring"
+        case .waiting: "waiting"
+        case .held: "held"
+        case .lost(_, let reason): "lost(\(reason))"
+        case .releasing: "releasing"
+        case .ended: "ended"
+        }
+    }
+}
+
+// MARK: - Acquire
+
+extension LockMachine {
+    enum AcquireStep: Hashable, Sendable {
+        /// A quorum granted in time.
+        case granted(Grant)
+        /// Ask these nodes too.
+        case ask(NodeSet)
+        /// Offer a higher fencing number.
+        case raise(Raise)
+        /// Release what was set, and retry when the contention says so.
+        case retry(because: Refusal)
+        /// Release what was set; the refusal is final.
+        case refused(Refusal)
+        /// The same, because of ``Objections``. Requests that are queued behind this one ask for themselves.
+        case objected(Refusal)
+    }
+
+    /// Starts the next attempt, with a token of its own. Its time counts from here, before anything is sent.
+    ///
+    /// - Parameter heldBack: Nodes that are asked after the arbiter, unless it refuses.
+    mutating func beginAttempt(
+        at moment: inout Moment, fresh: Token, proposing number: Int64? = nil, heldBack: NodeSet = NodeSet()
+    ) {
+        switch state {
+        case .queued, .acquiring, .waiting: break
+        case .held, .lost, .releasing, .ended: preconditionFailure("an attempt cannot begin when \(self)")
+        }
+        if case .permit(_, let count) = request.mode {
+            request.mode = .permit(choosePermit(of: count, at: &moment), of: count)
+        }
+        var attempt = Attempt(
+            number: attemptNumber + 1,
+            token: moment.rules.token(previous: readAttempt(\.token), fresh: fresh),
+            start: moment.now,
+            tally: Tally(nodes: moment.parameters.nodes),
+            askedAt: moment.now,
+            heldBack: heldBack,
+            fencing: number.map { Fencing(proposing: $0) })
+        for node in heldBack { attempt.tally.record(.notAsked, of: node) }
+        state = .acquiring(OnHeap(attempt))
+    }
+
+    /// Records the nodes that were asked, and the votes of those that cannot be. All of these votes are recorded before
+    /// the first is counted, so that a refusal lists them all.
+    mutating func recordAsked(_ nodes: NodeSet, failed: [(node: Int, failure: Vote.Failure)] = []) {
+        precondition(isAcquiring, "only an attempt under way asks nodes")
+        changeAttempt { attempt in
+            attempt.asked = attempt.asked.union(nodes)
+            for (node, failure) in failed { attempt.tally.record(.failed(failure), of: node) }
+        }
+    }
+
+    /// Returns a failed vote if the number that the vote reports is not plausible. For an attempt that is over, no
+    /// number above what a clock may propose is plausible.
+    mutating func judged(_ vote: Vote, of node: Int, attempt number: UInt32, _ policy: Policy) -> Vote {
+        guard number == attemptNumber, let judged = changeAttempt({ $0.fencing?.judge(vote, of: node, policy) ?? vote })
+        else {
+            guard case .numberTooLow(let reported) = vote, reported > Limits.fencingProposal else { return vote }
+            return .failed(.implausibleNumber(reported))
+        }
+        return judged
+    }
+
+    /// Counts a vote of an attempt, and decides as soon as the missing votes cannot change the outcome.
+    ///
+    /// Votes that come after the decision are counted too: a late grant makes its node one more guard of the lease.
+    mutating func count(_ vote: Vote, of node: Int, attempt number: UInt32, at moment: inout Moment) -> AcquireStep? {
+        guard number == attemptNumber else { return nil }
+        if case .acquiring = state {
+            return changeAttempt { $0.count(vote, of: node, at: moment) }.flatMap { follow($0, at: &moment) }
+        }
+        countLate(vote, of: node, at: &moment)
+        return nil
+    }
+
+    /// Counts a vote on the last raise. Votes on earlier raises are ignored.
+    mutating func countRaise(_ vote: Vote, of node: Int, attempt number: UInt32, round: UInt32, at moment: inout Moment)
+        -> AcquireStep?
+    {
+        guard number == attemptNumber, round == attempt?.fencing?.raises else { return nil }
+        if case .acquiring = state {
+            return changeAttempt { $0.countRaise(vote, of: node, moment.policy) }.flatMap { follow($0, at: &moment) }
+        }
+        countLate(vote, of: node, at: &moment)
+        return nil
+    }
+
+    private mutating func countLate(_ vote: Vote, of node: Int, at moment: inout Moment) {
+        if changeHeld({ $0.countLateVote(vote, of: node, at: &moment) }) == nil {
+            changeAttempt { _ = $0.record(vote, of: node, moment.policy) }
+        }
+    }
+
+    /// Turns the step of an attempt into the step of the request.
+    private mutating func follow(_ step: Attempt.Step, at moment: inout Moment) -> AcquireStep? {
+        switch step {
+        case .ask(let nodes): return .ask(nodes)
+        case .raise(let raise): return .raise(raise)
+        case .refused(let reason): return refuse(reason, at: moment)
+        case .objected(let reason): return abandon(reason, moment.policy).map { .objected($0) }
+        case .won:
+            guard case .acquiring(let attempt) = state else { return nil }
+            var hold = Hold(attempt.value, request, wonAt: moment.now, moment.policy)
+            guard moment.now < hold.validUntil else { return refuse(.expired, at: moment) }
+            hold.planRepair(at: &moment)
+            let grant = hold.grant(moment.policy)
+            state = .held(OnHeap(consume hold))
+            return .granted(grant)
+        }
+    }
+
+    /// Moves the start of the attempt back, by time that the boot clock may have missed.
+    mutating func attemptMayBeOlder(by gain: Nanoseconds) {
+        precondition(gain > .zero, "the start of an attempt never moves forward")
+        if isAcquiring { changeAttempt { $0.start = $0.start - gain } }
+    }
+
+    /// Whether an attempt that begins now is not the last one, and has time before the deadline to ask one node first
+    /// and then the others.
+    func mayAskTwice(at moment: borrowing Moment) -> Bool {
+        moment.now + moment.parameters.nodeTimeout < request.deadline
+            && request.maximumAttempts.map { attemptNumber + 1 < $0 } ?? true
+    }
+
+    /// Ends a request that is not decided yet. Nil if the caller already has its answer.
+    mutating func abandon(_ reason: Refusal.Reason, _ policy: Policy) -> Refusal? {
+        switch state {
+        case .queued, .waiting(nil, _): state = .ended(nil)
+        case .acquiring(let attempt), .waiting(.some(let attempt), _): state = .ended(attempt)
+        case .held, .lost, .releasing, .ended: return nil
+        }
+        return refusal(reason, policy)
+    }
+
+    private mutating func refuse(_ reason: Refusal.Reason, at moment: borrowing Moment) -> AcquireStep? {
+        guard case .acquiring(let attempt) = state else { return nil }
+        let spent = request.maximumAttempts.map { attemptNumber >= $0 } ?? false
+        // To ask for a permit that is taken says nothing about the others.
+        let mayTryOther = attempt.value.hasFreePermit && attemptNumber < Limits.permitTries
+        guard moment.now < request.deadline || mayTryOther, !spent else {
+            state = .ended(attempt)
+            return .refused(refusal(reason, moment.policy))
+        }
+        state = .waiting(attempt, until: request.deadline)
+        return .retry(because: refusal(reason, moment.policy))
+    }
+
+    private func refusal(_ reason: Refusal.Reason, _ policy: Policy) -> Refusal {
+        let votes = attempt?.tally.votes ?? [Vote](repeating: .notAsked, count: policy.parameters.nodes)
+        var refusal = Refusal(reason: reason, attempts: Int(attemptNumber), votes: votes)
+        refusal.hasFreePermit = readAttempt(\.hasFreePermit) ?? false
+        refusal.takenName = readAttempt(\.takenName) ?? nil
+        return refusal
+    }
+
+    /// The attempt under way, if the node granted it a key that was to end by this instant.
+    func attemptGranted(by node: Int, endingBefore end: Instant) -> UInt32? {
+        guard case .acquiring(let attempt) = state, attempt.value.tally.locked.contains(node),
+            attempt.value.start + request.ttl <= end
+        else { return nil }
+        return attempt.value.number
+    }
+}
+
+// MARK: - Time
+
+extension LockMachine {
+    enum TimerStep: Hashable, Sendable {
+        /// The wait of a queued request is over.
+        case endInQueue
+        case beginAttempt
+        case acquire(AcquireStep)
+        case extend(Hold.ExtendStep)
+        case repair(Hold.Repair)
+        case lost(Loss)
+        /// The validity of a lease that was lost by the shutdown is over.
+        case release
+        /// These nodes do not have what the release leaves yet.
+        case leaveAgain(Leaving, NodeSet)
+        /// The time for that is over.
+        case endRelease(ReleaseOutcome)
+    }
+
+    /// Does what is due according to ``deadline(_:)``; nil if nothing is.
+    mutating func onTimer(at moment: inout Moment) -> TimerStep? {
+        guard deadline(moment.policy) <= moment.now else { return nil }
+        switch state {
+        case .queued:
+            return .endInQueue
+        case .acquiring:
+            return refuse(.expired, at: moment).map { .acquire($0) }
+        case .waiting:
+            return .beginAttempt
+        case .held(let hold):
+            guard moment.now < hold.value.lossInstant(moment.policy) else {
+                return lose(hold.value.lossReason(at: moment.now)).map { .lost($0) }
+            }
+            if hold.value.extensionDeadline <= moment.now {
+                return changeHeld { $0.beginExtension(ttl: $0.request.ttl, callers: [], at: moment) }.map {
+                    .extend($0)
+                }
+            }
+        case .lost(let hold, _):
+            if releasesAtEnd, hold.value.validUntil <= moment.now { return .release }
+        case .releasing:
+            return continueRelease(at: moment)
+        case .ended:
+            return nil
+        }
+        let isHeld = isHeld
+        return changeHold { $0.beginRepair(isHeld: isHeld, at: &moment) }.map { .repair($0) }
+    }
+}
+
+// MARK: - The lease
+
+extension LockMachine {
+    /// Extends the lease for a caller, so that it is valid for `ttl` from now.
+    mutating func extend(_ caller: ExtensionID, ttl: Nanoseconds, at moment: borrowing Moment) -> Hold.ExtendStep {
+        switch state {
+        case .held: break
+        case .lost(let hold, .expired): return .refused(hold.value.refusal(.expired))
+        case .lost(let hold, _): return .refused(hold.value.refusal(.lost))
+        case .releasing(let hold, _): return .refused(hold.value.refusal(.released))
+        case .ended: return .refused(ExtensionRefusal(reason: .released, votes: []))
+        case .queued, .acquiring, .waiting: preconditionFailure("a lock cannot be extended when \(self)")
+        }
+        return changeHeld { $0.extend(caller, ttl: ttl, at: moment) } ?? .wait
+    }
+
+    mutating func countExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) -> Hold
+        .ExtensionOutcome?
+    {
+        let outcome = changeHeld { $0.countExtension(vote, of: node, round: round, at: &moment) }
+        if case .lost(let loss, _) = outcome { _ = lose(loss.reason) }
+        return outcome
+    }
+
+    /// Stops counting grants of the node. See ``Hold/distrust(_:_:endingBefore:_:)``.
+    mutating func distrust(
+        _ node: Int, _ vote: Vote, endingBefore end: Instant, _ reason: Loss.Reason, _ policy: Policy
+    ) -> Loss? {
+        let isUnguarded = changeHeld { $0.distrust(node, vote, endingBefore: end, policy) } ?? false
+        return isUnguarded ? lose(reason) : nil
+    }
+
+    /// Loses the lease if it has no quorum of guards any more, because nodes lost the key before its time. Another
+    /// client may then get the lock at any moment.
+    mutating func loseIfUnguarded(_ policy: Policy) -> Loss? {
+        guard isHeld, let hold, !policy.quorum.isMet(by: hold.value.guarding.nodes) else { return nil }
+        return lose(.keyGone)
+    }
+
+    /// Reports the lease as lost, because the engine shuts down. The holder keeps its keys until it releases them or
+    /// validity is over: to release them now would give the lock away while its work still goes on.
+    mutating func shutDown() -> Loss? {
+        releasesAtEnd = true
+        return lose(.shutDown)
+    }
+
+    /// Changes a held lease to a lost one; nil if none is held.
+    private mutating func lose(_ reason: Loss.Reason) -> Loss? {
+        guard case .held(let hold) = state else { return nil }
+        state = .lost(hold, reason)
+        return hold.value.loss(reason)
+    }
+}
+
+// MARK: - Release
+
+extension LockMachine {
+    /// Ends a held lease without a release.
+    mutating func detach() {
+        precondition(isHeld, "only a held lease is detached")
+        state = .ended(nil)
+    }
+
+    /// Begins the release; false if it was begun before.
+    mutating func beginRelease(_ leaving: Leaving? = nil) -> Bool {
+        switch state {
+        case .held(let hold), .lost(let hold, _):
+            state = .releasing(hold, ReleaseVotes(isLeaving: leaving != nil))
+            if let leaving { changeHold { $0.leaving = OnHeap(leaving) } }
+            return true
+        case .releasing, .ended:
+            return false
+        case .queued, .acquiring, .waiting:
+            preconditionFailure("a lock cannot be released when \(self)")
+        }
+    }
+
+    struct ReleaseOutcome: Hashable, Sendable {
+        /// When the lease was won; nil unless the release is over: a quorum confirmed that the key is gone, or the result
+        /// of every node is known.
+        var wonAt: Instant?
+        /// Nodes that lost the key at least `early` before its time; see ``Hold/countKeySign(_:on:round:deleted:)``.
+        var gone = NodeSet()
+        var early = Nanoseconds.zero
+        /// The nodes that keep what the release leaves, if it leaves something and is over.
+        var marked: NodeSet?
+        var isMarkedByQuorum = false
+    }
+
+    /// Counts the result of the release on one node.
+    mutating func countRelease(_ vote: Vote, of node: Int, _ sign: KeySign?, _ policy: Policy) -> ReleaseOutcome {
+        guard case .releasing(var hold, var releases) = state else { return ReleaseOutcome() }
+        state = .ended(nil)
+        releases.record(vote, of: node)
+        let gone =
+            sign.map {
+                hold.value.countKeySign($0, on: node, round: Hold.KeyAnswers.release, deleted: releases.deleted)
+            }
+            ?? NodeSet()
+        var outcome = ReleaseOutcome(gone: gone, early: hold.value.keyAnswers.early)
+        guard releases.isOver(policy) else {
+            state = .releasing(hold, releases)
+            return outcome
+        }
+        outcome.wonAt = hold.value.wonAt
+        if releases.isLeaving {
+            outcome.marked = releases.deleted
+            outcome.isMarkedByQuorum = policy.rules.isRemembered(by: releases.deleted, policy.quorum)
+        }
+        return outcome
+    }
+
+    /// Repeats a release that leaves something, or gives it up. Nodes that refused are asked again too, because the key of a
+    /// contender's attempt is there only for a moment.
+    private mutating func continueRelease(at moment: borrowing Moment) -> TimerStep? {
+        guard case .releasing(var hold, let releases) = state, let leaving = hold.value.leaving?.value else {
+            return nil
+        }
+        guard moment.now < leaving.deadline else {
+            state = .ended(nil)
+            // A minimum hold that is over needs no node any more.
+            let isNeeded = leaving.isMarker || moment.now < leaving.expiry
+            return .endRelease(ReleaseOutcome(wonAt: hold.value.wonAt, marked: isNeeded ? releases.deleted : nil))
+        }
+        hold.value.leaving?.value.planTry(ttl: request.ttl, at: moment)
+        state = .releasing(hold, releases)
+        return .leaveAgain(leaving, releases.failed.union(releases.confirmed).subtracting(releases.deleted))
+    }
+}

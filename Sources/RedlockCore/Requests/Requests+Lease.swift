@@ -1,0 +1,159 @@
+// While a lease is held: extensions, repairs, risk and loss.
+
+// MARK: - Extend
+
+extension Requests {
+    mutating func extend(
+        _ lock: LockID, _ caller: ExtensionID, ttl: Nanoseconds, _ nodes: inout Nodes, _ waiting: inout Waiting,
+        _ batch: inout Batch
+    ) {
+        guard let place = locks.place(of: lock) else {
+            let refusal = ExtensionRefusal(reason: .released, votes: [])
+            batch.answer(.notExtended(lock, refusal, callers: [caller]))
+            return
+        }
+        let step = locks[place].extend(caller, ttl: ttl, at: batch.moment)
+        carryOut(step, place, callers: [caller], &nodes, &waiting, &batch)
+    }
+
+    mutating func carryOut(
+        _ step: Hold.ExtendStep, _ place: Int, callers: [ExtensionID] = [], _ nodes: inout Nodes,
+        _ waiting: inout Waiting, _ batch: inout Batch
+    ) {
+        let lock = locks.lock(in: place)
+        switch step {
+        case .broadcast(let round, let ttl):
+            let command = locks[place].command(.extend(milliseconds: ttl.millisecondsRoundedUp))
+            let failed = nodes.broadcast(command, to: nodes.all, purpose: .extend(lock, round: round), &batch).failed
+            locks[place].changeHeld { $0.recordFailures(failed) }
+            for (node, failure) in failed {
+                countExtension(.failed(failure), of: node, lock, round: round, &nodes, &waiting, &batch)
+            }
+        case .wait:
+            break
+        case .refused(let refusal):
+            refuse(callers, place, refusal, &batch)
+        }
+    }
+
+    mutating func countExtension(
+        _ vote: Vote, of node: Int, _ lock: LockID, round: UInt32, _ nodes: inout Nodes, _ waiting: inout Waiting,
+        _ batch: inout Batch
+    ) {
+        batch.report(.vote(lock, node: node, vote))
+        guard let place = locks.place(of: lock) else { return }
+        let sign = keySign(vote, of: node, place, nodes, at: batch.moment)
+        switch locks[place].countExtension(vote, of: node, round: round, at: &batch.moment) {
+        case nil: break
+        case .extended(let validUntil, let votes, let callers):
+            batch.report(.extended(lock, validUntil: validUntil, votes: votes))
+            batch.answer(.extended(lock, validUntil: validUntil, callers: callers))
+            continueQueuedExtension(place, &nodes, &waiting, &batch)
+        case .failed(var refusal, let callers):
+            explain(&refusal, place)
+            batch.report(.notExtended(lock, refusal))
+            batch.answer(.notExtended(lock, refusal, callers: callers))
+            continueQueuedExtension(place, &nodes, &waiting, &batch)
+        case .lost(var loss, let callers):
+            explain(&loss, place)
+            let refusal = ExtensionRefusal(reason: .lost, votes: loss.votes, pause: loss.pause)
+            reportLoss(loss, place, &waiting, &batch)
+            batch.answer(.notExtended(lock, refusal, callers: callers))
+        }
+        if let sign { followUp(sign, of: node, lock, round: round, &nodes, &waiting, &batch) }
+    }
+
+    /// Extends a lease at once if a node that guards it announces that the key is gone. If somebody took the lock away, the
+    /// extension shows it.
+    mutating func verifyLease(
+        _ place: Int, on node: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+    ) {
+        // If others hold the resource too, the message may be about one of them.
+        guard !locks[place].request.mode.hasRows,
+            let step = locks[place].changeHeld({ $0.check(node, at: batch.moment) })
+        else { return }
+        carryOut(step, place, &nodes, &waiting, &batch)
+    }
+
+    private mutating func continueQueuedExtension(
+        _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+    ) {
+        guard let step = locks[place].changeHeld({ $0.beginQueuedExtension(at: batch.moment) }) else { return }
+        carryOut(step, place, &nodes, &waiting, &batch)
+    }
+
+    /// Answers the callers of extensions that will not be decided any more.
+    mutating func endExtensions(_ reason: ExtensionRefusal.Reason, _ place: Int, _ batch: inout Batch) {
+        guard locks[place].readHold({ $0.extending != nil || $0.queued != nil }) == true,
+            let callers = locks[place].changeHold({ $0.takeExtensionCallers() }), !callers.isEmpty,
+            let refusal = locks[place].hold?.value.refusal(reason)
+        else { return }
+        refuse(callers, place, refusal, &batch)
+    }
+
+    private func refuse(_ callers: [ExtensionID], _ place: Int, _ refusal: ExtensionRefusal, _ batch: inout Batch) {
+        var refusal = refusal
+        explain(&refusal, place)
+        batch.answer(.notExtended(locks.lock(in: place), refusal, callers: callers))
+    }
+}
+
+// MARK: - Repair and risk
+
+extension Requests {
+    mutating func send(_ repair: Hold.Repair, _ place: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+        let command = locks[place].command(.repair(milliseconds: repair.milliseconds))
+        let purpose = Purpose.repair(locks.lock(in: place), round: repair.round)
+        let asked = nodes.broadcast(command, to: repair.nodes, purpose: purpose, &batch).asked
+        // Because the release must go to these nodes too.
+        if !asked.isEmpty { locks[place].changeHold { $0.addRepaired(asked) } }
+    }
+
+    mutating func countRepair(
+        _ vote: Vote, of node: Int, _ lock: LockID, round: UInt32, _ nodes: inout Nodes, _ waiting: inout Waiting,
+        _ batch: inout Batch
+    ) {
+        guard let place = locks.place(of: lock) else { return }
+        if policy.rules.repairsCountAsExtensions, let extending = locks[place].hold?.value.extending {
+            return countExtension(vote, of: node, lock, round: extending.number, &nodes, &waiting, &batch)
+        }
+        let isRepaired = locks[place].changeHeld { $0.countRepair(vote, of: node, round: round, at: &batch.moment) }
+        if isRepaired == true { batch.report(.repaired(lock, node: node)) }
+    }
+
+    /// Reports a change of risk to the holder.
+    mutating func reportRisk(_ news: RiskNews, _ place: Int, _ batch: inout Batch) {
+        let lock = locks.lock(in: place)
+        switch news {
+        case .atRisk(var risk):
+            explain(&risk, place)
+            batch.report(.atRisk(lock, risk))
+            batch.answer(.atRisk(lock, risk))
+        case .recovered(let validUntil):
+            batch.report(.recovered(lock, validUntil: validUntil))
+            batch.answer(.recovered(lock, validUntil: validUntil))
+        }
+    }
+}
+
+// MARK: - Loss
+
+extension Requests {
+    /// Reports a lost lease. Its keys stay, because the holder's work may go on until the end of validity. The release
+    /// deletes them.
+    mutating func reportLoss(_ loss: Loss, _ place: Int, _ waiting: inout Waiting, _ batch: inout Batch) {
+        precondition(locks[place].lossReason != nil, "only a lost lease is reported as lost")
+        let lock = locks.lock(in: place)
+        var loss = loss
+        explain(&loss, place)
+        if !locks[place].request.mode.hasRows {
+            lostLeases.append(place)
+            waiting.apply(.lost, for: place, &batch)
+        }
+        let held = batch.now - (locks[place].readHold(\.wonAt) ?? batch.now)
+        batch.report(.lost(lock, loss, held: held))
+        batch.answer(.lost(lock, loss))
+        // After the loss, because a caller runs as soon as it has its answer, and must not find a valid lease.
+        endExtensions(loss.reason == .expired ? .expired : .lost, place, &batch)
+    }
+}

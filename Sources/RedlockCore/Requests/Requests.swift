@@ -1,0 +1,184 @@
+/// The part of the engine that serves callers: one ``LockMachine`` for each request, from its first attempt to its release.
+///
+/// In: callers' inputs, votes, turns, and news of nodes. Out: verbs, and answers to callers. It is handed ``Nodes`` to send
+/// and ``Waiting`` to report outcomes, and can reach the state of neither. No other part is handed this one.
+struct Requests: Sendable {
+    let policy: Policy
+    var locks = LockTable()
+    var deadlines = DeadlineQueue()
+    var numbers = FencingNumbers()
+    /// The places of leases that exclude others, were lost, and are not released yet.
+    var lostLeases: [Int] = []
+    /// Times at which this process did not run.
+    var pauses = Pauses()
+    var clientClocks = ClientClocks()
+    var surveys = Surveys()
+
+    var isHolding: Bool { locks.heldCount > 0 }
+    var deadline: Instant { deadlines.first?.deadline ?? .distantFuture }
+
+    /// Follows up every change of a request, so that the code that makes a change need not do it.
+    mutating func applyChanges(_ waiting: inout Waiting, _ batch: inout Batch) {
+        while let (place, followUp) = locks.nextChange(at: batch.moment) {
+            if let news = followUp.news { reportRisk(news, place, &batch) }
+            if !followUp.wantsLock { waiting.leave(place, hasEnded: followUp.hasEnded, &batch) }
+            if followUp.hasEnded { locks.end(place) }
+            deadlines.set(place, to: followUp.deadline)
+        }
+    }
+
+    /// Carries out the turns that follow from the last input of ``Waiting``.
+    mutating func takeTurns(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        while waiting.hasTurns, let (place, turn) = waiting.nextTurn(&nodes, &batch) {
+            switch turn {
+            case .tryNow(let approach): attempt(place, approach, &nodes, &waiting, &batch)
+            case .wait(let instant): locks[place].wait(until: instant)
+            case .queued(let count): batch.report(.queued(locks.lock(in: place), behind: count))
+            case .overdue: locks[place].becomeOverdue()
+            case .giveUp(let refusal, let front):
+                let holder = front.flatMap { locks[$0].hold }
+                var refusal =
+                    refusal ?? Refusal(reason: .heldByAnother, attempts: 0, votes: holder?.value.evidence ?? [])
+                waiting.addAhead(&refusal, place)
+                locks[place].endInQueue()
+                refuse(place, refusal, &nodes, &batch)
+            }
+        }
+    }
+
+    /// Refuses all requests that wait, and reports all leases as lost.
+    mutating func shutDown(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        for place in locks.indices where locks.isUsed(place) {
+            abandon(locks.lock(in: place), .shutDown, &nodes, waiting, &batch)
+            if let loss = locks[place].shutDown() { reportLoss(loss, place, &waiting, &batch) }
+        }
+    }
+}
+
+// MARK: - Votes
+
+extension Requests {
+    /// Counts a vote for the purpose of its command.
+    ///
+    /// - Parameter answer: What the node said; nil if it said nothing.
+    mutating func count(
+        _ vote: Vote, _ answer: Answer? = nil, of node: Int, for purpose: Purpose, _ nodes: inout Nodes,
+        _ waiting: inout Waiting, _ batch: inout Batch
+    ) {
+        switch purpose {
+        case .attempt(let lock, let number):
+            countAttempt(vote, answer, of: node, lock, number: number, &nodes, &waiting, &batch)
+        case .raise(let lock, let attempt, let round):
+            countRaise(vote, of: node, lock, attempt: attempt, round: round, &nodes, &waiting, &batch)
+        case .extend(let lock, let round): countExtension(vote, of: node, lock, round: round, &nodes, &waiting, &batch)
+        case .repair(let lock, let round): countRepair(vote, of: node, lock, round: round, &nodes, &waiting, &batch)
+        case .release(let lock): countRelease(vote, of: node, lock, &nodes, &waiting, &batch)
+        case .survey(let id): surveys.count(vote, answer, of: node, id, &batch)
+        case .none: break
+        }
+    }
+
+    /// Stops counting the node's grants where they were counted already: for attempts, extensions and held leases.
+    mutating func distrust(
+        _ node: Int, _ quarantine: Quarantine, _ reason: Loss.Reason, _ nodes: inout Nodes, _ waiting: inout Waiting,
+        _ batch: inout Batch
+    ) {
+        let vote = Vote.failed(.quarantined(quarantine, at: batch.now))
+        for place in locks.indices where locks.isUsed(place) {
+            let (lock, machine) = (locks.lock(in: place), locks[place])
+            if policy.rules.takesBackVotes,
+                let number = machine.attemptGranted(by: node, endingBefore: quarantine.until)
+            {
+                count(vote, of: node, for: .attempt(lock, number: number), &nodes, &waiting, &batch)
+            }
+            if policy.rules.takesBackVotes, machine.isHeld, let round = machine.hold?.value.extensionGranted(by: node) {
+                count(vote, of: node, for: .extend(lock, round: round), &nodes, &waiting, &batch)
+            }
+            if let loss = locks[place].distrust(node, vote, endingBefore: quarantine.until, reason, policy) {
+                reportLoss(loss, place, &waiting, &batch)
+            }
+        }
+    }
+
+    /// Whether a command that was queued for a connection should still be sent.
+    func isWanted(_ purpose: Purpose) -> Bool {
+        func machine(_ lock: LockID) -> LockMachine? {
+            locks.place(of: lock).map { locks[$0] }
+        }
+        switch purpose {
+        case .attempt(let lock, let number):
+            guard let machine = machine(lock), machine.attemptNumber == number else { return false }
+            return machine.isAcquiring || machine.isHeld
+        case .raise(let lock, let number, let round):
+            guard let machine = machine(lock), machine.attemptNumber == number else { return false }
+            // Also while the lease is held: until the node answers, it is not known whether it guards the lease.
+            return (machine.isAcquiring || machine.isHeld) && machine.attempt?.fencing?.raises == round
+        case .extend(let lock, let round):
+            guard case .held(let hold) = machine(lock)?.state else { return false }
+            // Also if that round was won without the node, which may then become one more guard.
+            return hold.value.extending?.number == round || hold.value.guarding.round == round
+        case .repair:
+            return false
+        case .release, .survey, .none:
+            return true
+        }
+    }
+}
+
+// MARK: - Time
+
+extension Requests {
+    /// Calls the requests that are due. A request that stays due is set aside, so that the others get their call and
+    /// the shell gets its thread back.
+    mutating func timer(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        var calls = Limits.callsPerTimer * (locks.count + 1)
+        var latest = -1
+        var callsInARow = 0
+        var setAside: [Int] = []
+        while calls > 0, let due = deadlines.first, due.deadline <= batch.now {
+            callsInARow = due.place == latest ? callsInARow + 1 : 1
+            latest = due.place
+            guard callsInARow <= Limits.callsPerTimer else {
+                deadlines.set(due.place, to: .distantFuture)
+                setAside.append(due.place)
+                continue
+            }
+            calls -= 1
+            timer(of: due.place, &nodes, &waiting, &batch)
+            applyChanges(&waiting, &batch)
+        }
+        // These are due again at once, and the shell counts such timer inputs.
+        for place in setAside where locks.isUsed(place) { locks.scheduleFollowUp(of: place) }
+        applyChanges(&waiting, &batch)
+    }
+
+    private mutating func timer(of place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        switch locks[place].onTimer(at: &batch.moment) {
+        case .endInQueue: waiting.endWait(of: place, &batch)
+        case .beginAttempt: waiting.apply(.due, for: place, &batch)
+        case .acquire(let step): carryOut(step, place, &nodes, &waiting, &batch)
+        case .extend(let step): carryOut(step, place, &nodes, &waiting, &batch)
+        case .repair(let repair): send(repair, place, &nodes, &batch)
+        case .lost(let loss): reportLoss(loss, place, &waiting, &batch)
+        case .release: release(locks.lock(in: place), &nodes, &waiting, &batch)
+        case .leaveAgain(let leaving, let targets): leaveAgain(leaving, on: targets, place, &nodes, &batch)
+        case .endRelease(let outcome): endRelease(outcome, locks.lock(in: place), &batch)
+        case nil: break
+        }
+        takeTurns(&nodes, &waiting, &batch)
+    }
+
+    /// Treats a gain of the wall clock as time that may have passed, and checks all leases at once.
+    mutating func compareClocks(wall: Int64, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        guard policy.parameters.watchesClocks, let gain = clientClocks.detectGain(wall: wall, at: batch.moment) else {
+            return
+        }
+        for place in locks.indices where locks.isUsed(place) {
+            locks[place].attemptMayBeOlder(by: gain)
+            guard let step = locks[place].changeHeld({ $0.doubt(gain: gain, at: batch.moment) }) else { continue }
+            let validUntil = locks[place].hold?.value.validUntilInDoubt(at: batch.now) ?? batch.now
+            batch.answer(.doubted(locks.lock(in: place), validUntil: validUntil))
+            carryOut(step, place, &nodes, &waiting, &batch)
+        }
+    }
+}

@@ -1,0 +1,6 @@
+import RedlockCLI
+
+@main
+enum Main {
+    static func main() { RedlockCommand.main() }
+}

@@ -1,0 +1,38 @@
+package import RedlockCore
+
+/// A reply of a Redis server, in the types of the protocol.
+package enum Reply: Hashable, Sendable {
+    case ok
+    /// Any other status, such as `PONG`.
+    case status(String)
+    case null
+    case integer(Int64)
+    /// An array of two integers, as the scripts with fencing numbers answer.
+    case pair(Int64, Int64)
+    /// A message or an answer on a subscription connection.
+    case push(Push)
+    /// A string that is not a status.
+    case text(String)
+    case list([Reply])
+    /// An error reply, which begins with its code: `OOM command not allowed …`.
+    case error(String)
+    /// Anything else. No command of ours has such an answer. The text describes it.
+    case unexpected(String)
+}
+
+extension Reply {
+    /// The placeholder for a string that is too long to be read.
+    package static let tooLong = Reply.unexpected(NodeError.tooLong.text)
+
+    /// The first number of a script's reply that says that the work is done.
+    static let done: Int64 = 3
+
+    /// The meaning of the reply on a subscription connection; nil if it has none.
+    var push: Push? {
+        switch self {
+        case .push(let push): push
+        case .error(let text): .refused(text)
+        case .ok, .status, .null, .integer, .pair, .text, .list, .unexpected: nil
+        }
+    }
+}

@@ -1,0 +1,33 @@
+import RedlockCore
+import TestSupport
+import Testing
+
+/// The simulator runs on the node model. This suite is why its results hold for real servers.
+@Suite(
+    "Every store against the node model",
+    .enabled(if: !Sanitizer.isActive, "servers cannot preload a sanitized clock shim"))
+struct ContractTests {
+    /// Every answer that the contract allows for each verb.
+    private static let answers: Set = [
+        "take granted", "take tooLow", "take refused", "take failed", "extend granted", "extend refused",
+        "extend missing",
+        "repair granted", "repair refused", "raise granted", "raise tooLow", "raise refused", "raise missing",
+        "release released", "release granted", "release refused", "release missing", "ask key",
+    ]
+
+    @Test(
+        "Two clients get the model's answers and messages, while the clock is set and after a restart",
+        arguments: Product.installed, seeds(1..<3, quick: 1))
+    func sameAnswers(product: Product, seed: UInt64) async throws {
+        let seen = try await onOwnThread {
+            let subject = try product.start()
+            let comparison = try Comparison(subject, seed: seed)
+            let batches = subject.capabilities.hasAllModes ? 4_000 : 500
+            try comparison.run(batches: batches)
+            try comparison.restart()
+            try comparison.run(batches: batches)
+            return comparison.seen
+        }
+        #expect(Self.answers.subtracting(seen) == [])
+    }
+}

@@ -1,0 +1,96 @@
+import NodeModel
+import RedlockCore
+import SeededRandom
+
+/// Random commands on three names that the server has not seen before, and what the model answers.
+struct Story {
+    /// A third client is subscribed to the first.
+    let names: [[UInt8]]
+    var model: StoredKeys
+    private let store: Capabilities
+    /// The commands that took a key, or tried to.
+    private var takes: [Command] = []
+
+    /// - Parameter server: A model with the scripts and the memory that the server has now.
+    init(number: Int, _ store: Capabilities, server: StoredKeys) {
+        names = ["a", "b", "c"].map { [UInt8]("\(number)\($0)".utf8) }
+        self.store = store
+        model = server.emptied()
+        model.hasScripts = store == .redis
+        for _ in names { _ = model.addResource() }
+    }
+
+    /// When keys and rows end, in milliseconds of the server's clock.
+    var expiries: [Int64] { model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt) }
+
+    /// Returns the model's answer, and the message that the subscriber gets.
+    mutating func execute(_ command: Command, at wall: Nanoseconds) -> (answer: Answer, message: Channel.Message?) {
+        if let refusal = store.refusal(of: command) { return (refusal, nil) }
+        let resources = command.names.map { names.firstIndex(of: $0) ?? -1 }
+        let subscribers = resources.contains(0) ? 1 : 0
+        let (answer, effect) =
+            command.mode == .several
+            ? model.execute(command, on: resources, subscribers: subscribers, at: wall.count)
+            : model.execute(command, on: resources[0], subscribers: subscribers, at: wall.count)
+        let message = subscribers > 0 && store.hasChannels ? Channel.Message(publishedBy: command, effect) : nil
+        return (store.reported(answer, to: command), message)
+    }
+}
+
+// MARK: - Random commands
+
+extension Story {
+    mutating func nextCommand(_ random: inout SplitMix64) -> Command {
+        let ttl: Int64 = random.choose(store.hasWallClock ? [2_000, 5_000, 20_000, 600_000] : [5_000, 600_000])
+        let number = Int64.random(in: 1...12, using: &random)
+        let choice = Int.random(in: 0..<20, using: &random)
+        guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
+        var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
+        if Bool.random(using: &random) { command.spelling = .source }
+        return command
+    }
+
+    /// A take has a fresh token, as each attempt has.
+    private mutating func take(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
+        let others: [Mode] = [
+            .once, .once, .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .several, .several,
+        ]
+        let mode = random.choose(others + Array(repeating: .exclusive, count: store.hasAllModes ? 5 : 60))
+        let ways: [Verb.Take] = [.contended, .numbered(number), .plain]
+        let take = random.choose(ways.prefix(mode == .exclusive ? 3 : mode == .several ? 2 : 1))
+        let key =
+            mode == .several
+            ? NameList.joined(Array(random.choose([names[...1], names[1...], names[...]]))) : random.choose(names)
+        let verb = Verb.take(milliseconds: number == 1 ? 4_999 : ttl, take)
+        takes.append(
+            Command(
+                .verb(verb), key: key, token: Token(number: random.next()), notice: random.choose([.node, .nothing]),
+                mode: mode))
+        return takes[takes.count - 1]
+    }
+
+    /// A command with the token of an earlier take, most often of one that has its key.
+    private func followUp(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
+        let tokens = model.keys.compactMap { $0?.token } + model.rows.joined().map(\.token)
+        let holders = takes.filter { tokens.contains($0.token) }
+        let take = random.choose(holders + holders + takes.suffix(3))
+        var verbs: [Verb] = [.extend(milliseconds: ttl), .extend(milliseconds: ttl), .repair(milliseconds: ttl)]
+        verbs += Array(repeating: .release(), count: 4)
+        if take.mode == .exclusive || take.mode == .several { verbs += [.raise(to: number), .raise(to: number)] }
+        if take.mode == .exclusive || take.mode == .once {
+            let remains: [Remains] = [.lock(milliseconds: ttl), .marker(milliseconds: ttl), .marker(milliseconds: 0)]
+            verbs += remains.map { .release(leaving: $0) }
+        }
+        let operation = random.choose(verbs.map { .verb($0) } + (take.mode.hasRows ? [] : [Command.Operation.announce]))
+        let notices: [Command.Notice] = take.mode.hasRows ? [.nothing, .node] : [.nothing, .count, .node, .everywhere]
+        return Command(
+            operation, key: take.key, token: take.token,
+            notice: operation == .announce ? .everywhere : random.choose(notices), mode: take.mode)
+    }
+}
+
+extension SplitMix64 {
+    mutating func choose<Element>(_ elements: some Collection<Element>) -> Element {
+        elements.randomElement(using: &self)!
+    }
+}

@@ -1,0 +1,53 @@
+import Redlock
+import RedlockTesting
+import Testing
+
+@Suite struct LockKindTests {
+    private let clock = ManualClock()
+    private let redlock: Redlock
+    private let ttl = Duration.seconds(10)
+
+    init() throws { redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock)) }
+
+    @Test("Readers and permits can be held without a closure")
+    func withoutClosure() async throws {
+        let readers = [
+            try await redlock.acquire("r", .shared, ttl: ttl), try await redlock.tryLock("r", .shared, ttl: ttl),
+        ]
+        #expect(readers[1] != nil)
+        #expect(try await redlock.tryLock("r", ttl: ttl) == nil)
+        var permits: [Lease?] = []
+        for _ in 1...3 { permits.append(try await redlock.tryLock("p", .permit(of: 2), ttl: ttl)) }
+        #expect(Set(permits.map { $0?.permit }) == [0, 1, nil])
+        #expect(try await redlock.withLockIfAvailable("q", .permit(of: 1), ttl: ttl) { $0.permit } == 0)
+        for lease in readers + permits { await lease?.release() }
+    }
+
+    @Test("A minimum hold applies to a lease from acquire, and no ticket can drop it")
+    func minimumHold() async throws {
+        let lease = try await redlock.acquire("r", .exclusive(holdingAtLeast: .seconds(100)), ttl: ttl)
+        let error = await #expect(throws: RedlockError.self) { try await lease.detach() }
+        #expect(error?.code == .invalidArgument)
+        await lease.release()
+        await clock.advance(by: .seconds(99))
+        #expect(try await redlock.tryLock("r", ttl: ttl) == nil)
+        await clock.advance(by: .seconds(2))
+        #expect(try await redlock.tryLock("r", ttl: ttl) != nil)
+    }
+
+    private static let kinds: [LockKind] = [
+        .exclusive, .shared, .permit(of: 2), .permit(of: 3), .exclusive(holdingAtLeast: .seconds(1)),
+    ]
+
+    @Test(
+        "A reentrant call joins only a lease that gives all that it asks for",
+        arguments: zip(kinds, [[0, 1], [1], [2], [3], [0, 1]]))
+    func reentrant(outer: LockKind, joined: [Int]) async throws {
+        try await redlock.withLock("r", outer, ttl: ttl) { [self] _ in
+            for (index, inner) in Self.kinds.enumerated() {
+                let ran = try? await redlock.withLock("r", inner, ttl: ttl, reentrant: true) { _ in true }
+                #expect((ran == true) == joined.contains(index), "\(inner)")
+            }
+        }
+    }
+}

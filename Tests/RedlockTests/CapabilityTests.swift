@@ -1,0 +1,32 @@
+import Redlock
+import RedlockCore
+import Testing
+
+@Suite struct CapabilityTests {
+    @Test("A request is possible if a quorum of each list can grant it")
+    func quorum() {
+        func isPossible(_ stores: [Capabilities], _ mode: Mode = .shared, ttl: Int64 = 5_000, lists: [NodeSet] = [])
+            -> Bool
+        {
+            let request = AcquireRequest(key: [1], ttl: .milliseconds(ttl), deadline: .distantFuture, mode: mode)
+            return stores.objection(to: request, lists: lists) == nil
+        }
+        #expect(isPossible([.redis, .redis, .etcd], ttl: 10))
+        #expect(!isPossible([.redis, .redis, .etcd], lists: [NodeSet(first: 2), NodeSet(2)]))
+        #expect(!isPossible([.redis, .mariaDB, .postgreSQL]))
+        #expect(isPossible([.etcd], .exclusive))
+        #expect(!isPossible([.etcd], .exclusive, ttl: 4_999))
+    }
+
+    #if Etcd
+    @Test("A lock that the store does not have is refused at once, without a connection", .timeLimit(.minutes(1)))
+    func atOnce() async throws {
+        let redlock = try Redlock(nodes: ["etcd://127.0.0.1:1"])
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("r", .shared, ttl: .seconds(10), waitingUpTo: .seconds(7_200))
+        }
+        #expect(error?.code == .invalidArgument)
+        #expect(error?.message.contains("a shared lock needs Redis") == true)
+    }
+    #endif
+}
