@@ -80,6 +80,8 @@ test-rest:
 redlock:
 	@.ci/needs
 	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
+	@# A bench of an earlier build must not be installed with it.
+	@rm -f $(built)-bench
 	@echo "built: $(built)"
 
 redlock-bench: redlock

@@ -232,14 +232,16 @@ let package = Package(
         .testTarget(
             name: "BenchmarksTests",
             dependencies: [
-                "Benchmarks", "LocalCluster", "NodeLinks", "RedlockCore", "RedlockRedis", "TCPProxy", "TestSupport",
+                "Benchmarks", "LocalCluster", "NodeLinks", "RedlockCLI", "RedlockCore", "RedlockRedis", "TCPProxy",
+                "TestSupport",
             ],
             swiftSettings: strict),
         .testTarget(
             name: "RedlockDoctorTests", dependencies: ["NodeLinks", "RedlockCore", "RedlockDoctor", "RedlockRedis"],
             swiftSettings: strict),
         .testTarget(
-            name: "RedlockTestingTests", dependencies: ["PosixLock", "Redlock", "RedlockTesting"], swiftSettings: strict
+            name: "RedlockTestingTests", dependencies: ["PosixLock", "Redlock", "RedlockTesting", "TestSupport"],
+            swiftSettings: strict
         ),
         .target(name: "StopShim", path: "Tests/StopShim"),
         // A process that takes locks: the integration tests start several of them.

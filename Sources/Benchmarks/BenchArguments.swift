@@ -6,22 +6,6 @@ struct BenchArguments: Sendable {
     let options: BenchOptions
     let asJSON: Bool
 
-    static let declared: [Option] =
-        [Nodes.options[0]] + [
-            .init("local", "start servers here even if REDLOCK_NODES is set"),
-            .init(
-                "case", .choice("NAME", BenchOptions.Case.allCases.map(\.rawValue)),
-                "what to measure; repeatable (all)"),
-            .init("tls", "also measure TLS, on servers that the bench starts"),
-            .init("rounds", .text("N"), "number of rounds; the results are medians (3)"),
-            .init("time", .text("TIME"), "length of each measurement (1s)"),
-            .init("callers", .text("LIST"), "numbers of concurrent tasks (1,16,64,256)"),
-            .init("contenders", .text("N"), "clients of one lock, in the case contended (8)"),
-            .init("leases", .text("N"), "number of leases, in the case memory (100000)"),
-            .init("quick", "one short round, to check that it works"),
-            .init("json", "print the report as JSON"),
-        ]
-
     init(_ arguments: Arguments) throws(UsageError) {
         _ = try arguments.words(atMost: 0)
         var options = arguments.has("quick") ? BenchOptions.quick : BenchOptions()

@@ -5,6 +5,7 @@ import RedlockCLI
 @main
 enum BenchCommand {
     static func main() {
+        let subcommand = BenchLauncher.subcommand { try await run(BenchArguments($0)) }
         let program = Program("redlock", summary: subcommand.summary, version: version, notes: "", [subcommand])
         RedlockCommand.main { words in
             // The bench starts itself with this word. It is not for users.
@@ -14,18 +15,6 @@ enum BenchCommand {
             return try await program.run([[UInt8](subcommand.name.utf8)] + words)
         }
     }
-
-    static let subcommand = Subcommand(
-        "bench", summary: "measures the lock, and bare commands for comparison",
-        options: BenchArguments.declared,
-        notes: """
-            Without nodes, it starts five servers and stops them at the end.
-            On your nodes, its keys begin with redlock-bench: and are released.
-            Results and method: docs/performance.md
-            exit: 0 done, 64 wrong arguments, 69 no nodes, 71 system error, 74 output
-              failed, 128 + n interrupted by signal n, also by Ctrl-Z
-            """,
-        run: { try await run(BenchArguments($0)) })
 
     private static func run(_ command: BenchArguments) async throws -> Int32 {
         // A thread that waits for a stopped terminal cannot be cancelled.

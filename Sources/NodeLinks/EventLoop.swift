@@ -333,7 +333,11 @@ extension EventLoop {
     package func wake(at time: Int64) {
         if let timerDeadline, timerDeadline <= time { return }
         timerDeadline = time
-        if case .manual(let source) = self.time { return source.wake(self, at: time) }
+        if case .manual(let source) = self.time {
+            // A time that has come must not wait until somebody moves the clock.
+            if time <= source.nanoseconds { perform { [self] in timerIsDue() } }
+            return source.wake(self, at: time)
+        }
         // Zero would switch the timer off.
         let time = max(1, time)
         var value = itimerspec()

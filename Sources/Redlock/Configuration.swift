@@ -121,7 +121,7 @@ extension Redlock {
         /// The bytes of ``keyPrefix``: any bytes are allowed, as in a ``Resource``. Default empty. 0 to 1,023 bytes.
         public var keyPrefixBytes: [UInt8] = []
 
-        /// Whether every lease gets a ``Lease/fencingToken``, a number that is higher than those of all earlier leases
+        /// Whether every exclusive lease gets a ``Lease/fencingToken``, a number that is higher than those of all earlier leases
         /// of the resource. Default false.
         ///
         /// It usually costs no round trip. It costs one if this machine's wall clock is behind that of an earlier

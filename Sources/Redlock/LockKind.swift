@@ -34,6 +34,7 @@ public struct LockKind: Hashable, Sendable {
     public static var shared: LockKind { LockKind(form: .shared) }
 
     /// One of a number of permits. There are never more holders than permits, and ``Lease/permit`` is the number of the permit.
+    /// A permit has no fencing token.
     ///
     /// - Parameter count: 1 to 256. All clients must name the same number. While somebody holds a permit, another number is an
     ///   error that names the right one.
@@ -81,32 +82,33 @@ extension LockKind {
     /// For how long the nodes remember that the work is done; nil for not at all.
     var memory: Duration? { if case .once(let memory) = form { memory } else { nil } }
 
+    /// Throws if a number is out of its range, or if the resource cannot have this kind of lock.
+    func check(_ resource: Resource) throws(RedlockError) {
+        let problem: String
+        switch form {
+        case .exclusive: return
+        case _ where resource.isSeveral:
+            problem =
+                "several resources have only a plain lock together: not a shared one, a permit, a minimum hold, a slot or a leader"
+        case .permit(let count) where !Self.permits.contains(count):
+            problem = "the number of permits is \(count); it must be from 1 to \(Limits.permits)"
+        case .minimumHold(let minimum) where !(.zero...Self.longest).contains(minimum):
+            problem = "the minimum hold is \(minimum); it must be from zero to 366 days"
+        default: return
+        }
+        throw RedlockError(.invalidArgument, problem, resource: resource)
+    }
+
     /// Turns the request for an exclusive lock into one of this kind. The engine asks nothing else about a kind.
     func apply(to request: inout AcquireRequest, hasFencing: inout Bool, _ resource: Resource) throws(RedlockError) {
-        func invalid(_ message: String) -> RedlockError { RedlockError(.invalidArgument, message, resource: resource) }
+        try check(resource)
         switch form {
-        case .exclusive:
-            break
-        case _ where resource.isSeveral:
-            throw invalid(
-                "several resources have only a plain lock together: not a shared one, a permit, a minimum hold, a slot or a leader"
-            )
-        case .shared:
-            (request.mode, hasFencing) = (.shared, false)
-        case .permit(let count):
-            guard Self.permits.contains(count) else {
-                throw invalid("the number of permits is \(count); it must be from 1 to \(Limits.permits)")
-            }
-            (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
-        case .minimumHold(let minimum):
-            guard (.zero...Self.longest).contains(minimum) else {
-                throw invalid("the minimum hold is \(minimum); it must be from zero to 366 days")
-            }
-            request.minimumHold = Nanoseconds(minimum)
-        case .once:
-            (request.mode, hasFencing) = (.once, false)
-        case .leader:
-            (request.maximumHold, hasFencing) = (nil, true)
+        case .exclusive: break
+        case .shared: (request.mode, hasFencing) = (.shared, false)
+        case .permit(let count): (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
+        case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
+        case .once: (request.mode, hasFencing) = (.once, false)
+        case .leader: (request.maximumHold, hasFencing) = (nil, true)
         }
     }
 

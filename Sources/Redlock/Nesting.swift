@@ -26,6 +26,7 @@ extension Redlock {
     func join<Value: Sendable>(
         _ lease: Lease, for resource: Resource, _ kind: LockKind, _ body: @Sendable (Lease) async throws -> Value
     ) async throws -> Value {
+        try kind.check(resource)
         guard kind.isCovered(by: lease.mode) else {
             throw RedlockError(
                 .alreadyHeld,

@@ -201,9 +201,16 @@ extension Redlock {
         _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration,
         _ body: @escaping @Sendable (Lease) async throws -> Value
     ) async throws -> Value? {
-        guard let lease = try await tryLock(resource, kind, ttl: ttl, extendingItself: true) else { return nil }
-        if let value = try await run(body, under: lease, kind) { return value }
         var wait = try self.wait(upTo: .zero, for: resource)
+        let lease: Lease
+        do throws(RedlockError) {
+            // Not by `tryLock`, because a minimum hold must apply only once `body` begins.
+            lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: true)
+        } catch {
+            if error.code == .heldByAnother { return nil }
+            throw error.code == .cancelled ? CancellationError() : error as any Error
+        }
+        if let value = try await run(body, under: lease, kind) { return value }
         try await giveUp(lease, &wait)
         return nil
     }

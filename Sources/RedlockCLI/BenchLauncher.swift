@@ -1,30 +1,53 @@
-import CommandSupport
+package import CommandSupport
 import Glibc
 import HostSystem
 
 /// `redlock bench`. The benchmarks are a program of their own, so that the installed command has no proxy and no test servers.
 package enum BenchLauncher {
-    private static let name = "redlock-bench"
+    private static let path = "\(buildFolder)/redlock-bench"
 
-    /// For the help. It never runs, because ``launch()`` comes first.
-    static let subcommand = Subcommand(
-        "bench", operands: "[options]", summary: "measures the lock, and bare commands for comparison",
-        notes: """
-            It runs the program \(name) from the folder of redlock.
-            `make \(name)` builds it, and `make install` then installs it too.
-            `redlock bench --help` lists its options.
-            """,
-        run: { _ in ExitCode.notFound })
+    package static let cases = [
+        "healthy", "refused", "hung", "two-hung", "delay", "contended", "fencing", "in-memory", "modes", "memory",
+        "single",
+    ]
 
-    /// Replaces this process, so that the bench inherits all that it inherited.
-    static func launch() -> Never {
-        let path = "\(buildFolder)/\(name)"
-        unsafe execv(path, CommandLine.unsafeArgv + 1)
-        let number = errno
-        Console.complain(
-            "redlock bench: \(path): \(unsafe String(cString: strerror(number))); build and install it with `make \(name) install`"
-        )
-        exit(number == ENOENT ? ExitCode.notFound : ExitCode.cannotExecute)
+    private static let options: [Option] =
+        [Nodes.options[0]] + [
+            .init("local", "start servers here even if REDLOCK_NODES is set"),
+            .init(
+                "case", .choice("NAME", cases),
+                "what to measure; repeatable (all)"),
+            .init("tls", "also measure TLS, on servers that the bench starts"),
+            .init("rounds", .text("N"), "number of rounds; the results are medians (3)"),
+            .init("time", .text("TIME"), "length of each measurement (1s)"),
+            .init("callers", .text("LIST"), "numbers of concurrent tasks (1,16,64,256)"),
+            .init("contenders", .text("N"), "clients of one lock, in the case contended (8)"),
+            .init("leases", .text("N"), "number of leases, in the case memory (100000)"),
+            .init("quick", "one short round, to check that it works"),
+            .init("json", "print the report as JSON"),
+        ]
+
+    /// Both programs share it, so that help, completion and the manual page need no `redlock-bench`.
+    package static func subcommand(run: @escaping @Sendable (Arguments) async throws -> Int32) -> Subcommand {
+        Subcommand(
+            "bench", summary: "measures the lock, and bare commands for comparison",
+            options: options,
+            notes: """
+                Without nodes, it starts five servers and stops them at the end.
+                On your nodes, its keys begin with redlock-bench: and are released.
+                Results and method: docs/performance.md
+                exit: 0 done, 64 wrong arguments, 69 no nodes, 71 system error, 74 output
+                  failed, 128 + n interrupted by signal n, also by Ctrl-Z
+                """,
+            run: run)
+    }
+
+    /// Replaces this process, so that the bench inherits all that it inherited. Returns if that fails.
+    static func launch() { unsafe execv(path, CommandLine.unsafeArgv + 1) }
+
+    static let notLaunched = subcommand { _ in
+        Console.complain("redlock bench: \(path) is missing or cannot run; `make redlock-bench` builds it")
+        return ExitCode.notFound
     }
 
     /// Waits for the work of the bench. A signal cancels it, and ends the program after its clean-up.

@@ -6,7 +6,7 @@ import Redlock
 package enum Nodes {
     static let variable = "REDLOCK_NODES"
 
-    package static let options = [
+    static let options = [
         Option("node", .text("URL"), "a node's URL; repeat for each node (REDLOCK_NODES)"),
         Option("nodes-file", .input("FILE"), "a file with a node's URL on each line"),
         Option("tls-ca", .input("FILE"), "CA certificates for rediss:// nodes (the system's)"),

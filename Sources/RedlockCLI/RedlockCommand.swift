@@ -10,7 +10,7 @@ package enum RedlockCommand {
             RunCommand.subcommand, StatusCommand.subcommand, BreakCommand.subcommand, DoctorCommand.subcommand,
             TicketCommands.acquire, TicketCommands.extend, TicketCommands.release, CarryOverCommand.subcommand,
             ForgetNumbersCommand.subcommand,
-            BenchLauncher.subcommand,
+            BenchLauncher.notLaunched,
         ] + storeCommands)
 
     /// Commands for nodes of stores that this build has.
@@ -26,7 +26,7 @@ package enum RedlockCommand {
     static let start = ProcessStart()
 
     package static func main() -> Never {
-        if CommandLine.arguments.dropFirst().first == BenchLauncher.subcommand.name { BenchLauncher.launch() }
+        if CommandLine.arguments.dropFirst().first == BenchLauncher.notLaunched.name { BenchLauncher.launch() }
         main { try await program.run($0) }
     }
 

@@ -3,7 +3,7 @@
 /// It takes inputs with the time, and gives out directives; it has no other effects. The production driver and the
 /// simulator carry the directives out. With the same inputs, times and random numbers, both get the same decisions.
 ///
-/// It decides nothing itself. It routes inputs and news between three parts: ``Nodes``, ``Requests`` and ``Waiting``.
+/// It orders the shutdown, and routes inputs and news between three parts: ``Nodes``, ``Requests`` and ``Waiting``.
 ///
 /// Words: an *input* is what the engine is given. A *batch* is inputs that are handled together. An *attempt* is one
 /// try of a request at all nodes. A *broadcast* is one command to several nodes. A *vote* is what one node said to one

@@ -1,3 +1,4 @@
+import RedlockCLI
 import Testing
 
 @testable import Benchmarks
@@ -9,6 +10,9 @@ struct FigureTests {
         for value in values { samples.add(value) }
         return samples
     }
+
+    @Test("The command offers every case")
+    func cases() { #expect(BenchLauncher.cases == BenchOptions.Case.allCases.map(\.rawValue)) }
 
     @Test("Percentiles are measured values, in microseconds")
     func percentiles() {

@@ -33,19 +33,6 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("Shared locks, permits and work that is done once are refused with the reason")
-    func modes() async throws {
-        let server = try await EtcdServer.start()
-        let redlock = try Redlock.patient([server.url])
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withPermit("resource", of: 2, ttl: Self.ttl) { _ in }
-        }
-        #expect(
-            error?.votes.first?.detail.contains("etcd has exclusive locks of one resource only") == true,
-            "\(error?.description ?? "")")
-        await redlock.shutdown()
-    }
-
     @Test("If the data was replaced, the node has no vote for the longest ttl, and a new client makes a new identity")
     func replaced() async throws {
         let server = try await EtcdServer.start()

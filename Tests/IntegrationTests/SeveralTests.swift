@@ -124,22 +124,6 @@ struct SeveralTests {
         await redlock.shutdown()
     }
 
-    @Test(
-        "SQL nodes say that they cannot lock several resources together",
-        arguments: Store.allCases.filter { !Store.all.contains($0) && "\($0)" != "mixed" })
-    func otherStores(store: Store) async throws {
-        let nodes = try await startNodes(1, on: store)
-        let redlock = try nodes.patient()
-        let lease = try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(60))
-        await lease.release()
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire(["a", "b"], ttl: .seconds(10))
-        }
-        #expect(error?.code == .unavailable)
-        #expect(error?.votes.first?.detail.contains("exclusive locks of one resource only") == true)
-        await redlock.shutdown()
-    }
-
     @Test("redlock run holds all of its resources, and names them to the command")
     func command() async throws {
         let cluster = try await startCluster(nodes: 3)

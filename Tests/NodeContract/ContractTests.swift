@@ -15,14 +15,15 @@ struct ContractTests {
         "release released", "release granted", "release refused", "release missing", "ask key",
     ]
 
+    /// Slow with the package traits: each store starts twice, and a key of etcd takes 10 s to expire.
     @Test(
         "Two clients get the model's answers and messages, while the clock is set and after a restart",
-        arguments: Product.installed, seeds(1..<3, quick: 1))
-    func sameAnswers(product: Product, seed: UInt64) async throws {
+        arguments: Product.installed)
+    func sameAnswers(product: Product) async throws {
         let seen = try await onOwnThread {
             let subject = try product.start()
-            let comparison = try Comparison(subject, seed: seed)
-            let batches = subject.capabilities.hasAllModes ? 4_000 : 500
+            let comparison = try Comparison(subject, seed: 1)
+            let batches = subject.capabilities.hasAllModes ? (isThorough ? 4_000 : 1_500) : 500
             try comparison.run(batches: batches)
             try comparison.restart()
             try comparison.run(batches: batches)

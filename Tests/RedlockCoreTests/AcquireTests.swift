@@ -9,6 +9,17 @@ let quorums = [1: 1, 2: 2, 3: 2, 4: 3, 5: 3, 6: 4, 7: 4]
 let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
 
 @Suite struct AcquireTests {
+    @Test(
+        "The answer to another verb grants nothing",
+        arguments: [Answer.released(subscribers: 0), .tooLow(1), .clock(.zero)])
+    func otherAnswer(answer: Answer) {
+        play(nodes: 1) { script in
+            let lock = script.acquire()
+            script.reply(0, answer)
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
+        }
+    }
+
     @Test("The lock is granted as soon as a quorum granted", arguments: 1...7)
     func grant(nodes: Int) throws {
         let quorum = try #require(quorums[nodes])

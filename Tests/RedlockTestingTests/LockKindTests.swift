@@ -1,5 +1,7 @@
+import PosixLock
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 @Suite struct LockKindTests {
@@ -19,6 +21,8 @@ import Testing
         var permits: [Lease?] = []
         for _ in 1...3 { permits.append(try await redlock.tryLock("p", .permit(of: 2), ttl: ttl)) }
         #expect(Set(permits.map { $0?.permit }) == [0, 1, nil])
+        // Some of these first ask for a permit that is taken. The clock does not move.
+        for _ in 1...20 { permits.append(try await redlock.acquire("many", .permit(of: 20), ttl: ttl)) }
         #expect(try await redlock.withLockIfAvailable("q", .permit(of: 1), ttl: ttl) { $0.permit } == 0)
         for lease in readers + permits { await lease?.release() }
     }
@@ -35,6 +39,23 @@ import Testing
         #expect(try await redlock.tryLock("r", ttl: ttl) != nil)
     }
 
+    @Test("A cancelled call leaves a minimum hold only if its body has begun")
+    func cancelled() async throws {
+        for number in 0..<300 {
+            let (name, hasBegun) = (Resource("r\(number)"), Locked(false))
+            let task = Task { [self] in
+                try await redlock.withLockIfAvailable(name, .exclusive(holdingAtLeast: ttl), ttl: ttl) { _ in
+                    hasBegun.withLock { $0 = true }
+                }
+            }
+            for _ in 0..<number % 100 { await Task.yield() }
+            task.cancel()
+            if case .failure(let error) = await task.result { #expect(error is CancellationError) }
+            guard !hasBegun.withLock({ $0 }) else { continue }
+            try await eventually("the lock is free") { try await redlock.tryLock(name, ttl: ttl) != nil }
+        }
+    }
+
     private static let kinds: [LockKind] = [
         .exclusive, .shared, .permit(of: 2), .permit(of: 3), .exclusive(holdingAtLeast: .seconds(1)),
     ]
@@ -44,6 +65,10 @@ import Testing
         arguments: zip(kinds, [[0, 1], [1], [2], [3], [0, 1]]))
     func reentrant(outer: LockKind, joined: [Int]) async throws {
         try await redlock.withLock("r", outer, ttl: ttl) { [self] _ in
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("r", .permit(of: 0), ttl: ttl, reentrant: true) { _ in }
+            }
+            #expect(error?.code == .invalidArgument)
             for (index, inner) in Self.kinds.enumerated() {
                 let ran = try? await redlock.withLock("r", inner, ttl: ttl, reentrant: true) { _ in true }
                 #expect((ran == true) == joined.contains(index), "\(inner)")

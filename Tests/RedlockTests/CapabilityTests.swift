@@ -18,10 +18,12 @@ import Testing
         #expect(!isPossible([.etcd], .exclusive, ttl: 4_999))
     }
 
-    #if Etcd
-    @Test("A lock that the store does not have is refused at once, without a connection", .timeLimit(.minutes(1)))
-    func atOnce() async throws {
-        let redlock = try Redlock(nodes: ["etcd://127.0.0.1:1"])
+    #if Etcd && PostgreSQL && MySQL
+    @Test(
+        "A lock that the store does not have is refused at once, without a connection", .timeLimit(.minutes(1)),
+        arguments: ["etcd://127.0.0.1:1", "postgres://127.0.0.1:1/a", "mysql://127.0.0.1:1/a"])
+    func atOnce(node: String) async throws {
+        let redlock = try Redlock(nodes: [node])
         let error = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("r", .shared, ttl: .seconds(10), waitingUpTo: .seconds(7_200))
         }

@@ -2,7 +2,7 @@ internal import Glibc
 package import Testing
 
 /// Whether this run is one of `make test-all`.
-private let isThorough = unsafe getenv("REDLOCK_SLOW_TESTS") != nil
+package let isThorough = unsafe getenv("REDLOCK_SLOW_TESTS") != nil
 
 extension Trait where Self == ConditionTrait {
     /// Leaves a test to `make test-all`.

@@ -87,6 +87,19 @@ package struct NodeError: Hashable, Sendable {
 }
 
 extension Answer {
+    /// False if the answer would count as a success that the operation cannot have. Only a faulty link gives such an answer.
+    func fits(_ operation: Command.Operation) -> Bool {
+        switch self {
+        case .tooLow:
+            switch operation {
+            case .verb(.take(_, .numbered)), .verb(.raise): true
+            default: false
+            }
+        case .released: if case .verb(.release(.nothing)) = operation { true } else { false }
+        default: true
+        }
+    }
+
     /// The vote that the answer to a verb is.
     package var vote: Vote {
         switch self {

@@ -258,10 +258,11 @@ extension NodeSession {
     /// lost has expired by then, and our key has been there since it was extended.
     ///
     /// Mutating, because Swift would otherwise copy the session.
-    mutating func vote(_ answer: Answer, isRelease: Bool, at now: Instant) -> Vote {
+    mutating func vote(_ answer: Answer, to operation: Command.Operation, at now: Instant) -> Vote {
+        guard answer.fits(operation) else { return .failed(.protocolViolation("the answer to another command")) }
         let vote = answer.vote
         // The server confirms the release under its other name.
-        if isRelease { return twin.map { .failed(.sameServer(as: $0.first)) } ?? vote }
+        if case .verb(.release) = operation { return twin.map { .failed(.sameServer(as: $0.first)) } ?? vote }
         guard let failure = barredFailure(at: now), vote.isOurs else { return vote }
         return .failed(failure)
     }

@@ -194,7 +194,7 @@ extension Nodes {
         } else if error == .replica {
             pending.append((node, .turnAwayReplica))
         }
-        let vote = sessions[node].vote(answer, isRelease: entry.command.isRelease, at: batch.now)
+        let vote = sessions[node].vote(answer, to: entry.command.operation, at: batch.now)
         return (entry.order, vote)
     }
 }
