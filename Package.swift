@@ -65,7 +65,7 @@ let package = Package(
         .target(
             name: "RedlockSQL",
             dependencies: [
-                "NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis",
+                "NodeLinks", "PosixLock", "PrintableText", "RedlockCore",
                 .target(name: "CPostgreSQL", condition: .when(traits: ["PostgreSQL"])),
                 .target(name: "CMariaDB", condition: .when(traits: ["MySQL"])),
             ],

@@ -2,6 +2,7 @@ import CHiredis
 import Glibc
 import NodeLinks
 import PrintableText
+import RedlockRedis
 
 /// A node as the floors use it, signed in.
 ///
@@ -34,8 +35,8 @@ final class NodeClient {
         unsafe reader.pointee.fn = nil
         guard unsafe context.pointee.err == 0 else { throw failure() }
         unsafe redisSetTimeout(context, Self.patience)
-        if let password = address.password {
-            _ = try text(["AUTH"] + (address.user.map { [$0] } ?? []) + [password])
+        if let words = address.signIn {
+            _ = try text(words)
         }
         if address.database != 0 { _ = try text(["SELECT", "\(address.database)"]) }
     }

@@ -6,7 +6,11 @@
 #error "libcurl is missing: install it with `apt-get install libcurl4-openssl-dev`, or build without the package trait Etcd"
 #endif
 
+// Its checks are macros with the names of functions.
+#define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
+#include <dlfcn.h>
+#include <stddef.h>
 #include <errno.h>
 #include <sys/socket.h>
 
@@ -15,6 +19,27 @@
 #error "the package trait Etcd needs libcurl 7.88 or later"
 #endif
 
+// The library is loaded when a URL names its store. Linking it would cost every process some milliseconds.
+#define REDLOCK_LIBCURL_FUNCTIONS(F) \
+    F(curl_easy_cleanup) F(curl_easy_getinfo) F(curl_easy_header) F(curl_easy_init) F(curl_easy_setopt) \
+    F(curl_easy_strerror) F(curl_getdate) F(curl_global_init) F(curl_multi_add_handle) F(curl_multi_cleanup) \
+    F(curl_multi_info_read) F(curl_multi_init) F(curl_multi_remove_handle) F(curl_multi_setopt) \
+    F(curl_multi_socket_action) F(curl_slist_append) F(curl_slist_free_all)
+
+#define REDLOCK_POINTER(name) __typeof__(name) *name;
+typedef struct {
+    REDLOCK_LIBCURL_FUNCTIONS(REDLOCK_POINTER)
+} redlock_libcurl;
+
+// Returns why the library cannot be loaded, or null.
+static inline const char *redlock_libcurl_load(redlock_libcurl *table) {
+    void *library = dlopen("libcurl.so.4", RTLD_LAZY | RTLD_LOCAL);
+#define REDLOCK_FIND(name) && (table->name = (__typeof__(name) *)dlsym(library, #name))
+    return library REDLOCK_LIBCURL_FUNCTIONS(REDLOCK_FIND) ? NULL : dlerror();
+}
+#undef REDLOCK_POINTER
+#undef REDLOCK_FIND
+
 static inline curl_socket_t redlock_curl_open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address) {
     (void)context;
     (void)purpose;
@@ -22,71 +47,71 @@ static inline curl_socket_t redlock_curl_open_socket(void *context, curlsocktype
 }
 
 // Programs that this process starts do not inherit the connection.
-static inline void redlock_curl_close_on_exec(CURL *request) {
-    curl_easy_setopt(request, CURLOPT_OPENSOCKETFUNCTION, redlock_curl_open_socket);
+static inline void redlock_curl_close_on_exec(redlock_libcurl library, CURL *request) {
+    library.curl_easy_setopt(request, CURLOPT_OPENSOCKETFUNCTION, redlock_curl_open_socket);
 }
 
 typedef size_t (*redlock_curl_write)(char *bytes, size_t size, size_t count, void *context);
 typedef int (*redlock_curl_socket)(CURL *request, curl_socket_t socket, int what, void *context, void *socket_context);
 typedef int (*redlock_curl_timer)(CURLM *multi, long milliseconds, void *context);
 
-static inline void redlock_curl_set_text(CURL *request, CURLoption option, const char *value) {
-    curl_easy_setopt(request, option, value);
+static inline void redlock_curl_set_text(redlock_libcurl library, CURL *request, CURLoption option, const char *value) {
+    library.curl_easy_setopt(request, option, value);
 }
 
-static inline void redlock_curl_set_number(CURL *request, CURLoption option, long value) {
-    curl_easy_setopt(request, option, value);
+static inline void redlock_curl_set_number(redlock_libcurl library, CURL *request, CURLoption option, long value) {
+    library.curl_easy_setopt(request, option, value);
 }
 
-static inline void redlock_curl_set_list(CURL *request, CURLoption option, struct curl_slist *value) {
-    curl_easy_setopt(request, option, value);
+static inline void redlock_curl_set_list(redlock_libcurl library, CURL *request, CURLoption option, struct curl_slist *value) {
+    library.curl_easy_setopt(request, option, value);
 }
 
 // The body is copied.
-static inline void redlock_curl_set_body(CURL *request, const char *bytes, long count) {
-    curl_easy_setopt(request, CURLOPT_POSTFIELDSIZE, count);
-    curl_easy_setopt(request, CURLOPT_COPYPOSTFIELDS, bytes);
+static inline void redlock_curl_set_body(redlock_libcurl library, CURL *request, const char *bytes, long count) {
+    library.curl_easy_setopt(request, CURLOPT_POSTFIELDSIZE, count);
+    library.curl_easy_setopt(request, CURLOPT_COPYPOSTFIELDS, bytes);
 }
 
-static inline void redlock_curl_set_write(CURL *request, redlock_curl_write write, void *context) {
-    curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, write);
-    curl_easy_setopt(request, CURLOPT_WRITEDATA, context);
+static inline void redlock_curl_set_write(redlock_libcurl library, CURL *request, redlock_curl_write write, void *context) {
+    library.curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, write);
+    library.curl_easy_setopt(request, CURLOPT_WRITEDATA, context);
 }
 
-static inline long redlock_curl_status(CURL *request) {
+static inline long redlock_curl_status(redlock_libcurl library, CURL *request) {
     long status = 0;
-    curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);
+    library.curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);
     return status;
 }
 
 // The server's clock when it answered, in seconds since 1970; -1 if the answer does not have it.
-static inline long long redlock_curl_date(CURL *request) {
+static inline long long redlock_curl_date(redlock_libcurl library, CURL *request) {
     struct curl_header *header;
-    if (curl_easy_header(request, "Date", 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
+    if (library.curl_easy_header(request, "Date", 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
         return -1;
-    return curl_getdate(header->value, NULL);
+    return library.curl_getdate(header->value, NULL);
 }
 
 // Whether the machine answered that no process listens on the port.
-static inline int redlock_curl_was_refused(CURL *request, CURLcode result) {
+static inline int redlock_curl_was_refused(redlock_libcurl library, CURL *request, CURLcode result) {
     long number = 0;
-    curl_easy_getinfo(request, CURLINFO_OS_ERRNO, &number);
+    library.curl_easy_getinfo(request, CURLINFO_OS_ERRNO, &number);
     return result == CURLE_COULDNT_CONNECT && number == ECONNREFUSED;
 }
 
 static inline void redlock_curl_set_handlers(
-    CURLM *multi, redlock_curl_socket socket, redlock_curl_timer timer, void *context) {
-    curl_multi_setopt(multi, CURLMOPT_SOCKETFUNCTION, socket);
-    curl_multi_setopt(multi, CURLMOPT_SOCKETDATA, context);
-    curl_multi_setopt(multi, CURLMOPT_TIMERFUNCTION, timer);
-    curl_multi_setopt(multi, CURLMOPT_TIMERDATA, context);
+    redlock_libcurl library, CURLM *multi, redlock_curl_socket socket, redlock_curl_timer timer, void *context) {
+    library.curl_multi_setopt(multi, CURLMOPT_SOCKETFUNCTION, socket);
+    library.curl_multi_setopt(multi, CURLMOPT_SOCKETDATA, context);
+    library.curl_multi_setopt(multi, CURLMOPT_TIMERFUNCTION, timer);
+    library.curl_multi_setopt(multi, CURLMOPT_TIMERDATA, context);
 }
 
 // The request that has ended, and how; null if there is none. `CURLMsg` has a union.
-static inline CURL *redlock_curl_next_ended(CURLM *multi, CURLcode *result) {
+static inline CURL *redlock_curl_next_ended(redlock_libcurl library, CURLM *multi, CURLcode *result) {
     int left = 0;
     CURLMsg *message;
-    while ((message = curl_multi_info_read(multi, &left))) {
+    while ((message = library.curl_multi_info_read(multi, &left))) {
         if (message->msg != CURLMSG_DONE)
             continue;
         *result = message->data.result;

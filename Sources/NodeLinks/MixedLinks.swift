@@ -39,6 +39,8 @@ package final class MixedLinks: NodeLinks {
         self[node].disconnect(node, discardUnsent: discardUnsent)
     }
 
+    package func use(_ credentials: Secret, at node: Int) { self[node].use(credentials, at: node) }
+
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { self[node].listen(node, handler) }
 
     package func stopListening(_ node: Int) { self[node].stopListening(node) }

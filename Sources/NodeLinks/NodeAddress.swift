@@ -2,6 +2,7 @@ internal import PrintableText
 
 /// Address and credentials of a node, from a URL: `redis://[[user]:password@]host[:port][/database]`, the same with
 /// `rediss://` and options for TLS, `unix://[[user]:password@]/path[?db=database]`, or the URL of another ``Store``.
+/// Each may have the option `password-file` in place of a password.
 package struct NodeAddress: Hashable, Sendable {
     package enum Endpoint: Hashable, Sendable {
         case tcp(host: String, port: UInt16)
@@ -9,8 +10,12 @@ package struct NodeAddress: Hashable, Sendable {
     }
 
     package var endpoint: Endpoint
+    /// More members of the same etcd cluster.
+    package var otherMembers: [Endpoint] = []
     package var user: String?
     package var password: String?
+    /// The file that has the password. Parsing does not read it.
+    package var passwordFile: String?
     package var database: Int = 0
     package var store = Store.redis
     /// The database of a store that names its databases.
@@ -25,8 +30,14 @@ package struct NodeAddress: Hashable, Sendable {
 
 extension NodeAddress: CustomStringConvertible {
     /// The endpoint, safe to print: without user and password.
+    package var description: String { members.map(\.description).joined(separator: ",") }
+
+    package var members: [Endpoint] { [endpoint] + otherMembers }
+}
+
+extension NodeAddress.Endpoint: CustomStringConvertible {
     package var description: String {
-        switch endpoint {
+        switch self {
         case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
         case .unix(let path): path.printable
         }
@@ -58,7 +69,8 @@ extension NodeAddress {
                     "'\(Self.withoutSecrets(url))' is not a node URL: write redis://host[:port] or unix:///path")
         }
         let scheme = url[..<separator.lowerBound].lowercased()
-        let rest = url[separator.upperBound...]
+        let secret = try Self.withoutPasswordFile(url[separator.upperBound...], url: url)
+        let rest = secret?.rest ?? url[separator.upperBound...]
         switch scheme {
         case "redis": self = try Self.parseTCP(rest, url: url)
         case "unix", "redis+unix": self = try Self.parseUnix(rest, url: url)
@@ -70,6 +82,11 @@ extension NodeAddress {
             }
             self = try Self.parse(rest, of: store, url: url)
         }
+        guard let secret else { return }
+        guard store != .etcd || secret.user != nil else {
+            throw Self.error(url, "the user is missing; write etcd://user@host")
+        }
+        (user, passwordFile) = (secret.user, secret.file)
     }
 
     private static func parseTCP(_ rest: Substring, url: String) throws(ParseError) -> NodeAddress {
@@ -81,7 +98,7 @@ extension NodeAddress {
         }
         guard firstMark(in: rest) == nil else {
             throw error(
-                url, "options after ? or # are not supported here; write the database as a path: /1 (\(writing))")
+                url, "the only option here is ?password-file=FILE; write the database as a path: /1 (\(writing))")
         }
         let (user, password) = try parseCredentials(credentials, url: url)
 
@@ -113,6 +130,8 @@ extension NodeAddress {
         _ options: Substring, scheme: String, url: String
     ) throws(ParseError) -> TLSSettings {
         var settings = TLSSettings()
+        // The option of libpq, which providers put into their URLs.
+        var mode = "verify-full"
         for option in options.split(separator: "&") {
             let name = option.prefix { $0 != "=" }
             let value = try percentDecoded(option[name.endIndex...].dropFirst(), url: url)
@@ -122,6 +141,10 @@ extension NodeAddress {
             case "cert": settings.certificate = value
             case "key": settings.key = value
             case "name": settings.serverName = value
+            case "sslmode" where scheme == Store.postgreSQL.scheme: mode = value
+            case "sslrootcert" where scheme == Store.postgreSQL.scheme: settings.authorities = value
+            case "sslcert" where scheme == Store.postgreSQL.scheme: settings.certificate = value
+            case "sslkey" where scheme == Store.postgreSQL.scheme: settings.key = value
             case "accept-any-certificate" where value == "unsafe": settings.acceptsAnyCertificate = true
             case "accept-any-certificate":
                 throw error(
@@ -131,10 +154,18 @@ extension NodeAddress {
             default:
                 throw error(
                     url,
-                    "unknown option '\(name.printable)'; the options of \(scheme):// are ca=FILE, cert=FILE, key=FILE "
-                        + "and name=HOST, with & between them")
+                    "unknown option '\(name.printable)'; the options of \(scheme):// are ca=FILE, cert=FILE, key=FILE, "
+                        + "name=HOST and password-file=FILE, with & between them")
             }
         }
+        guard mode == "verify-full" || mode == "require" else {
+            throw error(
+                url,
+                "sslmode must be require or verify-full; without any option, the connection is encrypted if the server offers that"
+            )
+        }
+        // With an authority, libpq checks the certificate in this mode too.
+        if mode == "require", settings.authorities == nil { settings.acceptsAnyCertificate = true }
         guard (settings.certificate == nil) == (settings.key == nil) else {
             throw error(url, "give both options cert and key, or neither")
         }
@@ -190,7 +221,7 @@ extension NodeAddress {
             path = location[..<question]
             let option = location[location.index(after: question)...]
             guard option.hasPrefix("db="), !option.contains("&") else {
-                throw error(url, "the only option is ?db=number (in a path, write ? as %3F)")
+                throw error(url, "the only options are ?db=number and password-file=FILE (in a path, write ? as %3F)")
             }
             database = try parseDatabase(option.dropFirst(3), url: url)
         }

@@ -31,6 +31,9 @@ package protocol NodeLinks: AnyObject {
     /// - Parameter discardUnsent: Whether to drop commands that have not left this machine, so that they never arrive.
     func disconnect(_ node: Int, discardUnsent: Bool)
 
+    /// Signs in with these credentials from now on. A store that can do so signs in again on the open link for commands.
+    func use(_ credentials: Secret, at node: Int)
+
     /// Starts to open the link for subscriptions.
     func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void)
     func stopListening(_ node: Int)
@@ -54,6 +57,7 @@ package protocol NodeLinks: AnyObject {
 }
 
 extension NodeLinks {
+    package func use(_ credentials: Secret, at node: Int) {}
     package var deadline: Int64? { nil }
     package func timer() {}
 }

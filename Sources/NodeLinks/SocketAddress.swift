@@ -97,6 +97,26 @@ package struct SocketAddress: Sendable {
         return .success(descriptor)
     }
 
+    /// Whether every address of the host answers within a second that no process listens on the port. Blocks.
+    package static func isRefused(host: String, port: UInt16) -> Bool {
+        let addresses = (try? resolve(host: host, port: port, numeric: false).get()) ?? []
+        return !addresses.isEmpty && addresses.allSatisfy { $0.connectionError == ECONNREFUSED }
+    }
+
+    private var connectionError: Int32 {
+        switch connectedSocket() {
+        case .failure(let error): return error.number
+        case .success(let descriptor):
+            defer { _ = close(descriptor) }
+            var entry = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+            var (number, size) = (ETIMEDOUT, socklen_t(MemoryLayout<Int32>.size))
+            if unsafe poll(&entry, 1, 1_000) == 1 {
+                _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &size)
+            }
+            return number
+        }
+    }
+
     package struct SocketError: Error, CustomStringConvertible {
         package var number: Int32
         package var description: String { describeError(number) }

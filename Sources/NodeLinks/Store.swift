@@ -77,7 +77,7 @@ package enum Store: Hashable, Sendable, CaseIterable {
         }
     }
 
-    fileprivate var scheme: String {
+    var scheme: String {
         switch self {
         case .redis: "redis"
         case .postgreSQL: "postgres"
@@ -90,17 +90,31 @@ package enum Store: Hashable, Sendable, CaseIterable {
 // MARK: - URLs
 
 extension NodeAddress {
+    /// The most members of an etcd cluster in one URL, and the most addresses that are tried for each.
+    package static let mostMembers = 9
+
     /// The node and the database that holds its keys, fit to be printed.
     package var databaseDescription: String { "\(self)/\(databaseName?.printable ?? String(database))" }
 
-    /// Parses `[user[:password]@]host[:port]/database[?options for TLS]`. etcd has no databases.
+    /// Parses `[user[:password]@]host[:port]/database[?options for TLS]`. etcd has no databases, and may have several
+    /// hosts with commas between them.
     static func parse(_ rest: Substring, of store: Store, url: String) throws(ParseError) -> NodeAddress {
         guard store.isBuilt else { throw error(url, store.missing) }
         let (credentials, location) = splitAtLastAt(rest)
         let mark = location.firstIndex(of: "?") ?? location.endIndex
         let slash = location[..<mark].firstIndex(of: "/") ?? mark
-        let (host, port) = try parseAuthority(location[..<slash], defaultPort: store.defaultPort, url: url)
-        var address = NodeAddress(endpoint: .tcp(host: SocketAddress.canonical(host.lowercased()), port: port))
+        var members: [Endpoint] = []
+        for authority in location[..<slash].split(separator: ",", omittingEmptySubsequences: false) {
+            let (host, port) = try parseAuthority(authority, defaultPort: store.defaultPort, url: url)
+            members.append(.tcp(host: SocketAddress.canonical(host.lowercased()), port: port))
+        }
+        guard members.count == 1 || store == .etcd else {
+            throw error(url, "name one host, the primary; each node has a URL of its own")
+        }
+        guard members.count <= mostMembers else { throw error(url, "name at most \(mostMembers) members") }
+        // Sorted, so that the node has one name in tickets and lists.
+        members.sort { $0.description < $1.description }
+        var address = NodeAddress(endpoint: members[0], otherMembers: Array(members.dropFirst()))
         address.store = store
         if let credentials, !credentials.contains(":") {
             // The client libraries know other ways to sign in: certificates, a file with passwords.

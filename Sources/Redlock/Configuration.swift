@@ -66,11 +66,17 @@ extension Redlock {
         /// It limits how long an attempt takes if a majority of nodes is silent. A silent minority costs no time. Keep
         /// it small compared with the ttl ("Distributed locks with Redis" suggests 5 to 50 ms for a ttl of 10 s).
         ///
+        /// The time is for one round trip. If the list has a SQL server, a command may take three times as long, because it waits
+        /// for the transaction under way. With etcd it may take four times as long.
+        ///
         /// The silence timeout is ten times this, and at least 1 s. If a node leaves a command unanswered for that
         /// long, the client closes the connection and connects again.
         public var nodeTimeout: Duration = .milliseconds(100)
 
         /// How long each try to connect and sign in may take. Default 1 s; 1 ms to 1 minute.
+        ///
+        /// Requests of a new instance wait for its first try, and the ``nodeTimeout`` begins after that. During later tries, a
+        /// node has only the node timeout.
         public var connectTimeout: Duration = .seconds(1)
 
         /// How much the clocks of this machine and the nodes may differ in rate, as a share of the ttl. Default 0.01;
@@ -142,6 +148,17 @@ extension Redlock {
         ///
         /// The package trait `TLS` must be on. Default: the authorities of the system, no client certificate.
         public var tls = TLS()
+
+        /// Returns the credentials for a node, if they change while the process runs: tokens of a cloud, passwords from a vault.
+        /// Default nil: those of the URLs.
+        ///
+        /// Its argument is an element of ``Redlock/nodes``. It may return nil for a node whose URL has the credentials. It is not
+        /// asked for a URL with the option `password-file`; that file is read at the same moments.
+        ///
+        /// It is called for each new connection, and once a minute for each node. A connection to Redis then signs in again, and
+        /// other stores keep their sessions. A node that is down is dialled up to twice a second, so keep a token for as long as
+        /// it is valid. If the closure throws, the connection fails with the error's text. After a minute its task is cancelled.
+        public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 
         /// Observers of events, in the order in which they were added. Add one by ``observe(_:)``.
         public private(set) var observers: [@Sendable (Event) -> Void] = []

@@ -255,6 +255,7 @@ extension Driver {
         case .connect(let node, let connection):
             links.connect(node, handler(node, connection))
         case .disconnect(let node, _, let discardUnsent):
+            if !discardUnsent { links.flush() }
             links.disconnect(node, discardUnsent: discardUnsent)
         case .broadcast(let command, let targets, _, let awaiting):
             for _ in awaiting { broadcasts.enter() }

@@ -8,6 +8,8 @@ extension Redlock {
     /// empty entry is an error, whether it is between two commas, before the first comma or after the last: a missing
     /// node would silently change the quorum. ``init(nodes:configuration:)`` checks the entries themselves.
     ///
+    /// Hosts that follow an `etcd://` URL after commas are more members of that cluster: `etcd://a,b,c` is one node.
+    ///
     /// While the list of nodes changes, `|` stands between the old list and the new one: `a,b,c | a,b,d`. In the
     /// result, it is an entry of its own.
     ///
@@ -53,6 +55,7 @@ private enum NodeList {
         of list: Substring.UTF8View, to nodes: inout [String], named name: String
     ) throws(RedlockError) {
         let parts = list.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+        let first = nodes.count
         for part in parts {
             let lines = part.split { lineSeparators.contains($0) }
             let entries = lines.map { withoutSpaces($0) }.filter { !$0.isEmpty }
@@ -62,8 +65,16 @@ private enum NodeList {
                     "entry \(nodes.count + 1) of \(name) is empty; write one comma between two nodes, and none before "
                         + "the first or behind the last")
             }
-            nodes += entries.map { String(Substring($0)) }
+            var texts = entries.map { String(Substring($0)) }
+            if nodes.count > first, let text = texts.first, isMember(text, of: nodes[nodes.count - 1]) {
+                nodes[nodes.count - 1] += "," + texts.removeFirst()
+            }
+            nodes += texts
         }
+    }
+
+    static func isMember(_ entry: String, of url: String) -> Bool {
+        url.lowercased().hasPrefix("etcd://") && !url.contains("?") && !entry.contains("://") && !entry.contains("@")
     }
 
     static func withoutSpaces(_ line: Substring.UTF8View) -> Substring.UTF8View {

@@ -25,7 +25,8 @@ extension Quarantine {
         let seconds = max(now - since, .zero).secondsRoundedUp
         return switch reason {
         case .started: "it was started \(seconds) s ago and may have lost locks"
-        case .replaced: "another server has had its address for \(seconds) s and may not know all locks"
+        case .replaced:
+            "another server has had its address for \(seconds) s, or its data was restored; it may not know all locks"
         case .malformed(let what), .unknown(let what):
             "it does not report its state (\(what)) and may have lost locks"
         case .clockJumped(let gain):

@@ -79,7 +79,7 @@ public final class Redlock: Sendable {
             nodes: addresses.map(\.description), databases: addresses.map(\.databaseDescription), lists: given.lists,
             stores: addresses.map(\.store.capabilities),
             configuration: configuration, defect: defect, after: previous
-        ) { StoreLinks.make(to: addresses, loop: $0, identity: configuration.holder.identity) }
+        ) { StoreLinks.make(to: addresses, loop: $0, configuration) }
     }
 
     /// Creates an instance on the nodes of any store.
@@ -100,6 +100,7 @@ public final class Redlock: Sendable {
     ) throws(RedlockError) {
         var parameters = try configuration.parameters(nodes: nodes.count)
         parameters.lists = lists
+        parameters.adapt(to: stores)
         self.lists = lists
         self.stores = stores.allSatisfy { $0 == .redis } ? nil : stores
         self.previous = previous?.driver

@@ -1,5 +1,5 @@
 package import NodeLinks
-internal import RedlockCore
+package import RedlockCore
 internal import RedlockRedis
 
 #if PostgreSQL || MySQL
@@ -11,41 +11,48 @@ internal import RedlockEtcd
 
 /// Makes the links to the nodes of a lock, by their stores.
 package enum StoreLinks {
-    #if PostgreSQL || MySQL || Etcd
-    package static func make(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity
+    /// The links of a client, whose credentials may change.
+    static func make(
+        to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration
     ) -> any NodeLinks {
-        var parts: [MixedLinks.Part] = []
-        for store in Store.allCases {
-            var nodes = NodeSet()
-            for (node, address) in addresses.enumerated() where address.store == store { nodes.insert(node) }
-            guard !nodes.isEmpty else { continue }
-            let links = links(of: store, to: addresses, loop: loop, identity)
-            if nodes.count == addresses.count { return links }
-            parts.append(MixedLinks.Part(links, for: nodes))
-        }
-        return MixedLinks(parts)
+        let links = make(
+            to: addresses, loop: loop, identity: configuration.holder.identity,
+            nodeTimeout: Nanoseconds(configuration.nodeTimeout))
+        let sources = addresses.map(configuration.source)
+        return sources.contains { $0 != nil } ? RenewingLinks(links, sources: sources, loop: loop) : links
     }
 
-    private static func links(
-        of store: Store, to addresses: [NodeAddress], loop: EventLoop, _ identity: ClientIdentity
-    ) -> any NodeLinks {
-        switch store {
-        #if PostgreSQL || MySQL
-        case .postgreSQL, .mariaDB: return SQLLinks(to: addresses, loop: loop, identity: identity)
-        #endif
-        #if Etcd
-        case .etcd: return EtcdLinks(to: addresses, loop: loop, identity: identity)
-        #endif
-        // The URL of a store that is not built in is refused.
-        default: return RedisLinks(to: addresses, loop: loop, identity: identity)
-        }
-    }
-    #else
+    /// - Parameters:
+    ///   - nodeTimeout: For stores that choose among the members of a node; nil to stay with one.
+    ///   - isExamining: Whether greetings also have the remarks that cost a request.
     package static func make(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, nodeTimeout: Nanoseconds? = nil,
+        isExamining: Bool = false
     ) -> any NodeLinks {
-        RedisLinks(to: addresses, loop: loop, identity: identity)
+        func links(of store: Store) -> any NodeLinks {
+            switch store {
+            #if PostgreSQL || MySQL
+            case .postgreSQL, .mariaDB: return SQLLinks(to: addresses, loop: loop, identity: identity)
+            #endif
+            #if Etcd
+            case .etcd:
+                return EtcdLinks(
+                    to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout, isExamining: isExamining)
+            #endif
+            // The URL of a store that is not built in is refused.
+            default: return RedisLinks(to: addresses, loop: loop, identity: identity)
+            }
+        }
+        #if PostgreSQL || MySQL || Etcd
+        let stores = Store.allCases.filter { store in addresses.contains { $0.store == store } }
+        if stores.count > 1 {
+            let all = NodeSet(first: addresses.count)
+            return MixedLinks(
+                stores.map { store in
+                    MixedLinks.Part(links(of: store), for: all.filter { addresses[$0].store == store })
+                })
+        }
+        #endif
+        return links(of: addresses[0].store)
     }
-    #endif
 }

@@ -57,8 +57,8 @@ package enum Nodes {
         return given
     }
 
-    /// Whether the text is a list. A comma may be part of a password or of a path, but not of a host. A line break is
-    /// part of neither.
+    /// Whether the text is a list. A comma may be part of a password or of a path, and it stands between the members of an
+    /// etcd cluster. A line break is part of no URL.
     private static func isList(_ text: String) -> Bool {
         // Split bytes, not characters: a carriage return with a newline is one character.
         if text.utf8.split(whereSeparator: { [0x09, 0x0a, 0x0d].contains($0) }).count > 1 { return true }
@@ -66,7 +66,8 @@ package enum Nodes {
         let parts = text.split(separator: ",", omittingEmptySubsequences: false)
         guard parts.count > 1 else { return false }
         let host = text.split(separator: "@", omittingEmptySubsequences: false).last!
-        return parts.dropFirst().contains { $0.contains("://") } || !text.hasPrefix("unix:") && host.contains(",")
+        let mayHaveComma = text.hasPrefix("unix:") || text.lowercased().hasPrefix("etcd:")
+        return parts.dropFirst().contains { $0.contains("://") } || !mayHaveComma && host.contains(",")
     }
 
     /// The nodes from REDLOCK_NODES; none if it is not set.

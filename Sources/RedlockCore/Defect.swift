@@ -59,6 +59,9 @@ package enum Defect: String, Sendable, CaseIterable {
     case durabilityBelieved = "durability-believed"
     case durabilityUnseen = "durability-unseen"
     case promotionBelieved = "promotion-believed"
+    case rollbackIgnored = "rollback-ignored"
+    case takeoverIgnored = "takeover-ignored"
+    case oldDataTrusted = "old-data-trusted"
     case unknownVotes = "unknown-votes"
     case serversForgotten = "servers-forgotten"
 

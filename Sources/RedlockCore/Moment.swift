@@ -48,7 +48,10 @@ final class Policy: Sendable {
     var noticesLostKeys: Bool { parameters.watchesClocks && rules.noticesLostKeys }
 
     /// Whether to believe a server that says that it keeps every write, for the time before this client met it.
-    var believesDurability: Bool { rules.believesDurability(isTrusted: parameters.trustsDurableNodes) }
+    func believesDurability(of facts: NodeFacts) -> Bool {
+        rules.believesDurability(isTrusted: parameters.trustsDurableNodes)
+            && rules.isRecent(gap: facts.provenance?.gap ?? .zero, quarantine: parameters.quarantine)
+    }
 
     func retryDelay(random: UInt64) -> Nanoseconds {
         rules.retryDelay(parameters.retryDelay, jitter: parameters.retryJitter, random: random)

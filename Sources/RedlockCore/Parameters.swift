@@ -7,6 +7,8 @@ package struct Parameters: Sendable {
     package var lists: [NodeSet] = []
     /// How long a node may take to answer before its vote counts as failed.
     package var nodeTimeout: Nanoseconds = .milliseconds(100)
+    /// Nodes whose links send a command only after the answers to earlier ones. See ``Capabilities/isPipelined``.
+    package var unpipelined = NodeSet()
     /// How long a node may take to be connected and greeted.
     package var connectTimeout: Nanoseconds = .seconds(1)
     /// How long a connection with unanswered commands may stay silent before it is closed and dialled again.

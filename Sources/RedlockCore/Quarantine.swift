@@ -3,8 +3,8 @@ package struct Quarantine: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// The server was started at ``Quarantine/since``.
         case started
-        /// Another server has answered at its address since ``Quarantine/since``: a promoted replica, or another
-        /// machine.
+        /// Another server has answered at its address since ``Quarantine/since``: a promoted replica, a
+        /// restored copy, or another machine.
         case replaced
         /// What the server said about itself at ``Quarantine/since`` makes no sense. It may be any server, started at
         /// any time.

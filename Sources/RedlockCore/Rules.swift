@@ -311,6 +311,19 @@ package struct Rules: Sendable {
     /// Whether a promoted replica counts as another server.
     package var distrustsPromotion: Bool { defect != .promotionBelieved }
 
+    /// Whether data that lacks writes which this client saw counts as that of another server.
+    package var comparesProvenance: Bool { defect != .rollbackIgnored }
+
+    /// Whether a server that has taken over the data of another one is barred, also by clients that never met the other.
+    package var distrustsTakeover: Bool { defect != .takeoverIgnored }
+
+    /// Whether data is recent enough for trust in a server's durability. Older data may be a restored copy.
+    ///
+    /// - Parameter gap: See ``Provenance/gap``.
+    package func isRecent(gap: Nanoseconds, quarantine: Nanoseconds) -> Bool {
+        gap <= quarantine || defect == .oldDataTrusted
+    }
+
     /// Whether a server that may not be asked what it is goes into quarantine.
     package var barsUnknownServers: Bool { defect != .unknownVotes }
 

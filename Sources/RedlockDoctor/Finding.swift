@@ -29,6 +29,8 @@ package struct Finding: Hashable, Sendable {
         case slow, slowForTimeout, busy, clockOff, clockUnclear
         // The rights of the lock's user.
         case rightsMissing, rightsWanted, otherNames
+        // What another store than Redis remarks about itself.
+        case storeRemark
         // The access of other clients.
         case passwordNotNeeded, noPassword
         // The fencing numbers of the named resources.

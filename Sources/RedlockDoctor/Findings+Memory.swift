@@ -1,3 +1,4 @@
+import NodeLinks
 import RedlockCore
 
 extension NodeFindings {
@@ -60,7 +61,7 @@ extension NodeFindings {
         case .started:
             // How the server keeps its writes now does not show how it kept them before its start.
             let sooner: Wording =
-                server.isDurable
+                server.isDurable && !server.isDataOld
                 ? "Clients with `--trust-durable` do not wait: they assume that {it has|they have} always kept every write."
                 : "The wait is shorter if all clients use a lower `--max-ttl`."
             return [
@@ -69,6 +70,14 @@ extension NodeFindings {
                     seen: "{it was|they were} started recently and may have lost locks",
                     risk: "Clients that did not know {it|them} before bar {it|them} from voting for another \(left).",
                     change: "Wait, and do not restart another node until then. " + sooner, costsVote: true)
+            ]
+        case .replaced where server.store != .redis:
+            return [
+                Finding(
+                    .problem, .promoted,
+                    seen:
+                        "{it has|they have} recently taken over the data of another server, and may not know all locks",
+                    risk: "Clients bar {it|them} from voting for another \(left).", change: "Wait.", costsVote: true)
             ]
         case .replaced:
             return [

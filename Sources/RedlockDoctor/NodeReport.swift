@@ -120,7 +120,10 @@ package struct ServerReport: Sendable {
     package var cluster: Cluster?
     package var isReplica: Bool?
     package var replicas: Int64?
+    /// The same for two names of one server, and for members of one cluster that share their keys.
     package var runID: String?
+    /// What another store than Redis remarks about itself.
+    package var remarks: [NodeFacts.Remark] = []
     package var uptime: Nanoseconds?
     /// Why the server is not ready; nil if it is ready.
     package var notReady: NodeFactsReader.NotReady?
@@ -139,6 +142,8 @@ package struct ServerReport: Sendable {
     package var quarantine: Quarantine?
     /// Whether every write is on the disk before it is answered.
     package var isDurable = false
+    /// Whether its data had not been written for so long before its start that it may be a restored copy.
+    package var isDataOld = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
     /// The error for INFO, if it is permanent.

@@ -121,8 +121,7 @@ enum Probe {
     static func signIn(
         _ address: NodeAddress, _ connection: inout BlockingConnection
     ) throws(ProbeFailure) {
-        if let password = address.password {
-            let words = ["AUTH"] + (address.user.map { [$0] } ?? []) + [password]
+        if let password = address.password, let words = address.signIn {
             if case .error(let text) = try ask([words], &connection)[0] {
                 // Leave out the server's text, because it may quote the AUTH command.
                 throw Reply.error(text).turnsAway

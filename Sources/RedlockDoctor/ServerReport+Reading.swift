@@ -62,7 +62,7 @@ extension ServerReport {
             case .unknown(let reason):
                 unverified = reason
                 infoRefusal = reason
-            case .malformed, .sentinel: break
+            case .malformed, .unfit: break
             }
         } catch {
             notReady = error

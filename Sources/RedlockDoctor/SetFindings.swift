@@ -1,3 +1,4 @@
+import NodeLinks
 import RedlockCore
 
 /// The findings about the nodes as a set.
@@ -6,8 +7,11 @@ enum SetFindings {
     /// server would both grant, and fail together.
     static func sameServer(_ reports: [NodeReport]) -> [Finding] {
         groups(reports) { $0.server?.runID }.map { runID, nodes in
-            Finding(
-                .problem, .sameServer, seen: "they are the same server (run_id \(runID.prefix(8))…)",
+            let isRedis = reports.contains { $0.server?.runID == runID && $0.server?.store == .redis }
+            let seen =
+                isRedis ? "the same server (run_id \(runID.prefix(8))…)" : "one server, or members of one cluster"
+            return Finding(
+                .problem, .sameServer, seen: "they are \(seen)",
                 risk:
                     "Its failure costs \(nodes.count) votes at once. In one database, only one of them can grant a lock.",
                 change: "Use a separate server for each node, each on its own machine.", nodes: nodes)

@@ -74,10 +74,12 @@ extension ServerReport {
             of: answers.greeting, dialledAt: answers.dialledAt, at: answers.answeredAt, parameters)
         if let quarantine { quarantineLeft = quarantine.until - answers.answeredAt }
         guard case .server(let facts) = answers.greeting else { return }
-        runID = facts.runID.excerpt()
+        runID = facts.voterName.excerpt()
+        remarks = facts.remarks
         uptime = facts.uptime
         isReplica = facts.isReplica
         isDurable = facts.durability == .everyWrite
+        isDataOld = !Rules().isRecent(gap: facts.provenance?.gap ?? .zero, quarantine: parameters.quarantine)
         persistence.keepsLog = true
         persistence.fsync = isDurable ? "always" : "not always"
     }
@@ -102,6 +104,11 @@ extension NodeFindings {
                         "After a crash, {it|they} may have lost locks, so {it is|they are} barred from voting for "
                         + "\(expected.longestTTL.text), the longest ttl.",
                     change: "Check the settings that docs/stores.md names under Durability."))
+        }
+        findings += server.remarks.map {
+            Finding(
+                $0.costsVote ? .problem : .warning, .storeRemark, seen: "\($0.seen)", risk: "\($0.risk)",
+                change: "\($0.change)", costsVote: $0.costsVote)
         }
         return findings + quarantine(server) + speed(server, expected) + clock(server)
     }

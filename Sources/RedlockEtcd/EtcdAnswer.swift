@@ -12,6 +12,8 @@ struct EtcdFailure: Error, Hashable, Sendable {
     var isLeaseMissing = false
     /// The token of the client is over, or etcd has forgotten it.
     var isSignedOut = false
+
+    static let noHeader = EtcdFailure(text: "this is not the JSON gateway of etcd: its answer has no header")
 }
 
 /// Reads what the gateway answered to a request.
@@ -19,6 +21,13 @@ enum EtcdAnswer {
     /// - Parameter status: That of HTTP.
     static func read(_ body: [UInt8], status: Int) -> Result<JSON, EtcdFailure> {
         guard let value = try? JSON(parsing: body), case .object = value else {
+            guard !body.starts(with: "CommonName of client".utf8) else {
+                return .failure(
+                    EtcdFailure(
+                        text:
+                            "with users, the JSON gateway of etcd refuses a client certificate that has a common name (CN); "
+                            + "make one without, and write etcd://user:password@host"))
+            }
             return .failure(EtcdFailure(text: "this is not the JSON gateway of etcd: HTTP status \(status)"))
         }
         // Part of an endless response, where it follows the status.
@@ -49,6 +58,8 @@ enum EtcdAnswer {
             return EtcdFailure(
                 text: "\(words); the user's role needs the right readwrite for the prefix \(EtcdKeys.prefix)",
                 errorKind: .denied)
+        case 8 where text.contains("space exceeded"):
+            return EtcdFailure(text: "\(words); `redlock doctor` says what to do", errorKind: .other)
         case 16: return EtcdFailure(text: words, isSignedOut: true)
         default: return EtcdFailure(text: words, errorKind: .other)
         }

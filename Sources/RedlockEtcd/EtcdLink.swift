@@ -1,6 +1,5 @@
 #if Etcd
 internal import JSONText
-internal import PrintableText
 internal import RedlockCore
 internal import NodeLinks
 
@@ -12,6 +11,9 @@ final class EtcdLink {
     static let commandsPerBatch = 100
     /// How often a part of a batch is repeated that needs another lease.
     private static let repetitions = 3
+    /// How often a link that is in use reads the list of members, in nanoseconds. The identity must follow that list, or members
+    /// that are replaced one by one would look like a new cluster.
+    private static let membersInterval: Int64 = 60_000_000_000
 
     private enum Phase {
         case connecting
@@ -41,40 +43,32 @@ final class EtcdLink {
         var since: Int64
     }
 
-    private let session: EtcdSession
+    private let search: EtcdSearch
+    /// With the member that was found.
+    private(set) var session: EtcdSession?
     private let time: TimeSource
-    /// The data that this client met last at this address.
-    private let earlier: EtcdIdentity?
     private let handler: (LinkEvent) -> Void
-    private(set) var identity: EtcdIdentity?
     private var phase = Phase.connecting
     private var queue: [EtcdScript] = []
     /// The last leases, by the ttl of their keys in seconds.
     private var leases: [Int64: Lease] = [:]
+    private var members: [String] = []
+    private var membersDue = Int64.max
 
-    init(_ session: EtcdSession, after earlier: EtcdIdentity?, loop: EventLoop, handler: @escaping (LinkEvent) -> Void)
-    {
-        self.session = session
-        self.earlier = earlier
+    init(_ search: EtcdSearch, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
+        self.search = search
         self.handler = handler
         time = loop.time
     }
 
-    func close(discardUnsent: Bool) {
-        if !discardUnsent, case .idle = phase {
-            // Usually these are releases of a client that shuts down.
-            let requests = queue.prefix(Self.commandsPerBatch).filter { $0.seconds == nil }.compactMap {
-                $0.request?(0)
-            }
-            if !requests.isEmpty { transact(requests) { _, _ in } }
-        }
+    func close() {
         phase = .closed
-        session.close(discardUnsent: discardUnsent)
+        search.close()
     }
 
     private func end(_ failure: EtcdFailure) {
         guard phase != .closed else { return }
-        close(discardUnsent: true)
+        close()
         handler(.closed(reason: failure.text, kind: failure.kind))
     }
 
@@ -86,6 +80,7 @@ final class EtcdLink {
 
     /// Begins a transaction with what was taken, unless one is under way.
     func flush() {
+        if hasWork, time.nanoseconds >= membersDue { compareMembers() }
         // A batch that needs no transaction is over at once.
         while hasWork {
             let next = EtcdScript.withoutReleased(queue.prefix(Self.commandsPerBatch))
@@ -97,71 +92,53 @@ final class EtcdLink {
             run(batch)
         }
     }
-
-    /// Asks what must succeed for the link to go on.
-    private func ask(_ path: String, _ request: JSON, _ answered: @escaping (_ value: JSON, _ date: Int64?) -> Void) {
-        session.ask(path, request) { [self] answer in
-            switch answer {
-            case .success(let (value, date)): answered(value, date)
-            case .failure(let failure): end(failure)
-            }
-        }
-    }
 }
 
 // MARK: - Greeting
 
 extension EtcdLink {
-    func open() {
-        session.signIn { [self] result in
-            if case .failure(let failure) = result { end(failure) } else { readIdentity(triesLeft: Self.repetitions) }
-        }
-    }
-
-    private func readIdentity(triesLeft: Int) {
-        ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])) { [self] answer, date in
-            guard let header = answer["header"], let revision = header.integer("revision"), revision < .max,
-                case .string(let cluster)? = header["cluster_id"]
-            else { return end(EtcdFailure(text: "this is not the JSON gateway of etcd: its answer has no header")) }
-            let pair = answer.responses.first?.pair
-            let identity = pair.flatMap { EtcdIdentity($0.value) }
-            if let pair, identity == nil {
-                let key = String(decoding: pair.key, as: UTF8.self).excerpt()
-                return end(EtcdFailure(text: "the key \(key) is of another program or version; delete it"))
-            }
-            if let identity, identity.cluster == cluster { return watch(identity, date, from: revision + 1) }
-            guard triesLeft > 0 else { return end(EtcdFailure(text: "it does not keep the key redlock/identity")) }
-            makeIdentity(date, cluster, insteadOf: pair?.revision ?? 0) { [self] in
-                readIdentity(triesLeft: triesLeft - 1)
+    /// - Parameter timeLimit: How long a request may take if there is another member to go to.
+    func open(timeLimit: Nanoseconds?, isExamining: Bool) {
+        if let failure = LibCurl.failure { return end(EtcdFailure(text: failure)) }
+        search.begin { [self] result in
+            switch result {
+            case .failure(let failure): end(failure)
+            case .success(let member):
+                session = member.session
+                let greeting = EtcdGreeting(session: member.session, isExamining: isExamining) { [self] result in
+                    member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : nil }
+                    switch result {
+                    case .success(let outcome): watch(outcome)
+                    case .failure(let failure): end(failure)
+                    }
+                }
+                greeting.begin(with: member.answer, date: member.date)
             }
         }
     }
 
-    /// The first client of the data makes its identity. If several do, one succeeds.
-    private func makeIdentity(
-        _ date: Int64?, _ cluster: String, insteadOf revision: Int64, _ done: @escaping () -> Void
-    ) {
-        var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
-        let name = String(Token(using: &generator).description.prefix(20))
-        let identity = EtcdIdentity(name: name, since: max(date ?? 0, 0), cluster: cluster.printable)
-        let place = EtcdKeys.identity
-        let make = EtcdRequest.transaction(
-            if: [EtcdRequest.revision(of: place, is: revision)], [EtcdRequest.put(place, identity.value)])
-        ask("/v3/kv/txn", make) { _, _ in done() }
-    }
-
-    private func watch(_ identity: EtcdIdentity, _ date: Int64?, from revision: Int64) {
-        let request = EtcdRequest.watch(EtcdKeys.identity, from: revision, onlyDeletions: false)
-        session.follow("/v3/watch", request) { [self] part in
+    private func watch(_ outcome: EtcdGreeting.Outcome) {
+        let request = EtcdRequest.watch(EtcdKeys.identity, from: outcome.revision + 1, onlyDeletions: false)
+        session?.follow("/v3/watch", request) { [self] part in
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
-                return end(EtcdFailure(text: "its data was replaced, or the watch of it ended", kind: .unreachable))
+                return end(
+                    EtcdFailure(text: "its identity was written anew, or the watch of it ended", kind: .unreachable))
             }
-            self.identity = identity
             phase = .idle
-            guard let date else { return handler(.connected(.unknown("its answers have no date"))) }
-            handler(.connected(identity.greeting(at: date, after: earlier)))
+            members = outcome.members
+            if !members.isEmpty { membersDue = time.nanoseconds + Self.membersInterval }
+            handler(.connected(outcome.greeting))
         } ended: { [self] in
             end($0)
+        }
+    }
+
+    /// Ends the link if the members have changed. The next greeting judges the change.
+    private func compareMembers() {
+        membersDue = time.nanoseconds + Self.membersInterval
+        session?.ask("/v3/cluster/member/list", .object([])) { [self] answer in
+            guard case .success(let (list, _)) = answer, EtcdCluster.members(in: list) != members else { return }
+            end(EtcdFailure(text: "the members of the cluster have changed", kind: .unreachable))
         }
     }
 }
@@ -201,7 +178,7 @@ extension EtcdLink {
     private func transact(
         _ requests: [JSON], _ done: @escaping (Result<[JSON], EtcdFailure>, _ date: Int64) -> Void
     ) {
-        session.ask("/v3/kv/txn", EtcdRequest.transaction(requests.map(EtcdRequest.nested))) { answer in
+        session?.ask("/v3/kv/txn", EtcdRequest.transaction(requests.map(EtcdRequest.nested))) { answer in
             let results = answer.flatMap { value, _ in
                 let results = value.responses.map(\.transaction)
                 return results.count == requests.count
@@ -218,7 +195,7 @@ extension EtcdLink {
         let lease = Lease(id: EtcdLease.makeID(seconds: seconds, using: &generator), since: time.nanoseconds)
         let ttl = seconds + EtcdLease.sharing
         let request = JSON.record(["ID": .string(String(lease.id)), "TTL": .string(String(ttl))])
-        session.ask("/v3/lease/grant", request) { [self] answer in
+        session?.ask("/v3/lease/grant", request) { [self] answer in
             switch answer {
             case .success(let (value, _)):
                 guard value.integer("ID") == lease.id, let granted = value.integer("TTL"), granted >= ttl else {
@@ -269,8 +246,12 @@ extension EtcdLink {
             batch.answers[index] = answer(seconds)
             return askLeases(questions.dropFirst(), known, batch)
         }
-        ask("/v3/lease/timetolive", .record(["ID": .string(String(lease))])) { [self] answer, _ in
-            askLeases(questions, known.merging([lease: answer.integer("TTL") ?? 0]) { $1 }, batch)
+        session?.ask("/v3/lease/timetolive", .record(["ID": .string(String(lease))])) { [self] answer in
+            switch answer {
+            case .success(let (value, _)):
+                askLeases(questions, known.merging([lease: value.integer("TTL") ?? 0]) { $1 }, batch)
+            case .failure(let failure): end(failure)
+            }
         }
     }
 

@@ -5,44 +5,60 @@ package import NodeLinks
 /// The links to nodes that are etcd clusters.
 package final class EtcdLinks: NodeLinks {
     private struct Node {
-        let address: NodeAddress
+        var address: NodeAddress
+        let resolvers: [Resolver]
         var link: EtcdLink?
         var listener: EtcdListener?
-        /// The data that the last link met.
-        var identity: EtcdIdentity?
     }
 
     private let loop: EventLoop
     private let label: String
+    private let timeLimit: Nanoseconds?
+    private let isExamining: Bool
     private let client: HTTPClient
     private var nodes: [Node]
     /// Whether something was taken that ``flush()`` has not passed on.
     private var isUnflushed = false
 
-    /// - Parameter addresses: Those of other stores are never used.
-    package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
+    /// - Parameters:
+    ///   - addresses: Those of other stores are never used.
+    ///   - nodeTimeout: A link leaves a member if its vote has timed out; nil to stay.
+    ///   - isExamining: Whether greetings also have the remarks that cost a request.
+    package init(
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
+        nodeTimeout: Nanoseconds? = nil, isExamining: Bool = false
+    ) {
         self.loop = loop
+        self.isExamining = isExamining
         label = identity.label
+        timeLimit = nodeTimeout.map { $0 * Capabilities.etcd.roundTrips }
         client = HTTPClient(loop: loop)
-        nodes = addresses.map { Node(address: $0) }
+        nodes = addresses.map { Node(address: $0, resolvers: $0.members.map { Resolver($0, loop: loop) }) }
     }
 
     // MARK: Opening and closing
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        nodes[node].identity = nodes[node].link?.identity ?? nodes[node].identity
-        let session = EtcdSession(client, to: nodes[node].address)
-        let link = EtcdLink(session, after: nodes[node].identity, loop: loop, handler: handler)
+        let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
+        let link = EtcdLink(search, loop: loop, handler: handler)
         nodes[node].link = link
-        link.open()
+        link.open(timeLimit: timeLimit, isExamining: isExamining)
     }
 
-    package func disconnect(_ node: Int, discardUnsent: Bool) {
-        nodes[node].link?.close(discardUnsent: discardUnsent)
+    /// A shutdown has waited for the releases, so nothing is left to send.
+    package func disconnect(_ node: Int, discardUnsent: Bool) { nodes[node].link?.close() }
+
+    package func use(_ credentials: Secret, at node: Int) {
+        nodes[node].address.use(credentials)
+        nodes[node].link?.session?.use(nodes[node].address)
     }
 
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        let listener = EtcdListener(EtcdSession(client, to: nodes[node].address), handler: handler)
+        let address = nodes[node].address
+        let session =
+            nodes[node].link?.session.map(EtcdSession.init(beside:))
+            ?? EtcdSession(client, to: address, member: address.endpoint)
+        let listener = EtcdListener(session, handler: handler)
         nodes[node].listener = listener
         listener.open()
     }

@@ -24,7 +24,7 @@ final class EtcdListener {
         }
     }
 
-    func close() { session.close(discardUnsent: true) }
+    func close() { session.close() }
 
     private func end(_ failure: EtcdFailure) {
         isOpen = false

@@ -33,9 +33,7 @@ package enum EtcdNumbers {
         do throws(EtcdFailure) {
             let conversation = try Conversation(with: address)
             defer { conversation.end() }
-            try conversation.signIn()
-            let now = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction([])).date
-            guard let now else { throw EtcdFailure(text: "its answers have no date") }
+            guard let now = try conversation.open() else { throw EtcdFailure(text: "its answers have no date") }
             let bound = EtcdScript.text(of: min(cutoff, now * 1_000_000 - age.count / 1_000))
             if !isDry {
                 let isHigher = EtcdRequest.value(of: EtcdKeys.floor, is: .greater, bound)
@@ -77,14 +75,17 @@ package enum EtcdNumbers {
         private let loop: EventLoop
         /// Used in turns of the loop only.
         private let client: HTTPClient
-        private let session: EtcdSession
+        private let search: EtcdSearch
+        private var session: EtcdSession?
         private let answers = Monitor<[EtcdSession.Answer]>([])
 
         init(with address: NodeAddress) throws(EtcdFailure) {
+            if let failure = LibCurl.failure { throw EtcdFailure(text: failure) }
             do throws(EventLoop.SystemError) {
                 loop = try EventLoop()
                 client = HTTPClient(loop: loop)
-                session = EtcdSession(client, to: address)
+                search = EtcdSearch(
+                    client, for: address, resolvers: address.members.map { [loop] in Resolver($0, loop: loop) })
                 try loop.start(
                     onTimer: {},
                     onTurn: { [client, loop] in
@@ -96,12 +97,18 @@ package enum EtcdNumbers {
             }
         }
 
-        func signIn() throws(EtcdFailure) {
-            _ = try answer { self.session.signIn { result in self.finish(result.map { (.null, nil) }) } }
+        /// Finds a member. Returns its clock, in seconds since 1970.
+        func open() throws(EtcdFailure) -> Int64? {
+            try answer {
+                self.search.begin { result in
+                    self.session = try? result.get().session
+                    self.finish(result.map { ($0.answer, $0.date) })
+                }
+            }.date
         }
 
         func ask(_ path: String, _ request: JSON) throws(EtcdFailure) -> (value: JSON, date: Int64?) {
-            try answer { self.session.ask(path, request, self.finish) }
+            try answer { self.session?.ask(path, request, self.finish) }
         }
 
         private func finish(_ answer: EtcdSession.Answer) { answers.update { $0.append(answer) } }
@@ -116,7 +123,7 @@ package enum EtcdNumbers {
 
         func end() {
             loop.perform {
-                self.session.close(discardUnsent: true)
+                self.search.close()
                 self.loop.stop()
                 self.client.close()
             }

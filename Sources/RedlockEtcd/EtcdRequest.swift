@@ -55,6 +55,9 @@ enum EtcdRequest {
 
     static func range(_ key: [UInt8]) -> JSON { .record(["request_range": .record(["key": encoded(key)])]) }
 
+    /// A request that fails if the cluster has compacted its history.
+    static func firstRevision(of key: [UInt8]) -> JSON { .record(["key": encoded(key), "revision": "1"]) }
+
     /// The first keys from this one to the end.
     static func range(_ key: [UInt8], to end: [UInt8], limit: Int) -> JSON {
         .record(["key": encoded(key), "range_end": encoded(end), "limit": .string(String(limit))])
@@ -100,6 +103,11 @@ extension JSON {
         case .string(let text)?: Int64(text)
         default: nil
         }
+    }
+
+    /// The ID of a cluster or a member, which may not fit into `Int64`.
+    func identifier(_ key: String) -> String? {
+        if case .string(let text)? = self[key], UInt64(text) != nil { text } else { nil }
     }
 
     /// Nil if the value is missing, or is no Base64.

@@ -66,9 +66,11 @@ extension EtcdScript {
         case (.ask(.key), nil): self.init(reading: command.key)
         case (.ask(.identity), nil):
             self.init(request: identity) { result, date in
-                let identity = result.responses.first?.pair.flatMap { EtcdIdentity($0.value) }
-                return .answer(
-                    identity.map { .identity($0.greeting(at: date)) } ?? .failed(.other, "its data has no identity"))
+                guard let response = result.responses.first,
+                    let identity = response.pair.flatMap({ EtcdIdentity($0.value) }),
+                    let revision = response["response_range"]?["header"]?.integer("revision")
+                else { return .answer(.identity(.unfit("its data has no identity any more"))) }
+                return .answer(.identity(.server(identity.facts(at: date, revision: revision))))
             }
         case (.ask(.clock), nil), (.announce, nil): preconditionFailure("etcd has no wall clock and no channels")
         }

@@ -9,44 +9,52 @@ final class EtcdSession {
     typealias Answer = Result<(value: JSON, date: Int64?), EtcdFailure>
 
     private let client: HTTPClient
-    private let address: NodeAddress
+    private var user: String?
+    private var password: String?
     private var server: HTTPClient.Server
     private var requests: Set<HTTPClient.RequestID> = []
-    /// Requests for endless responses.
-    private var streams: Set<HTTPClient.RequestID> = []
     private var isClosed = false
+    /// Returns how long a request may take; nil for no limit.
+    var timeLimit: () -> Nanoseconds? = { nil }
 
-    init(_ client: HTTPClient, to address: NodeAddress) {
+    /// - Parameter numericHost: The address to connect to; nil to have libcurl look the host up.
+    init(_ client: HTTPClient, to address: NodeAddress, member: NodeAddress.Endpoint, at numericHost: String? = nil) {
         self.client = client
-        self.address = address
-        guard case .tcp(let host, let port) = address.endpoint else { preconditionFailure("etcd has no Unix socket") }
+        (user, password) = (address.user, address.password)
+        guard case .tcp(let host, let port) = member else { preconditionFailure("etcd has no Unix socket") }
         func written(_ host: String) -> String { host.contains(":") ? "[\(host)]" : host }
         let name = written(address.tls?.serverName ?? host)
-        server = HTTPClient.Server(url: "\(address.tls == nil ? "http" : "https")://\(name):\(port)", tls: address.tls)
-        if address.tls?.serverName != nil { server.connectTo = "\(name):\(port):\(written(host)):\(port)" }
+        server = HTTPClient.Server(
+            url: "\(address.tls == nil ? "http" : "https")://\(name):\(port)",
+            connectTo: "::\(written(numericHost ?? host)):\(port)", tls: address.tls)
     }
+
+    /// Another session with the same member.
+    init(beside other: EtcdSession) {
+        (client, user, password, server) = (other.client, other.user, other.password, other.server)
+    }
+
+    /// Takes the credentials for the next time that it signs in.
+    func use(_ address: NodeAddress) { (user, password) = (address.user, address.password) }
 
     deinit {
-        precondition(requests.isEmpty && streams.isEmpty, "a session is closed before it is released")
+        precondition(requests.isEmpty, "a session is closed before it is released")
     }
 
-    /// Ends all requests without an answer.
-    ///
-    /// - Parameter discardUnsent: Whether nothing more may be sent. If not, requests get a moment to finish when the client is closed.
-    func close(discardUnsent: Bool) {
+    /// Ends all requests without an answer. What has not left this machine is not sent later.
+    func close() {
         isClosed = true
-        if !discardUnsent { client.leaveRequests() }
-        for request in discardUnsent ? requests.union(streams) : streams { client.cancel(request) }
+        timeLimit = { nil }
+        for request in requests { client.cancel(request) }
         requests = []
-        streams = []
     }
 
     /// Signs in, if the address has a user.
     func signIn(_ done: @escaping (Result<Void, EtcdFailure>) -> Void) {
-        guard let user = address.user else { return done(.success(())) }
+        guard let user else { return done(.success(())) }
         // A request with a token that is over is refused, also this one.
         server.authorization = nil
-        let request = JSON.record(["name": .string(user), "password": .string(address.password ?? "")])
+        let request = JSON.record(["name": .string(user), "password": .string(password ?? "")])
         post("/v3/auth/authenticate", request) { [self] answer in
             done(
                 answer.flatMap { value, _ in
@@ -109,18 +117,15 @@ final class EtcdSession {
     ) {
         guard !isClosed else { return }
         var id: HTTPClient.RequestID?
-        id = client.post(path, request.compact, to: server, line: line) { [self] result in
-            if let id {
-                requests.remove(id)
-                streams.remove(id)
-            }
+        id = client.post(path, request.compact, to: server, within: line == nil ? timeLimit() : nil, line: line) {
+            [self] result in
+            if let id { requests.remove(id) }
             completion(
                 result.mapError {
                     EtcdFailure(text: $0.reason.printable, kind: $0.isRefused ? .refused : .unreachable)
                 })
         }
-        guard let id else { return }
-        if line == nil { requests.insert(id) } else { streams.insert(id) }
+        if let id { requests.insert(id) }
     }
 }
 #endif

@@ -1,6 +1,7 @@
 #if Etcd
 internal import CCurl
 internal import NodeLinks
+internal import RedlockCore
 
 /// POST requests by libcurl, in turns of the event loop. Connections are kept and used again. Redirects are not followed, and no proxy
 /// is used.
@@ -9,8 +10,8 @@ internal import NodeLinks
     struct Server {
         /// `http://host:port`.
         var url: String
-        /// Where to connect instead, if the name in the URL is that of the certificate alone: `name:port:host:port`.
-        var connectTo: String?
+        /// Where to connect, whatever name the URL has for the certificate: `::host:port`.
+        var connectTo: String
         var tls: TLSSettings?
         /// For the header `Authorization`.
         var authorization: String?
@@ -37,11 +38,9 @@ internal import NodeLinks
 
     /// The largest body of a response, or line of an endless one, in bytes. An answer to a full batch is smaller.
     static let bodyBytes = 1 << 20
-    /// How long ``close()`` waits for requests that ``leaveRequests()`` left, in milliseconds.
-    private static let patience: Int64 = 100
 
     /// Whether libcurl is ready. It must be made so once in a process.
-    private static let isReady = curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
+    private static let isReady = LibCurl.failure == nil && libcurl.curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
 
     private let loop: EventLoop
     private var multi: UnsafeMutableRawPointer?
@@ -51,17 +50,15 @@ internal import NodeLinks
     private var lastRequest: UInt64 = 0
     /// Whether a connection that ends now is to send nothing more.
     private var discardsUnsent = false
-    /// Whether requests are left to finish by themselves, without the loop.
-    private var isLeaving = false
     /// When libcurl wants to be called, in nanoseconds of the loop's time source.
     private(set) var deadline: Int64?
 
     init(loop: EventLoop) {
         self.loop = loop
-        unsafe multi = Self.isReady ? curl_multi_init() : nil
+        unsafe multi = Self.isReady ? libcurl.curl_multi_init() : nil
         guard let multi = unsafe multi else { return }
         unsafe redlock_curl_set_handlers(
-            multi,
+            libcurl, multi,
             { _, socket, what, context, _ in
                 unsafe HTTPClient.from(context!).watch(socket, what)
                 return 0
@@ -88,40 +85,45 @@ extension HTTPClient {
     /// Sends a request when ``work()`` is next called.
     ///
     /// - Parameters:
+    ///   - limit: How long the request may take; nil for no limit.
     ///   - line: For a response without an end: takes each of its lines.
     ///   - completion: Called once in a turn, but not if the request is cancelled.
     func post(
-        _ path: String, _ body: String, to server: Server, line: (([UInt8]) -> Void)? = nil,
+        _ path: String, _ body: String, to server: Server, within limit: Nanoseconds? = nil,
+        line: (([UInt8]) -> Void)? = nil,
         completion: @escaping (Result<Response, Failure>) -> Void
     ) -> RequestID {
         lastRequest += 1
         let id = RequestID(number: lastRequest)
         // Without memory there is no answer, and the node's time-outs end the link.
-        guard let multi = unsafe multi, let easy = unsafe curl_easy_init() else { return id }
+        guard let multi = unsafe multi, let easy = libcurl.curl_easy_init() else { return id }
         let request = unsafe Request(easy, line: line, completion: completion)
-        unsafe redlock_curl_set_text(easy, CURLOPT_URL, server.url + path)
+        unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_URL, server.url + path)
         // Signals would be handled for the whole process.
-        unsafe redlock_curl_set_number(easy, CURLOPT_NOSIGNAL, 1)
-        unsafe redlock_curl_set_text(easy, CURLOPT_PROXY, "")
+        unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_NOSIGNAL, 1)
+        unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_PROXY, "")
         // A cancelled request must end its connection, and not one stream of it.
-        unsafe redlock_curl_set_number(easy, CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
-        unsafe redlock_curl_close_on_exec(easy)
-        unsafe redlock_curl_set_body(easy, body, body.utf8.count)
+        unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
+        unsafe redlock_curl_close_on_exec(libcurl, easy)
+        unsafe redlock_curl_set_body(libcurl, easy, body, body.utf8.count)
         // libcurl would ask first whether a long body is welcome.
         request.setHeaders(
             ["Content-Type: application/json", "Expect:"]
                 + (server.authorization.map { ["Authorization: \($0)"] } ?? []))
-        if let connectTo = server.connectTo { request.setList([connectTo], CURLOPT_CONNECT_TO) }
+        request.setList([server.connectTo], CURLOPT_CONNECT_TO)
+        if let limit {
+            unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TIMEOUT_MS, Int(limit.millisecondsRoundedUp))
+        }
         if let tls = server.tls { request.secure(by: tls) }
         unsafe redlock_curl_set_write(
-            easy,
+            libcurl, easy,
             { bytes, size, count, context in
                 let taken = unsafe UnsafeRawBufferPointer(start: bytes, count: size * count)
                 return unsafe Unmanaged<Request>.fromOpaque(context!).takeUnretainedValue().take(taken)
             }, Unmanaged.passUnretained(request).toOpaque())
         requests[id] = request
         unsafe identifiers[easy] = id
-        unsafe curl_multi_add_handle(multi, easy)
+        _ = unsafe libcurl.curl_multi_add_handle(multi, easy)
         return id
     }
 
@@ -132,33 +134,17 @@ extension HTTPClient {
         discardsUnsent = false
     }
 
-    /// Lets requests finish after the loop has stopped, without a completion: ``close()`` follows soon, and waits a moment for them.
-    func leaveRequests() {
-        isLeaving = true
-        for socket in sockets.values { socket.close() }
-        sockets = [:]
-        deadline = nil
-    }
-
     private func remove(_ id: RequestID) {
         guard let request = requests.removeValue(forKey: id) else { return }
         unsafe identifiers.removeValue(forKey: request.easy)
-        unsafe curl_multi_remove_handle(multi, request.easy)
+        _ = unsafe libcurl.curl_multi_remove_handle(multi, request.easy)
     }
 
-    /// Ends all requests and connections. Waits a moment for requests that were left.
+    /// Ends all requests and connections.
     func close() {
         guard let multi = unsafe multi else { return }
-        if isLeaving {
-            let end = loop.time.nanoseconds + Self.patience * 1_000_000
-            var running: Int32 = 1
-            while unsafe curl_multi_perform(multi, &running) == CURLM_OK, running > 0 {
-                let left = (end - loop.time.nanoseconds) / 1_000_000
-                guard left > 0, unsafe curl_multi_poll(multi, nil, 0, Int32(left), nil) == CURLM_OK else { break }
-            }
-        }
         for id in Array(requests.keys) { cancel(id) }
-        unsafe curl_multi_cleanup(multi)
+        _ = unsafe libcurl.curl_multi_cleanup(multi)
         unsafe self.multi = nil
         for socket in sockets.values { socket.close() }
         sockets = [:]
@@ -181,10 +167,10 @@ extension HTTPClient {
     private func act(on socket: curl_socket_t) {
         var running: Int32 = 0
         // With no flags, libcurl finds out by itself what the socket is ready for.
-        unsafe curl_multi_socket_action(multi, socket, 0, &running)
+        _ = unsafe libcurl.curl_multi_socket_action(multi, socket, 0, &running)
         deliverLines()
         var result = CURLE_OK
-        while let multi = unsafe multi, let easy = unsafe redlock_curl_next_ended(multi, &result) {
+        while let multi = unsafe multi, let easy = unsafe redlock_curl_next_ended(libcurl, multi, &result) {
             guard let id = unsafe identifiers[easy], let request = requests[id] else { continue }
             let outcome = request.outcome(result)
             remove(id)
@@ -204,7 +190,6 @@ extension HTTPClient {
     }
 
     private func watch(_ socket: Int32, _ what: Int32) {
-        guard !isLeaving else { return }
         guard what != CURL_POLL_REMOVE else {
             sockets.removeValue(forKey: socket)?.close(discardUnsent: discardsUnsent)
             return
@@ -216,7 +201,7 @@ extension HTTPClient {
     }
 
     private func wake(after milliseconds: Int64) {
-        deadline = milliseconds < 0 || isLeaving ? nil : loop.time.nanoseconds + milliseconds * 1_000_000
+        deadline = milliseconds < 0 ? nil : loop.time.nanoseconds + milliseconds * 1_000_000
     }
 }
 
@@ -244,28 +229,28 @@ extension HTTPClient {
         }
 
         deinit {
-            unsafe curl_easy_cleanup(easy)
-            unsafe lists.forEach { unsafe curl_slist_free_all($0) }
+            unsafe libcurl.curl_easy_cleanup(easy)
+            unsafe lists.forEach { unsafe libcurl.curl_slist_free_all($0) }
         }
 
         func setHeaders(_ texts: [String]) { setList(texts, CURLOPT_HTTPHEADER) }
 
         func setList(_ texts: [String], _ option: CURLoption) {
             var list: UnsafeMutablePointer<curl_slist>?
-            for text in texts { unsafe list = curl_slist_append(list, text) ?? list }
+            for text in texts { unsafe list = libcurl.curl_slist_append(list, text) ?? list }
             guard let list = unsafe list else { return }
             unsafe lists.append(list)
-            unsafe redlock_curl_set_list(easy, option, list)
+            unsafe redlock_curl_set_list(libcurl, easy, option, list)
         }
 
         func secure(by tls: TLSSettings) {
             if tls.acceptsAnyCertificate {
-                unsafe redlock_curl_set_number(easy, CURLOPT_SSL_VERIFYPEER, 0)
-                unsafe redlock_curl_set_number(easy, CURLOPT_SSL_VERIFYHOST, 0)
+                unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_SSL_VERIFYPEER, 0)
+                unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_SSL_VERIFYHOST, 0)
             }
-            if let file = tls.authorities { unsafe redlock_curl_set_text(easy, CURLOPT_CAINFO, file) }
-            if let file = tls.certificate { unsafe redlock_curl_set_text(easy, CURLOPT_SSLCERT, file) }
-            if let file = tls.key { unsafe redlock_curl_set_text(easy, CURLOPT_SSLKEY, file) }
+            if let file = tls.authorities { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAINFO, file) }
+            if let file = tls.certificate { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_SSLCERT, file) }
+            if let file = tls.key { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_SSLKEY, file) }
         }
 
         /// Returns how many bytes were taken. Fewer than all end the request.
@@ -288,14 +273,15 @@ extension HTTPClient {
                 return .failure(Failure(reason: "its answer is longer than \(HTTPClient.bodyBytes >> 10) KiB"))
             }
             guard result == CURLE_OK else {
-                let reason = unsafe String(cString: curl_easy_strerror(result))
+                let reason = unsafe String(cString: libcurl.curl_easy_strerror(result)!)
                 return .failure(
-                    Failure(reason: reason, isRefused: unsafe redlock_curl_was_refused(easy, result) != 0))
+                    Failure(reason: reason, isRefused: unsafe redlock_curl_was_refused(libcurl, easy, result) != 0))
             }
-            let date = unsafe redlock_curl_date(easy)
+            let date = unsafe redlock_curl_date(libcurl, easy)
             return .success(
                 Response(
-                    status: Int(unsafe redlock_curl_status(easy)), date: UInt32(exactly: date).map { Int64($0) },
+                    status: Int(unsafe redlock_curl_status(libcurl, easy)),
+                    date: UInt32(exactly: date).map { Int64($0) },
                     body: body))
         }
     }

@@ -7,8 +7,17 @@ package struct AnswerReader {
     private var oldest = 0
     /// The replies so far to the oldest command, if that is a question.
     private var gathered: [Reply] = []
+    /// How many answers come before a reply that answers no command; negative if there is no such reply.
+    private var answersBeforeSkip = -1
 
     package init() {}
+
+    /// Drops the reply that follows those of all expected commands. False if an earlier one is still to be dropped.
+    mutating func skipNextExpected() -> Bool {
+        guard answersBeforeSkip < 0 else { return false }
+        answersBeforeSkip = expected.count - oldest
+        return true
+    }
 
     package mutating func expect(_ operations: [Command.Operation]) {
         // Usually all nodes share one array.
@@ -32,6 +41,10 @@ package struct AnswerReader {
 
     /// Returns the answer that the reply completes; nil if more replies belong to it.
     package mutating func read(_ reply: Reply) throws(ReplyReader.ProtocolError) -> Answer? {
+        guard answersBeforeSkip != 0 else {
+            answersBeforeSkip = -1
+            return nil
+        }
         guard oldest < expected.count else {
             throw ReplyReader.ProtocolError(description: "it answered what was not asked")
         }
@@ -48,6 +61,7 @@ package struct AnswerReader {
             gathered = []
         }
         oldest += 1
+        if answersBeforeSkip > 0 { answersBeforeSkip -= 1 }
         if oldest == expected.count { (expected, oldest) = ([], 0) }
         return answer
     }

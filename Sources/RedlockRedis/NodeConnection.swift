@@ -1,5 +1,5 @@
 internal import Glibc
-internal import NodeLinks
+package import NodeLinks
 internal import PrintableText
 internal import RedlockCore
 
@@ -111,6 +111,14 @@ package final class NodeConnection {
         if output.isEmpty { output = bytes } else { output += bytes }
     }
 
+    /// Managed servers end a connection whose token expires. If the server refuses the new one, the connection stays as it is.
+    func signInAgain(as address: NodeAddress) {
+        guard case .open = phase, let words = address.signIn, answerReader.skipNextExpected() else { return }
+        var formatter = CommandFormatter()
+        formatter.format(words).append(to: &output)
+        flush()
+    }
+
     /// Sends as many of the gathered bytes as the socket accepts. The rest is sent when the socket becomes writable.
     package func flush() {
         guard !waitsToWrite, descriptor >= 0 else { return }
@@ -211,9 +219,7 @@ extension NodeConnection {
     private func greet() {
         var formatter = CommandFormatter()
         var commands: [[String]] = []
-        if let password = address.password {
-            commands.append(["AUTH"] + (address.user.map { [$0] } ?? []) + [password])
-        }
+        if let words = address.signIn { commands.append(words) }
         if address.database != 0 { commands.append(["SELECT", String(address.database)]) }
         // PING comes first of these: a server that refuses everything says why in its first reply.
         commands.append(["PING"])
@@ -390,4 +396,9 @@ extension NodeConnection {
         phase = .closed
         handler(.closed(reason: reason, kind: kind))
     }
+}
+
+extension NodeAddress {
+    /// The command that signs in; nil without a password.
+    package var signIn: [String]? { password.map { ["AUTH"] + (user.map { [$0] } ?? []) + [$0] } }
 }

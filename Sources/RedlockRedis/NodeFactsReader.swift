@@ -37,7 +37,9 @@ package enum NodeFactsReader {
     /// - Parameter answers: The replies to ``questions``, in the same order.
     package static func greeting(_ answers: [Reply]) throws(NotReady) -> Greeting {
         guard answers.count == questions.count else { return .malformed("\(answers.count) answers") }
-        if case .text(let text) = answers[0], InfoText(text).mode == "sentinel" { return .sentinel }
+        if case .text(let text) = answers[0], InfoText(text).mode == "sentinel" {
+            return .unfit("it is a Sentinel, not a server of data")
+        }
         for (question, answer) in zip(questions, answers).prefix(3) {
             if case .error(let text) = answer {
                 let words = "\(question[0]): \(text)"

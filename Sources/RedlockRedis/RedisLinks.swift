@@ -4,7 +4,7 @@ package import RedlockCore
 /// Links to Redis nodes over TCP, TLS or Unix sockets.
 package final class RedisLinks: NodeLinks {
     private struct Node {
-        let address: NodeAddress
+        var address: NodeAddress
         let resolver: Resolver
         let listenerResolver: Resolver
         let connector: TLSConnector?
@@ -49,6 +49,11 @@ package final class RedisLinks: NodeLinks {
     package func disconnect(_ node: Int, discardUnsent: Bool) {
         nodes[node].connection?.close(discardUnsent: discardUnsent)
         nodes[node].connection = nil
+    }
+
+    package func use(_ credentials: Secret, at node: Int) {
+        nodes[node].address.use(credentials)
+        nodes[node].connection?.signInAgain(as: nodes[node].address)
     }
 
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {

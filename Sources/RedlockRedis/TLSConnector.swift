@@ -109,6 +109,7 @@ extension NodeLists {
         let contexts = TLSContextCache()
         try self.init(urls) { url throws(NodeAddress.ParseError) in
             var address = try NodeAddress(url)
+            try address.readPassword()
             address.tls = address.tls?.filled(from: tls)
             do throws(TLSFailure) {
                 _ = try TLSConnector(for: address, contexts: contexts)?.connect()

@@ -13,6 +13,8 @@ internal import NodeLinks
         case dialling
         /// The session gets its settings, and the rights of its user are checked.
         case preparing
+        /// MySQL is asked whether the user may see its replication.
+        case probing
         case idle
         case running
         /// A statement failed. What was done before it is undone.
@@ -27,6 +29,7 @@ internal import NodeLinks
         case storeResult
     }
 
+    private let address: NodeAddress
     private let dialler: MySQLDialler
     private let loop: EventLoop
     private let handler: (SQLEvent) -> Void
@@ -41,8 +44,12 @@ internal import NodeLinks
     /// The statement that each missing result belongs to; nil for those that begin or end a transaction.
     private var owners: ArraySlice<Int?> = []
     private var results: [SQLResult] = []
+    private var dialect = MySQLStatements.Dialect.mariaDB
 
-    init(by dialler: MySQLDialler, loop: EventLoop, handler: @escaping (SQLEvent) -> Void) {
+    var canListen: Bool { false }
+
+    init(to address: NodeAddress, by dialler: MySQLDialler, loop: EventLoop, handler: @escaping (SQLEvent) -> Void) {
+        self.address = address
         self.dialler = dialler
         self.loop = loop
         self.handler = handler
@@ -56,7 +63,7 @@ internal import NodeLinks
         switch phase {
         case .dialling: dialler.cancel()
         case .closed: return
-        case .preparing, .idle, .running, .undoing: break
+        case .preparing, .probing, .idle, .running, .undoing: break
         }
         phase = .closed
         // The library says goodbye to the server. That must not wait for a server that does not read.
@@ -78,7 +85,7 @@ internal import NodeLinks
 
 extension MySQLConnection {
     func open() {
-        dialler.dial { [self] outcome in
+        dialler.dial(address) { [self] outcome in
             guard case .dialling = phase else { return }
             switch outcome {
             case .success(let handle): prepare(handle)
@@ -91,10 +98,13 @@ extension MySQLConnection {
         phase = .preparing
         self.handle = handle
         do throws(EventLoop.SystemError) {
-            socket = try ForeignSocket(unsafe mysql_get_socket(handle.pointer), .read, loop: loop) { [self] in ready() }
+            socket = try ForeignSocket(unsafe libmariadb.mysql_get_socket(handle.pointer), .read, loop: loop) {
+                [self] in ready()
+            }
         } catch {
             return end(error.description, .unreachable)
         }
+        if unsafe libmariadb.mariadb_connection(handle.pointer) == 0 { dialect = .mySQL(showsReplication: false) }
         let texts = MySQLStatements.settings + MySQLStatements.rights
         query(texts, owners: texts.map { _ in nil })
     }
@@ -104,14 +114,13 @@ extension MySQLConnection {
 
 extension MySQLConnection {
     func run(_ statements: [SQLStatement]) {
-        // The server reads one query at a time. What a client that shuts down leaves behind expires.
-        guard case .idle = phase, let handle else { return }
+        // The server reads one query at a time.
+        guard case .idle = phase else { return }
         phase = .running
-        let isMariaDB = unsafe mariadb_connection(handle.pointer) != 0
-        var texts = ["START TRANSACTION"]
-        var owners: [Int?] = [nil]
+        var texts = MySQLStatements.begin
+        var owners: [Int?] = texts.map { _ in nil }
         for (index, statement) in statements.enumerated() {
-            let own = MySQLStatements.texts(for: statement, isMariaDB: isMariaDB)
+            let own = MySQLStatements.texts(for: statement, dialect)
             texts += own
             owners += own.map { _ in index }
         }
@@ -164,22 +173,24 @@ extension MySQLConnection {
         case .query:
             let status =
                 unsafe isStart
-                ? mysql_real_query_start(&error, connection, text?.baseAddress, UInt(text?.count ?? 0))
-                : mysql_real_query_cont(&error, connection, waited)
+                ? libmariadb.mysql_real_query_start(&error, connection, text?.baseAddress, UInt(text?.count ?? 0))
+                : libmariadb.mysql_real_query_cont(&error, connection, waited)
             return (status, error != 0)
         case .nextResult:
             let status =
                 unsafe isStart
-                ? mysql_next_result_start(&error, connection) : mysql_next_result_cont(&error, connection, waited)
+                ? libmariadb.mysql_next_result_start(&error, connection)
+                : libmariadb.mysql_next_result_cont(&error, connection, waited)
             return (status, error > 0)
         case .storeResult:
             var rows: UnsafeMutablePointer<MYSQL_RES>?
             let status =
                 unsafe isStart
-                ? mysql_store_result_start(&rows, connection) : mysql_store_result_cont(&rows, connection, waited)
+                ? libmariadb.mysql_store_result_start(&rows, connection)
+                : libmariadb.mysql_store_result_cont(&rows, connection, waited)
             guard status == 0, let rows = unsafe rows else { return (status, true) }
             unsafe keep(SQLResult(rows))
-            unsafe mysql_free_result(rows)
+            unsafe libmariadb.mysql_free_result(rows)
             return (status, false)
         }
     }
@@ -187,10 +198,10 @@ extension MySQLConnection {
     /// The call that follows; nil after the last result.
     private func next(after call: Call, _ connection: UnsafeMutablePointer<MYSQL>) -> Call? {
         if call != .storeResult {
-            if unsafe mysql_field_count(connection) > 0 { return .storeResult }
-            keep(SQLResult(changed: Int(UInt32(exactly: unsafe mysql_affected_rows(connection)) ?? 0)))
+            if unsafe libmariadb.mysql_field_count(connection) > 0 { return .storeResult }
+            keep(SQLResult(changed: Int(UInt32(exactly: unsafe libmariadb.mysql_affected_rows(connection)) ?? 0)))
         }
-        return unsafe mysql_more_results(connection) != 0 ? .nextResult : nil
+        return unsafe libmariadb.mysql_more_results(connection) != 0 ? .nextResult : nil
     }
 
     private func keep(_ result: SQLResult) {
@@ -203,7 +214,11 @@ extension MySQLConnection {
         let phase = phase
         self.phase = .idle
         switch phase {
-        case .preparing: handler(.opened)
+        case .preparing where dialect != .mariaDB:
+            self.phase = .probing
+            dialect = .mySQL(showsReplication: true)
+            query(["SELECT 1 \(MySQLStatements.sources)"], owners: [nil])
+        case .preparing, .probing: handler(.opened)
         case .running: handler(.committed(results))
         case .undoing(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("a query ended that nobody began")
@@ -215,6 +230,9 @@ extension MySQLConnection {
         switch phase {
         case .preparing where message.isReadOnly:
             // The greeting says why.
+            finish()
+        case .probing where !message.isOfConnection:
+            dialect = .mySQL(showsReplication: false)
             finish()
         case .preparing where !message.isOfConnection:
             end(message.failure(of: nil).reason, .turnedAway)
@@ -230,8 +248,8 @@ extension MySQLConnection {
 extension SQLResult {
     /// Reads the first row.
     init(_ rows: UnsafeMutablePointer<MYSQL_RES>) {
-        guard let values = unsafe mysql_fetch_row(rows) else { return }
-        row = (0..<Int(unsafe mysql_num_fields(rows))).map { column in
+        guard let values = unsafe libmariadb.mysql_fetch_row(rows) else { return }
+        row = (0..<Int(unsafe libmariadb.mysql_num_fields(rows))).map { column in
             unsafe values[column].map { unsafe String(cString: $0) }
         }
     }

@@ -2,60 +2,51 @@
 internal import CMariaDB
 internal import PosixLock
 internal import NodeLinks
-internal import RedlockRedis
 
 /// An open connection of the client library. It is closed with its last reference.
 @safe final class MySQLHandle {
     let pointer: UnsafeMutablePointer<MYSQL>
 
     /// Whether the library is ready. It makes the process ignore SIGPIPE.
-    private static let isReady = mysql_server_init(0, nil, nil) == 0
+    private static let isReady = libmariadb.mysql_server_init(0, nil, nil) == 0
 
     private init(_ pointer: UnsafeMutablePointer<MYSQL>) { unsafe self.pointer = unsafe pointer }
 
-    deinit { unsafe mysql_close(pointer) }
+    deinit { unsafe libmariadb.mysql_close(pointer) }
 
     /// Connects, and blocks for that long.
     ///
     /// - Parameter name: Names the connection on the server.
     static func connect(to address: NodeAddress, name: String) throws(MySQLMessage) -> MySQLHandle {
-        guard case .tcp(let host, let port) = address.endpoint, isReady, let pointer = unsafe mysql_init(nil) else {
+        if let failure = LibMariaDB.failure { throw MySQLMessage(code: 2_000, text: failure) }
+        guard case .tcp(let host, let port) = address.endpoint, isReady, let pointer = libmariadb.mysql_init(nil) else {
             throw MySQLMessage(code: 2_008, text: "out of memory")
         }
         let handle = unsafe MySQLHandle(pointer)
         handle.setOptions(for: address, name: name)
-        let connection = unsafe mysql_real_connect(
+        let connection = unsafe libmariadb.mysql_real_connect(
             pointer, host, address.user, address.password, address.databaseName, UInt32(port), nil,
             UInt(CLIENT_MULTI_STATEMENTS))
         guard unsafe connection != nil else {
             var message = handle.message
-            message.isRefused = isRefused(message, by: address)
+            // The library says only that it could not connect.
+            message.isRefused =
+                [2_002, 2_003].contains(message.code) && SocketAddress.isRefused(host: host, port: port)
             throw message
         }
-        guard unsafe address.tls == nil || mysql_get_ssl_cipher(pointer) != nil else {
+        guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else {
             throw MySQLMessage(code: 2_026, text: "the server does not offer TLS")
         }
         return handle
     }
 
-    /// Whether the server's port refuses connections. The library says only that it could not connect.
-    private static func isRefused(_ message: MySQLMessage, by address: NodeAddress) -> Bool {
-        guard message.code == 2_002 || message.code == 2_003 else { return false }
-        do throws(BlockingConnection.Failure) {
-            _ = try BlockingConnection(to: address, until: BootClock.nanoseconds + 1_000_000_000)
-            return false
-        } catch {
-            return error == .refused
-        }
-    }
-
     private func setOptions(for address: NodeAddress, name: String) {
         func set<Value>(_ option: mysql_option, _ value: Value) {
-            unsafe withUnsafePointer(to: value) { _ = unsafe mysql_options(pointer, option, $0) }
+            unsafe withUnsafePointer(to: value) { _ = unsafe libmariadb.mysql_options(pointer, option, $0) }
         }
-        unsafe redlock_mysql_set_program(pointer, name)
-        unsafe mysql_options(pointer, MYSQL_OPT_NONBLOCK, nil)
-        unsafe mysql_options(pointer, MYSQL_SET_CHARSET_NAME, "utf8mb4")
+        unsafe redlock_mysql_set_program(libmariadb, pointer, name)
+        _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_NONBLOCK, nil)
+        _ = unsafe libmariadb.mysql_options(pointer, MYSQL_SET_CHARSET_NAME, "utf8mb4")
         // Otherwise the name `localhost` would mean a Unix socket.
         set(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP.rawValue)
         set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.patience))
@@ -64,14 +55,15 @@ internal import RedlockRedis
         set(MYSQL_OPT_SSL_ENFORCE, (address.tls == nil ? 0 : 1) as Int8)
         set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, (address.tls?.acceptsAnyCertificate == false ? 1 : 0) as Int8)
         guard let tls = address.tls else { return }
-        if let file = tls.authorities { unsafe mysql_options(pointer, MYSQL_OPT_SSL_CA, file) }
-        if let file = tls.certificate { unsafe mysql_options(pointer, MYSQL_OPT_SSL_CERT, file) }
-        if let file = tls.key { unsafe mysql_options(pointer, MYSQL_OPT_SSL_KEY, file) }
+        if let file = tls.authorities { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CA, file) }
+        if let file = tls.certificate { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CERT, file) }
+        if let file = tls.key { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_KEY, file) }
     }
 
     /// The error of the last call.
     var message: MySQLMessage {
-        unsafe MySQLMessage(code: mysql_errno(pointer), text: String(cString: mysql_error(pointer)))
+        unsafe MySQLMessage(
+            code: libmariadb.mysql_errno(pointer), text: String(cString: libmariadb.mysql_error(pointer)!))
     }
 }
 
@@ -81,26 +73,24 @@ internal import RedlockRedis
 final class MySQLDialler {
     typealias Outcome = Result<MySQLHandle, MySQLMessage>
 
-    private let address: NodeAddress
     private let name: String
     private let loop: EventLoop
     private var isDialling = false
     private var waiting: ((Outcome) -> Void)?
 
-    init(_ address: NodeAddress, name: String, loop: EventLoop) {
-        self.address = address
+    init(name: String, loop: EventLoop) {
         self.name = name
         self.loop = loop
     }
 
     /// Answers in a later turn of the event loop. A new call replaces an earlier one that was not answered.
-    func dial(_ answer: @escaping (Outcome) -> Void) {
+    func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
         waiting = answer
         guard !isDialling else { return }
         isDialling = true
         let passage = Passage(dialler: self)
         do throws(ThreadError) {
-            try startThread { [address, name, loop] in
+            try startThread { [name, loop] in
                 let outcome = Passage.Arrival(outcome: Self.connect(to: address, name: name))
                 loop.perform { passage.dialler.finish(outcome.outcome) }
             }

@@ -37,8 +37,9 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         // A deadlock; a row that was changed meanwhile.
         case 1_020, 1_213: return failure(.passing, text)
         case 1_205:
-            return failure(.statement, "MySQL error \(code): another transaction has locked the row for too long")
+            return failure(.statement, "MySQL error \(code): \(SQLServer.locked)")
         case 1_044, 1_142, 1_143: return failure(.server, "\(text); \(MySQLStatements.grant)", .denied)
+        case 1_176: return failure(.server, "MySQL error \(code): \(SQLServer.keyMissing)")
         case 1_146: return failure(.server, "\(text); make the table by `redlock init`")
         case 1_054, 1_136: return failure(.server, "\(text); the table redlock is of another version")
         // Values that do not fit.

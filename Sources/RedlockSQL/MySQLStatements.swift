@@ -7,12 +7,12 @@ internal import RedlockCore
 /// for lasts a little less long, but no less than from the moment it was asked for.
 enum MySQLStatements {
     /// Settings of a session, whatever those of its user are. A transaction that waits for a row keeps all commands of this client
-    /// waiting; the shortest limit for that is one second.
+    /// waiting; the shortest limit for that is one second. The same holds for a table that a backup has locked.
     static let settings = [
         "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
         """
         SET SESSION sql_mode = 'STRICT_ALL_TABLES', SESSION innodb_lock_wait_timeout = 1,
-        SESSION completion_type = 'NO_CHAIN'
+        SESSION lock_wait_timeout = 1, SESSION completion_type = 'NO_CHAIN', SESSION autocommit = 1
         """,
     ]
 
@@ -21,6 +21,19 @@ enum MySQLStatements {
         "EXPLAIN UPDATE redlock SET token = token WHERE FALSE", "EXPLAIN DELETE FROM redlock WHERE FALSE",
         "EXPLAIN INSERT INTO redlock SELECT * FROM redlock WHERE FALSE",
     ]
+
+    /// Begins a transaction. The second statement fails if the table has lost its primary key since the last look, and keeps
+    /// the key there until the commit. Without the key, every take would insert a row of its own.
+    static let begin = ["START TRANSACTION", "DO (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"]
+
+    /// The sources of a MySQL replica. The user may lack the right to read them.
+    static let sources = "FROM performance_schema.replication_applier_status WHERE CHANNEL_NAME NOT LIKE 'group%'"
+
+    /// The servers differ in where they keep their status.
+    enum Dialect: Hashable {
+        case mariaDB
+        case mySQL(showsReplication: Bool)
+    }
 
     /// What to do if the user lacks a right.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
@@ -58,12 +71,10 @@ enum MySQLStatements {
     }
 
     /// The texts for a statement. Its result has the columns of all rows, and the number of all rows that were changed.
-    ///
-    /// - Parameter isMariaDB: Where the server keeps its status differs.
-    static func texts(for statement: SQLStatement, isMariaDB: Bool) -> [String] {
+    static func texts(for statement: SQLStatement, _ dialect: Dialect) -> [String] {
         switch statement {
-        case .take(let key, let token, let milliseconds, let label):
-            take(literal(key), "'\(token)'", end(milliseconds), literal([UInt8](label.utf8)))
+        case .take(let key, let token, let milliseconds, let label, let isContended):
+            take(literal(key), "'\(token)', \(end(milliseconds)), \(literal(label.utf8))", isContended: isContended)
         case .extend(let key, let token, let milliseconds):
             ["UPDATE redlock SET expires = GREATEST(expires, \(end(milliseconds))) WHERE \(own(key, token))"]
         case .shorten(let key, let token, let milliseconds):
@@ -97,27 +108,32 @@ enum MySQLStatements {
         case .number(let key):
             ["SELECT number FROM redlock WHERE resource = \(literal(key)) AND number > 0"]
         case .clock:
-            ["SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))"]
+            ["SELECT \(microseconds("UTC_TIMESTAMP(6)"))"]
         case .facts:
-            facts(isMariaDB)
+            facts(dialect)
+        case .claim(let claim, let earlier):
+            ["UPDATE redlock SET holder = '\(claim.text)' WHERE resource = '' AND holder = \(literal(earlier.utf8))"]
+        case .renew:
+            [
+                """
+                SET @stale = (SELECT 1 FROM redlock WHERE resource = '' AND expires < UTC_TIMESTAMP(6) - INTERVAL 1 SECOND
+                FOR UPDATE SKIP LOCKED)
+                """,
+                "UPDATE redlock SET expires = UTC_TIMESTAMP(6) WHERE resource = '' AND @stale = 1",
+            ]
         case .clean(let place):
             clean(after: place)
         case .announceTaken, .announce, .subscribers, .subscribe, .unsubscribe:
-            preconditionFailure("MariaDB tells nobody of a release")
+            preconditionFailure("MariaDB has no channels")
         }
     }
 
     private static let remaining = "CEIL(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), expires) / 1000)"
 
     /// Without quotes and backslashes, so that no setting changes its meaning.
-    private static func literal(_ bytes: [UInt8]) -> String {
-        var text = [UInt8]("x'".utf8)
-        text.reserveCapacity(2 * bytes.count + 3)
-        for byte in bytes {
-            for digit in [byte >> 4, byte & 15] { text.append(digit < 10 ? 0x30 + digit : 0x57 + digit) }
-        }
-        return String(decoding: text, as: UTF8.self) + "'"
-    }
+    private static func literal(_ bytes: some Sequence<UInt8>) -> String { "x'\(bytes.hexadecimal)'" }
+
+    private static func microseconds(_ time: String) -> String { "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', \(time))" }
 
     private static func end(_ milliseconds: Int64) -> String {
         "UTC_TIMESTAMP(6) + INTERVAL \(milliseconds * 1_000) MICROSECOND"
@@ -127,65 +143,75 @@ enum MySQLStatements {
         "resource = \(literal(key)) AND token = '\(token)' AND expires > UTC_TIMESTAMP(6)"
     }
 
-    /// A refusal locks no row. Otherwise contenders would have to wait for each other's commits, one after the other. So a row that
-    /// another client is taking is left to it.
+    /// Without contention it is one statement, which locks the row also if it refuses. With contention, a row that another client
+    /// is taking is left to that client.
     ///
-    /// A variable joins the statements: an UPDATE of a join can crash MariaDB 10.11.
-    private static func take(_ key: String, _ token: String, _ end: String, _ label: String) -> [String] {
-        [
+    /// - Parameter values: The token, the expiry and the holder.
+    private static func take(_ key: String, _ values: String, isContended: Bool) -> [String] {
+        let insert = "INSERT INTO redlock (resource, token, expires, holder)"
+        // A key that is held is left as it is. The token is assigned first.
+        let update = """
+            ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), redlock.token),
+            expires = IF(redlock.token = VALUES(token), VALUES(expires), redlock.expires),
+            holder = IF(redlock.token = VALUES(token), VALUES(holder), redlock.holder)
+            """
+        guard isContended else { return ["\(insert) VALUES (\(key), \(values)) \(update)"] }
+        // A variable joins the statements: an UPDATE of a join can crash MariaDB 10.11.
+        return [
             """
             SET @expired = (SELECT 1 FROM redlock WHERE resource = \(key) AND expires <= UTC_TIMESTAMP(6)
             FOR UPDATE SKIP LOCKED)
             """,
-            // A key that was inserted in between is left as it is. The token is assigned first.
             """
-            INSERT INTO redlock (resource, token, expires, holder) SELECT \(key), \(token), \(end), \(label) FROM DUAL
-            WHERE @expired = 1 OR NOT EXISTS (SELECT 1 FROM redlock AS line WHERE resource = \(key))
-            ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), redlock.token),
-            expires = IF(redlock.token = VALUES(token), VALUES(expires), redlock.expires),
-            holder = IF(redlock.token = VALUES(token), VALUES(holder), redlock.holder)
+            \(insert) SELECT \(key), \(values) FROM DUAL
+            WHERE @expired = 1 OR NOT EXISTS (SELECT 1 FROM redlock AS line WHERE resource = \(key)) \(update)
             """,
         ]
     }
 
     /// For the columns, see ``SQLFacts``.
     ///
-    /// The server counts its uptime in whole seconds, from a second that it keeps. A server that was told to stop replicating was a
-    /// replica before.
-    private static func facts(_ isMariaDB: Bool) -> [String] {
-        let common = """
-            SELECT (SELECT token FROM redlock WHERE resource = ''),
-            CONCAT_WS(':', @@hostname, @@port, UNIX_TIMESTAMP() - uptime), uptime * 1000000, \(isReplica(isMariaDB)),
+    /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
+    /// primary.
+    private static func facts(_ dialect: Dialect) -> [String] {
+        let isMariaDB = dialect == .mariaDB
+        let (replicates, otherwise) =
+            switch dialect {
+            case .mariaDB: ("replicating > 0", "IF(heartbeat > 0, 'halted', 'primary')")
+            case .mySQL(showsReplication: true):
+                (
+                    "EXISTS (SELECT 1 \(sources) AND SERVICE_STATE = 'ON')",
+                    "IF(EXISTS (SELECT 1 \(sources)), 'halted', 'primary')"
+                )
+            case .mySQL(showsReplication: false): ("@@read_only", "'hidden'")
+            }
+        let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
+        let text = """
+            SELECT CASE WHEN \(replicates) THEN NULL
+            WHEN CONCAT(@@read_only) NOT IN ('0', 'OFF') THEN 'read_only is on; set it to off, or name the primary'
+            WHEN NOT (SELECT engine FROM information_schema.tables \(table)) <=> 'InnoDB'
+            THEN 'its table has no transactions; ALTER TABLE redlock ENGINE = InnoDB'
+            WHEN NOT (SELECT GROUP_CONCAT(column_name, COALESCE(sub_part, '')) FROM information_schema.statistics \(table)
+            AND index_name = 'PRIMARY') <=> 'resource' THEN '\(SQLServer.keyMissing)' END,
+            IF(\(replicates), 'replica', \(otherwise)),
+            token, holder, \(microseconds("expires")), \(microseconds("UTC_TIMESTAMP(6)")),
+            (UNIX_TIMESTAMP() - uptime) * 1000000,
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
-            AND (NOT @@log_bin OR @@sync_binlog = 1), @@server_id
-            """
-        guard isMariaDB else {
-            return [
-                """
-                \(common) FROM (SELECT CAST(VARIABLE_VALUE AS SIGNED) AS uptime FROM performance_schema.global_status
-                WHERE VARIABLE_NAME = 'Uptime') AS status
-                """,
-                // Only SHOW has it. Its row is the name and the number.
-                "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_replica_stop', 'Com_slave_stop') AND Value > 0",
-            ]
-        }
-        return [
-            """
-            \(common), stopped > 0 FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
+            AND (NOT @@log_bin OR @@sync_binlog = 1),
+            CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port), 0,
+            NULLIF(galera, ''), NULL, NULLIF(stops, 0)
+            FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
             SUM(IF(VARIABLE_NAME = 'SLAVES_RUNNING', VARIABLE_VALUE, 0)) AS replicating,
-            SUM(IF(VARIABLE_NAME LIKE 'COM_%', VARIABLE_VALUE, 0)) AS stopped FROM information_schema.GLOBAL_STATUS
-            WHERE VARIABLE_NAME IN ('UPTIME', 'SLAVES_RUNNING', 'COM_STOP_SLAVE', 'COM_STOP_ALL_SLAVES')) AS status
+            SUM(IF(VARIABLE_NAME = 'SLAVE_HEARTBEAT_PERIOD', VARIABLE_VALUE, 0)) AS heartbeat,
+            SUM(IF(VARIABLE_NAME LIKE 'COM%', VARIABLE_VALUE, 0)) AS stops,
+            MAX(IF(VARIABLE_NAME LIKE 'WSREP%', LEFT(VARIABLE_VALUE, 64), '')) AS galera
+            FROM \(isMariaDB ? "information_schema.GLOBAL_STATUS" : "performance_schema.global_status") WHERE VARIABLE_NAME IN
+            ('UPTIME', 'SLAVES_RUNNING', 'SLAVE_HEARTBEAT_PERIOD', 'COM_STOP_SLAVE', 'COM_STOP_ALL_SLAVES',
+            'WSREP_CLUSTER_STATE_UUID')) AS status LEFT JOIN redlock ON resource = ''
             """
-        ]
-    }
-
-    /// MySQL tells only administrators whether it replicates, so there each server that is read-only counts as a replica.
-    private static func isReplica(_ isMariaDB: Bool) -> String {
-        guard isMariaDB else { return "@@read_only" }
-        return """
-            IF(CONCAT(@@read_only) IN ('0', 'OFF'), '0',
-            IF(replicating > 0, '1', 'read_only is on; set it to off, or name the primary'))
-            """
+        // In MySQL only SHOW counts statements. Its row is the name and the number.
+        let stops = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_replica_stop', 'Com_slave_stop') AND Value > 0"
+        return isMariaDB ? [text] : [text, stops]
     }
 
     /// Deletes the expired keys of one page, and reads the last key of the page, as hexadecimal digits. A key stays for some
@@ -195,7 +221,7 @@ enum MySQLStatements {
         return [
             """
             SET @last = (SELECT MAX(resource) FROM
-            (SELECT resource FROM redlock WHERE resource > x'\(place)' ORDER BY resource LIMIT 500) AS page)
+            (SELECT resource FROM redlock WHERE resource > x'\(place)' ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page)
             """,
             """
             DELETE FROM redlock WHERE resource > x'\(place)' AND resource <= @last

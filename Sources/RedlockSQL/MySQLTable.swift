@@ -7,15 +7,8 @@ internal import NodeLinks
 enum MySQLTable {
     static func make(at address: NodeAddress) throws(SQLTable.Failure) -> SQLTable.Outcome {
         let handle = try connect(to: address)
-        for statement in MySQLStatements.table.split(separator: ";\n") {
-            guard unsafe mysql_query(handle.pointer, String(statement)) != 0 else { continue }
-            // The table exists.
-            guard handle.message.code == 1_050 else { throw SQLTable.Failure("\(handle.message)") }
-            guard version(by: handle) == SQLServer.tableVersion else {
-                throw SQLTable.Failure("there is another table of the name redlock, or one of another version")
-            }
-            return .found
-        }
+        guard (try? run("SELECT 1 FROM redlock LIMIT 0", by: handle)) == nil else { return .found }
+        for statement in MySQLStatements.table.split(separator: ";\n") { _ = try run(String(statement), by: handle) }
         return .made
     }
 
@@ -25,33 +18,33 @@ enum MySQLTable {
         let handle = try connect(to: address)
         var count = 0
         for statement in MySQLStatements.forgetNumbers(upTo: cutoff, age: age, prefix: prefix, isDry: isDry) {
-            guard unsafe mysql_query(handle.pointer, statement) == 0 else {
-                throw SQLTable.Failure("\(handle.message)")
-            }
-            if let rows = unsafe mysql_store_result(handle.pointer) {
-                defer { unsafe mysql_free_result(rows) }
-                count = unsafe SQLResult(rows)[0].map { Int($0) } ?? 0
-            } else if statement.hasPrefix("DELETE") {
-                count = Int(exactly: unsafe mysql_affected_rows(handle.pointer)) ?? 0
-            }
+            let result = try run(statement, by: handle)
+            if let number = result[0] { count = Int(number) }
+            if statement.hasPrefix("DELETE") { count = result.changed }
         }
         return count
     }
 
     private static func connect(to address: NodeAddress) throws(SQLTable.Failure) -> MySQLHandle {
+        let handle: MySQLHandle
         do throws(MySQLMessage) {
-            return try MySQLHandle.connect(to: address, name: "redlock")
+            handle = try MySQLHandle.connect(to: address, name: "redlock")
         } catch {
             throw SQLTable.Failure(error.outage.reason)
         }
+        for statement in MySQLStatements.settings { _ = try run(statement, by: handle) }
+        return handle
     }
 
-    private static func version(by handle: MySQLHandle) -> String? {
-        guard unsafe mysql_query(handle.pointer, "SELECT token FROM redlock WHERE resource = ''") == 0,
-            let rows = unsafe mysql_store_result(handle.pointer)
-        else { return nil }
-        defer { unsafe mysql_free_result(rows) }
-        return unsafe SQLResult(rows).row.first.flatMap { $0 }
+    private static func run(_ statement: String, by handle: MySQLHandle) throws(SQLTable.Failure) -> SQLResult {
+        guard unsafe libmariadb.mysql_query(handle.pointer, statement) == 0 else {
+            throw SQLTable.Failure("\(handle.message)")
+        }
+        guard let rows = unsafe libmariadb.mysql_store_result(handle.pointer) else {
+            return SQLResult(changed: Int(exactly: unsafe libmariadb.mysql_affected_rows(handle.pointer)) ?? 0)
+        }
+        defer { unsafe libmariadb.mysql_free_result(rows) }
+        return unsafe SQLResult(rows)
     }
 }
 #endif

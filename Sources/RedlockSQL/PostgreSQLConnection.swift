@@ -1,5 +1,6 @@
 #if PostgreSQL
 internal import CPostgreSQL
+internal import PrintableText
 internal import RedlockCore
 internal import NodeLinks
 
@@ -8,6 +9,8 @@ internal import NodeLinks
     private enum Phase {
         case resolving
         case dialling
+        /// Finds out where the table is, and whether there is a pooler.
+        case discovering
         case preparing
         case open
         case closed
@@ -26,7 +29,14 @@ internal import NodeLinks
     private var isRunning = false
     private var results: [SQLResult] = []
     private var failure: SQLFailure?
-    private var subscriptions: [String: [UInt8]] = [:]
+    private var subscriptions = PostgreSQLSubscriptions()
+    /// The calls that begin each transaction through a pooler; empty for a direct connection.
+    ///
+    /// A pooler may give each transaction another session. So nothing is left in a session: no setting, no prepared statement
+    /// and no subscription.
+    private var preamble: [PostgreSQLCall] = []
+
+    var canListen: Bool { preamble.isEmpty }
 
     init(
         to address: NodeAddress, name: String, loop: EventLoop, resolver: Resolver,
@@ -48,7 +58,7 @@ internal import NodeLinks
         phase = .closed
         socket?.close(discardUnsent: discardUnsent)
         socket = nil
-        if let connection = unsafe connection { unsafe PQfinish(connection) }
+        if let connection = unsafe connection { unsafe libpq.PQfinish(connection) }
         unsafe connection = nil
     }
 
@@ -63,6 +73,7 @@ internal import NodeLinks
 
 extension PostgreSQLConnection {
     func open() {
+        if let failure = LibPQ.failure { return end(failure, .turnedAway) }
         resolver.resolve { [self] outcome in
             guard phase == .resolving else { return }
             switch outcome {
@@ -77,12 +88,12 @@ extension PostgreSQLConnection {
         phase = .dialling
         let parameters = PostgreSQLParameters.all(for: address, hosts: hosts, name: name)
         unsafe connection = unsafe withCStrings(parameters.map(\.0)) { names in
-            unsafe withCStrings(parameters.map(\.1)) { values in unsafe PQconnectStartParams(names, values, 0) }
+            unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }
         }
         guard let connection = unsafe connection else { return end("out of memory", .unreachable) }
-        unsafe PQsetNoticeReceiver(connection, { _, _ in }, nil)
-        _ = unsafe PQsetErrorVerbosity(connection, PQERRORS_VERBOSE)
-        guard unsafe PQstatus(connection) != CONNECTION_BAD else { return endDialling() }
+        _ = unsafe libpq.PQsetNoticeReceiver(connection, { _, _ in }, nil)
+        _ = unsafe libpq.PQsetErrorVerbosity(connection, PQERRORS_VERBOSE)
+        guard unsafe libpq.PQstatus(connection) != CONNECTION_BAD else { return endDialling() }
         watch(.readAndWrite) { [self] in goOnDialling() }
     }
 
@@ -91,7 +102,7 @@ extension PostgreSQLConnection {
         socket?.close()
         socket = nil
         do throws(EventLoop.SystemError) {
-            socket = try ForeignSocket(unsafe PQsocket(connection), interest, loop: loop, handler: handler)
+            socket = try ForeignSocket(unsafe libpq.PQsocket(connection), interest, loop: loop, handler: handler)
         } catch {
             end(error.description, .unreachable)
         }
@@ -101,30 +112,53 @@ extension PostgreSQLConnection {
         // Before libpq may close the socket that is watched.
         socket?.close()
         socket = nil
-        switch unsafe PQconnectPoll(connection) {
+        switch unsafe libpq.PQconnectPoll(connection) {
         case PGRES_POLLING_READING: watch(.read) { [self] in goOnDialling() }
         case PGRES_POLLING_WRITING: watch(.readAndWrite) { [self] in goOnDialling() }
-        case PGRES_POLLING_OK: prepare()
+        case PGRES_POLLING_OK: discover()
         default: endDialling()
         }
     }
 
     private func endDialling() {
-        let text = unsafe String(cString: PQerrorMessage(connection))
+        let text = unsafe String(cString: libpq.PQerrorMessage(connection)!)
         let (reason, kind) = PostgreSQLMessage.outage(text)
         end(reason, kind)
     }
 
-    private func prepare() {
-        phase = .preparing
+    private func discover() {
+        phase = .discovering
         watch(.read) { [self] in ready() }
-        guard let connection = unsafe connection, unsafe PQsetnonblocking(connection, 1) == 0,
-            unsafe PQenterPipelineMode(connection) == 1
+        guard let connection = unsafe connection, unsafe libpq.PQsetnonblocking(connection, 1) == 0,
+            unsafe libpq.PQenterPipelineMode(connection) == 1
         else { return }
-        for statement in PostgreSQLStatements.allCases {
-            _ = unsafe PQsendPrepare(connection, statement.rawValue, statement.text, 0, nil)
+        send(.text(PostgreSQLStatements.discovery))
+        sync(expecting: [true])
+    }
+
+    private func prepare(_ discovery: SQLResult) {
+        let schema = discovery.row.dropFirst().first.flatMap { $0 } ?? ""
+        guard discovery[2] != 0 else {
+            let name = schema.excerpt()
+            return end(
+                "the table redlock of this database is in the schema \(name); GRANT USAGE ON SCHEMA \(name) TO the user",
+                .turnedAway)
         }
-        sync(expecting: PostgreSQLStatements.allCases.map { _ in true })
+        // A pooler makes up the process ID that it gives its clients.
+        let isPooled = discovery[0] != Int64(unsafe libpq.PQbackendPID(connection))
+        let settings = PostgreSQLCall.text(PostgreSQLStatements.settings, [.text(schema), .text(String(isPooled))])
+        guard !isPooled else {
+            preamble = [.text("SET transaction_isolation = 'read committed'"), settings]
+            phase = .open
+            return handler(.opened)
+        }
+        phase = .preparing
+        let calls = [settings, .text(PostgreSQLStatements.keepAlive)]
+        for call in calls { send(call) }
+        for statement in PostgreSQLStatements.allCases {
+            _ = unsafe libpq.PQsendPrepare(connection, statement.rawValue, statement.text, 0, nil)
+        }
+        sync(expecting: Array(repeating: true, count: calls.count + PostgreSQLStatements.allCases.count))
     }
 }
 
@@ -133,16 +167,12 @@ extension PostgreSQLConnection {
 extension PostgreSQLConnection {
     func run(_ statements: [SQLStatement]) {
         guard unsafe connection != nil else { return }
-        var expected: [Bool] = []
+        for call in preamble { send(call) }
+        var expected = preamble.map { _ in false }
         for statement in statements {
-            let calls = statement.postgreSQLCalls
+            let calls = statement.postgreSQLCalls(&subscriptions)
             for call in calls { send(call) }
             expected += calls.indices.map { $0 == calls.count - 1 }
-            switch statement {
-            case .subscribe(let key): subscriptions[PostgreSQLChannel(key).name] = key
-            case .unsubscribe(let key): subscriptions[PostgreSQLChannel(key).name] = nil
-            default: break
-            }
         }
         sync(expecting: expected)
     }
@@ -150,35 +180,46 @@ extension PostgreSQLConnection {
     /// A call that fails has lost the connection, which ``sync(expecting:)`` notices.
     private func send(_ call: PostgreSQLCall) {
         switch call {
-        case .text(let text):
-            _ = unsafe PQsendQueryParams(connection, text, 0, nil, nil, nil, nil, 0)
+        case .text(let text, let parameters):
+            unsafe withParameters(parameters) {
+                unsafe libpq.PQsendQueryParams(connection, text, $0, nil, $1, $2, $3, 0)
+            }
         case .prepared(let statement, let parameters):
-            // All parameters in one buffer, each with a zero behind it.
-            var bytes: [UInt8] = []
-            var places: [Int] = []
-            var formats: [Int32] = []
-            for parameter in parameters {
-                places.append(bytes.count)
-                switch parameter {
-                case .text(let text):
-                    bytes += text.utf8
-                    formats.append(0)
-                case .bytes(let key):
-                    bytes += key
-                    formats.append(1)
-                }
-                bytes.append(0)
+            guard preamble.isEmpty else { return send(.text(statement.text, parameters)) }
+            unsafe withParameters(parameters) {
+                unsafe libpq.PQsendQueryPrepared(connection, statement.rawValue, $0, $1, $2, $3, 0)
             }
-            let lengths = places.indices.map { index in
-                Int32((index + 1 < places.count ? places[index + 1] : bytes.count) - places[index] - 1)
+        }
+    }
+
+    /// Passes the number of parameters, their values, their lengths and their formats.
+    private func withParameters(
+        _ parameters: [PostgreSQLCall.Parameter], _ body: (Int32, [UnsafePointer<CChar>?], [Int32], [Int32]) -> Int32
+    ) {
+        // All parameters in one buffer, each with a zero behind it.
+        var bytes: [UInt8] = []
+        var places: [Int] = []
+        var lengths: [Int32] = []
+        var formats: [Int32] = []
+        for parameter in parameters {
+            let place = bytes.count
+            switch parameter {
+            case .text(let text):
+                bytes += text.utf8
+                formats.append(0)
+            case .bytes(let key):
+                bytes += key
+                formats.append(1)
             }
-            unsafe bytes.withUnsafeBytes { buffer in
-                let values = unsafe places.map { place in
-                    unsafe buffer.baseAddress?.advanced(by: place).assumingMemoryBound(to: CChar.self)
-                }
-                _ = unsafe PQsendQueryPrepared(
-                    connection, statement.rawValue, Int32(places.count), values, lengths, formats, 0)
+            places.append(place)
+            lengths.append(Int32(bytes.count - place))
+            bytes.append(0)
+        }
+        unsafe bytes.withUnsafeBytes { buffer in
+            let values = unsafe places.map { place in
+                unsafe buffer.baseAddress?.advanced(by: place).assumingMemoryBound(to: CChar.self)
             }
+            _ = unsafe body(Int32(places.count), values, lengths, formats)
         }
     }
 
@@ -188,37 +229,37 @@ extension PostgreSQLConnection {
         results = []
         failure = nil
         isRunning = true
-        guard unsafe PQpipelineSync(connection) == 1 else { return endRunning() }
+        guard unsafe libpq.PQpipelineSync(connection) == 1 else { return endRunning() }
         flush()
     }
 
     private func flush() {
-        let status = unsafe PQflush(connection)
+        let status = unsafe libpq.PQflush(connection)
         guard status >= 0 else { return endRunning() }
         socket?.change(to: status == 0 ? .read : .readAndWrite)
     }
 
     private func ready() {
-        guard unsafe PQconsumeInput(connection) == 1 else { return endRunning() }
+        guard unsafe libpq.PQconsumeInput(connection) == 1 else { return endRunning() }
         flush()
-        while isRunning, phase != .closed, unsafe PQisBusy(connection) == 0 { takeResult() }
-        while phase != .closed, let message = unsafe PQnotifies(connection) {
+        while isRunning, phase != .closed, unsafe libpq.PQisBusy(connection) == 0 { takeResult() }
+        while phase != .closed, let message = unsafe libpq.PQnotifies(connection) {
             let channel = unsafe String(cString: message.pointee.relname)
             let payload = unsafe [UInt8](String(cString: message.pointee.extra).utf8)
-            unsafe PQfreemem(message)
-            if let key = subscriptions[channel] { handler(.message(key: key, payload: payload)) }
+            unsafe libpq.PQfreemem(message)
+            if let key = subscriptions.keys[channel] { handler(.message(key: key, payload: payload)) }
         }
-        if phase != .closed, unsafe PQstatus(connection) == CONNECTION_BAD { endRunning() }
+        if phase != .closed, unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endRunning() }
     }
 
     private func takeResult() {
         // Nil ends the results of one statement.
-        guard let result = unsafe PQgetResult(connection) else {
-            if unsafe PQstatus(connection) == CONNECTION_BAD { endRunning() }
+        guard let result = unsafe libpq.PQgetResult(connection) else {
+            if unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endRunning() }
             return
         }
-        defer { unsafe PQclear(result) }
-        switch unsafe PQresultStatus(result) {
+        defer { unsafe libpq.PQclear(result) }
+        switch unsafe libpq.PQresultStatus(result) {
         case PGRES_COMMAND_OK, PGRES_TUPLES_OK:
             if expected.popFirst() == true { results.append(unsafe SQLResult(result)) }
         case PGRES_PIPELINE_SYNC:
@@ -236,29 +277,29 @@ extension PostgreSQLConnection {
 
     private func committed() {
         isRunning = false
-        if phase == .preparing {
-            if let failure { return end(failure.reason, .turnedAway) }
-            phase = .open
-            return handler(.opened)
-        }
         guard failure != nil || expected.isEmpty else { return end("it answered too few statements", .turnedAway) }
-        handler(failure.map { .rolledBack($0) } ?? .committed(results))
+        if phase == .open { return handler(failure.map { .rolledBack($0) } ?? .committed(results)) }
+        if let failure { return end(failure.reason, .turnedAway) }
+        if phase == .discovering { return prepare(results[0]) }
+        phase = .open
+        handler(.opened)
     }
 
     private func endRunning() {
         guard phase != .closed else { return }
-        let text = failure?.reason ?? (unsafe String(cString: PQerrorMessage(connection)))
+        let text = failure?.reason ?? (unsafe String(cString: libpq.PQerrorMessage(connection)!))
         let (reason, kind) = PostgreSQLMessage.outage(text)
         end(reason, kind)
     }
 }
 
 extension SQLResult {
-    fileprivate init(_ result: OpaquePointer) {
-        changed = Int(unsafe String(cString: PQcmdTuples(result))) ?? 0
-        guard unsafe PQntuples(result) > 0 else { return }
-        row = (0..<(unsafe PQnfields(result))).map { column in
-            unsafe PQgetisnull(result, 0, column) == 1 ? nil : unsafe String(cString: PQgetvalue(result, 0, column))
+    init(_ result: OpaquePointer) {
+        changed = Int(unsafe String(cString: libpq.PQcmdTuples(result)!)) ?? 0
+        guard unsafe libpq.PQntuples(result) > 0 else { return }
+        row = (0..<(unsafe libpq.PQnfields(result))).map { column in
+            unsafe libpq.PQgetisnull(result, 0, column) == 1
+                ? nil : unsafe String(cString: libpq.PQgetvalue(result, 0, column)!)
         }
     }
 }

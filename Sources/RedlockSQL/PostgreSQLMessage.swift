@@ -29,7 +29,7 @@ enum PostgreSQLMessage {
 
     static func failure(_ result: OpaquePointer, statement: Int?) -> SQLFailure {
         func field(_ code: Character) -> String {
-            let text = unsafe PQresultErrorField(result, Int32(code.asciiValue!))
+            let text = unsafe libpq.PQresultErrorField(result, Int32(code.asciiValue!))
             return unsafe text.map { unsafe String(cString: $0) } ?? ""
         }
         return failure(code: field("C"), message: field("M"), statement: statement)
@@ -44,11 +44,12 @@ enum PostgreSQLMessage {
         // A deadlock; a conflict of transactions.
         case "40P01", "40001": return failure(.passing, "PostgreSQL: \(text)")
         case "55P03":
-            return failure(.statement, "PostgreSQL: another transaction has locked the row for too long (\(code))")
+            return failure(.statement, "PostgreSQL: \(SQLServer.locked) (\(code))")
         case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
         case "42501":
             return failure(.server, "PostgreSQL: \(text); \(PostgreSQLStatements.grant)", .denied)
         case "42P01": return failure(.server, "PostgreSQL: \(text); make the table by `redlock init`")
+        case "42P10": return failure(.server, "PostgreSQL: \(SQLServer.keyMissing)")
         case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock is of another version")
         default:
             let isOfStatement = code.hasPrefix("22") || code.hasPrefix("23")

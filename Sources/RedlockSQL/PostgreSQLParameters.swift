@@ -3,14 +3,6 @@ internal import NodeLinks
 
 /// What libpq is told about a connection.
 enum PostgreSQLParameters {
-    /// Settings of the session. A transaction that waits for a row keeps all commands of this client waiting, so it gives up after
-    /// the usual node timeout. The keep-alive ends the transactions of a machine that is gone.
-    private static let settings = [
-        "default_transaction_isolation=read\\ committed", "lock_timeout=100ms", "timezone=UTC", "bytea_output=hex",
-        "enable_seqscan=off", "plan_cache_mode=force_generic_plan", "tcp_keepalives_idle=5",
-        "tcp_keepalives_interval=1", "tcp_keepalives_count=3",
-    ]
-
     /// - Parameters:
     ///   - hosts: The numeric addresses of the host; empty to have libpq look them up.
     ///   - connection: The name of the connection.
@@ -24,7 +16,7 @@ enum PostgreSQLParameters {
             ("port", String(port)), ("dbname", address.databaseName ?? ""), ("application_name", connection),
             ("client_encoding", "UTF8"),
             // It would look for a ticket of Kerberos, which may block.
-            ("gssencmode", "disable"), ("options", settings.map { "-c \($0)" }.joined(separator: " ")),
+            ("gssencmode", "disable"),
         ]
         if !hosts.isEmpty { parameters.append(("hostaddr", hosts.joined(separator: ","))) }
         if let user = address.user { parameters.append(("user", user)) }

@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The statements for PostgreSQL. All are prepared when a connection is made.
+/// The statements for PostgreSQL. All are prepared when a connection is made, unless it leads through a pooler.
 ///
 /// Times are those of `clock_timestamp()`: other functions return the start of the transaction.
 enum PostgreSQLStatements: String, CaseIterable {
@@ -17,9 +17,9 @@ enum PostgreSQLStatements: String, CaseIterable {
     case subscribers
     case clock
     case facts
+    case claim
+    case renew
     case clean
-    case noteSubscriber
-    case forgetSubscriber
 
     var text: String {
         switch self {
@@ -35,7 +35,7 @@ enum PostgreSQLStatements: String, CaseIterable {
             INSERT INTO redlock (resource, token, expires, holder)
             SELECT $1, $2, clock_timestamp() + $3 * interval '1 ms', $4
             WHERE NOT EXISTS (SELECT FROM redlock WHERE resource = $1)
-            ON CONFLICT DO NOTHING RETURNING 1)
+            ON CONFLICT (resource) DO NOTHING RETURNING 1)
             SELECT FROM taken UNION ALL SELECT FROM made
             """
         case .extend:
@@ -65,12 +65,12 @@ enum PostgreSQLStatements: String, CaseIterable {
             WITH gone AS (
             UPDATE redlock SET token = '', expires = 'epoch'
             WHERE resource = $1 AND token = $2 AND expires > clock_timestamp() RETURNING 1)
-            SELECT CASE WHEN $3 = '' THEN 0 ELSE \(Self.told) END FROM gone
+            SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification) END FROM gone
             """
         case .announceTaken:
-            "SELECT \(Self.told) FROM redlock WHERE resource = $1 AND token = $2"
+            "SELECT \(PostgreSQLChannel.notification) FROM redlock WHERE resource = $1 AND token = $2"
         case .announce:
-            "SELECT \(Self.told) WHERE $1::bytea IS NOT NULL AND $2::text IS NOT NULL"
+            "SELECT \(PostgreSQLChannel.notification) WHERE $1::bytea IS NOT NULL AND $2::text IS NOT NULL"
         case .holder:
             """
             SELECT rtrim(token || ' ' || holder), ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint
@@ -79,17 +79,20 @@ enum PostgreSQLStatements: String, CaseIterable {
         case .number:
             "SELECT number FROM redlock WHERE resource = $1 AND number > 0"
         case .subscribers:
-            "SELECT \(Self.subscribed("$1::bigint"))"
+            PostgreSQLChannel.subscribers
         case .clock:
-            "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
+            "SELECT \(Self.microseconds("clock_timestamp()"))"
         case .facts:
             Self.factsText
+        case .claim:
+            "UPDATE redlock SET holder = $1::text WHERE resource = '' AND holder = $2::text"
+        case .renew:
+            """
+            UPDATE redlock SET expires = clock_timestamp() WHERE resource = (SELECT resource FROM redlock
+            WHERE resource = '' AND expires < clock_timestamp() - interval '1 s' FOR NO KEY UPDATE SKIP LOCKED)
+            """
         case .clean:
             Self.cleanText
-        case .noteSubscriber:
-            "SELECT pg_advisory_lock_shared($1::bigint)"
-        case .forgetSubscriber:
-            "SELECT pg_advisory_unlock_shared($1::bigint)"
         }
     }
 
@@ -111,60 +114,85 @@ enum PostgreSQLStatements: String, CaseIterable {
         FROM txid_current_snapshot() seen, txid_snapshot_xmax(seen) horizon) THEN 5 END
         """
 
-    /// The number of clients that are subscribed to the channel `$3`, after it was sent the message `$4`, if that is not empty.
-    ///
-    /// A client that is subscribed has a shared lock on the number `$5`. NOTIFY makes all commits of a server wait for each other,
-    /// so it is used only if somebody is subscribed. That is asked by trying to get the lock, which is cheaper than counting.
-    private static let told = """
-        CASE WHEN pg_try_advisory_lock($5::bigint) THEN 0 * pg_advisory_unlock($5)::int
-        ELSE \(subscribed("$5"))
-        + CASE WHEN $4::text = '' THEN 0 ELSE length(pg_notify($3::text, $4)::text) END END
-        """
-
     /// What to do if the user lacks a right.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
-    /// The number of shared locks on a number.
-    private static func subscribed(_ number: String) -> String {
+    /// The tables for locks in this database. All clients use the oldest, whatever their `search_path` is. Otherwise each user
+    /// with a schema of its own would lock in a table of its own.
+    private static let tables = """
+        pg_class candidate WHERE relname = 'redlock' AND relkind IN ('r', 'p') AND relpersistence <> 't'
+        AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = candidate.oid AND attname = 'resource')
         """
-        (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock' AND objsubid = 1
-        AND classid = (\(number) >> 32 & 4294967295) AND objid = (\(number) & 4294967295))
+
+    /// Reads the process of the server, the schema of the table (null if there is none), and whether the user may use the schema.
+    static let discovery = """
+        SELECT pg_backend_pid(), found::regnamespace::text, has_schema_privilege(found, 'USAGE')::int
+        FROM (SELECT (SELECT relnamespace FROM \(tables) ORDER BY oid LIMIT 1)) AS oldest (found)
         """
-    }
+
+    /// Sets what the statements rely on, whatever the settings of the user are. `$1` is the schema of the table. If `$2` is true, it
+    /// lasts for one transaction.
+    ///
+    /// A transaction that waits for a row keeps all commands of this client waiting, so it gives up after the usual node timeout.
+    /// A commit always waits for the disk: clients could not know which users' grants a crash has lost.
+    static let settings = """
+        SELECT set_config('search_path', coalesce(nullif($1::text, ''), current_setting('search_path')), $2::bool),
+        set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), $2),
+        set_config('default_transaction_isolation', 'read committed', $2), set_config('lock_timeout', '100ms', $2),
+        set_config('enable_seqscan', 'off', $2), set_config('jit', 'off', $2),
+        set_config('plan_cache_mode', 'force_generic_plan', $2)
+        """
+
+    /// Ends the transactions of a machine that is gone.
+    static let keepAlive = """
+        SELECT set_config('tcp_keepalives_idle', '5', false), set_config('tcp_keepalives_interval', '1', false),
+        set_config('tcp_keepalives_count', '3', false)
+        """
 
     /// For the columns, see ``SQLFacts``.
     ///
-    /// If a process of the server crashes, the others start anew, and the server's start time stays the same. But the statistics
-    /// are reset.
+    /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID. If one process of the server
+    /// crashes, the run stays the same: no commit is lost by that.
     private static let factsText = """
-        SELECT (SELECT token FROM redlock WHERE resource = ''),
-        (SELECT system_identifier FROM pg_control_system())
-        || '.' || (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint
-        || '.' || coalesce((extract(epoch FROM stats_reset) * 1000000)::bigint, 0),
-        (extract(epoch FROM clock_timestamp() - greatest(pg_postmaster_start_time(), stats_reset)) * 1000000)::bigint,
-        CASE WHEN pg_is_in_recovery() THEN '1' WHEN current_setting('transaction_read_only')::bool
+        SELECT CASE WHEN pg_is_in_recovery() THEN NULL
+        WHEN current_setting('transaction_read_only')::bool
         THEN 'default_transaction_read_only is on; set it to off for this user'
-        WHEN NOT (has_table_privilege('redlock', 'INSERT') AND has_table_privilege('redlock', 'UPDATE')
-        AND has_table_privilege('redlock', 'DELETE')) THEN 'a right is missing; \(Self.grant)' ELSE '0' END,
-        (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool
-        AND current_setting('synchronous_commit') <> 'off'
-        AND (SELECT relpersistence = 'p' FROM pg_class WHERE oid = 'redlock'::regclass))::int,
-        (SELECT timeline_id FROM pg_control_checkpoint()), (pg_last_wal_receive_lsn() IS NOT NULL)::int
-        FROM pg_stat_bgwriter
+        WHEN NOT (has_table_privilege(own.oid, 'INSERT') AND has_table_privilege(own.oid, 'UPDATE')
+        AND has_table_privilege(own.oid, 'DELETE')) THEN 'a right is missing; \(grant)'
+        WHEN row_security_active(own.oid) THEN 'row security may hide locks; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
+        WHEN own.relpersistence <> 'p' THEN 'a crash would empty its table; ALTER TABLE redlock SET LOGGED'
+        WHEN NOT EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indisprimary AND indimmediate AND indnkeyatts = 1
+        AND indkey[0] = (SELECT attnum FROM pg_attribute WHERE attrelid = own.oid AND attname = 'resource'))
+        THEN '\(SQLServer.keyMissing)'
+        WHEN own.oid <> (SELECT min(oid) FROM \(tables)) THEN 'the database has an older table named redlock now' END,
+        CASE WHEN pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
+        ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled) THEN 'replica' ELSE 'primary' END,
+        line.token, line.holder, \(microseconds("line.expires")), \(microseconds("clock_timestamp()")),
+        \(microseconds("pg_postmaster_start_time()")),
+        (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
+        concat_ws('.', system_identifier, own.oid,
+        CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END),
+        system_identifier || ':' || current_setting('port'), (pg_last_wal_replay_lsn() IS NOT NULL)::int, NULL,
+        (SELECT string_agg(relnamespace::regnamespace::text, ', ') FROM \(tables) AND oid <> own.oid)
+        FROM pg_control_system(), pg_class own LEFT JOIN redlock line ON line.resource = ''
+        WHERE own.oid = 'redlock'::regclass
         """
+
+    private static func microseconds(_ time: String) -> String { "(extract(epoch FROM \(time)) * 1000000)::bigint" }
 
     /// A key stays for some seconds, because it is often taken again. A row that another transaction has locked is left alone. The
     /// commit need not be on the disk before others go on.
     private static let cleanText = """
         WITH page AS MATERIALIZED (
-        SELECT resource, number, expires FROM redlock WHERE resource > $1::text::bytea ORDER BY resource LIMIT 500),
+        SELECT resource, number, expires FROM redlock WHERE resource > decode($1::text, 'hex')
+        ORDER BY resource LIMIT \(Cleaning.pageRows)),
         expired AS MATERIALIZED (
         SELECT resource FROM redlock
         WHERE resource IN (
         SELECT resource FROM page WHERE number = 0 AND expires < clock_timestamp() - interval '10 s')
         AND number = 0 AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED),
         gone AS (DELETE FROM redlock WHERE resource IN (SELECT resource FROM expired))
-        SELECT resource::text, set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
+        SELECT encode(resource, 'hex'), set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
         """
 
     /// Raises the floor and deletes the numbers up to it, in one transaction. Reads how many.
@@ -173,10 +201,9 @@ enum PostgreSQLStatements: String, CaseIterable {
     ) -> String {
         // The time of `now()` is the same in the whole statement, so no deleted number is above the floor.
         let horizon = "least(\(cutoff), (extract(epoch FROM now()) * 1000000)::bigint - \(age.count / 1_000))"
-        let digits = prefix.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
         let old = """
             resource <> '' AND number BETWEEN 1 AND \(horizon) AND expires < clock_timestamp()
-            AND substring(resource FOR \(prefix.count)) = '\\x\(digits)'::bytea
+            AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
             """
         if isDry { return "SELECT count(*) FROM redlock WHERE \(old)" }
         return """
@@ -196,90 +223,4 @@ enum PostgreSQLStatements: String, CaseIterable {
         ) WITH (fillfactor = 50);
         INSERT INTO redlock (resource, token, expires) VALUES ('', '\(SQLServer.tableVersion)', 'epoch');
         """
-}
-
-/// A statement as it is sent: prepared, with its parameters, or as text.
-enum PostgreSQLCall {
-    enum Parameter {
-        case text(String)
-        case bytes([UInt8])
-    }
-
-    case prepared(PostgreSQLStatements, [Parameter])
-    case text(String)
-}
-
-extension SQLStatement {
-    /// The calls for this statement. The result of the last one is that of the statement.
-    var postgreSQLCalls: [PostgreSQLCall] {
-        func own(_ statement: PostgreSQLStatements, _ key: [UInt8], _ token: Token, _ number: Int64) -> [PostgreSQLCall]
-        {
-            [.prepared(statement, [.bytes(key), .text(token.description), .text(String(number))])]
-        }
-        func told(
-            _ statement: PostgreSQLStatements, _ key: [UInt8], _ token: String, channel: String?, _ message: [UInt8]
-        ) -> [PostgreSQLCall] {
-            let message = String(decoding: message, as: UTF8.self)
-            let parameters: [PostgreSQLCall.Parameter] = [
-                .bytes(key), .text(token), .text(channel ?? ""), .text(message),
-                .text(String(PostgreSQLChannel(key).number)),
-            ]
-            return [.prepared(statement, parameters)]
-        }
-        switch self {
-        case .take(let key, let token, let milliseconds, let label):
-            let parameters: [PostgreSQLCall.Parameter] = [
-                .bytes(key), .text(token.description), .text(String(milliseconds)), .text(label),
-            ]
-            return [.prepared(.take, parameters)]
-        case .extend(let key, let token, let milliseconds): return own(.extend, key, token, milliseconds)
-        case .shorten(let key, let token, let milliseconds): return own(.shorten, key, token, milliseconds)
-        case .raise(let key, let token, let number): return own(.raise, key, token, number)
-        case .state(let key, let token):
-            return [.prepared(.state, [.bytes(key), .text(token.description)])]
-        case .free(let key, let token, let notice):
-            let name = PostgreSQLChannel(key).name
-            let token = token.description
-            return switch notice {
-            case .nothing: told(.free, key, token, channel: nil, [])
-            case .count: told(.free, key, token, channel: name, [])
-            case .message(let message): told(.free, key, token, channel: name, message)
-            }
-        case .announceTaken(let key, let token, let message):
-            return told(.announceTaken, key, token.description, channel: PostgreSQLChannel(key).name, message)
-        case .announce(let key, let message):
-            return told(.announce, key, "", channel: PostgreSQLChannel(key).name, message)
-        case .holder(let key): return [.prepared(.holder, [.bytes(key)])]
-        case .number(let key): return [.prepared(.number, [.bytes(key)])]
-        case .subscribers(let key):
-            return [.prepared(.subscribers, [.text(String(PostgreSQLChannel(key).number))])]
-        case .clock: return [.prepared(.clock, [])]
-        case .facts: return [.prepared(.facts, [])]
-        case .clean(let place): return [.prepared(.clean, [.text(place)])]
-        case .subscribe(let key):
-            let channel = PostgreSQLChannel(key)
-            return [
-                .text("LISTEN \"\(channel.name)\""), .prepared(.noteSubscriber, [.text(String(channel.number))]),
-            ]
-        case .unsubscribe(let key):
-            let channel = PostgreSQLChannel(key)
-            return [
-                .text("UNLISTEN \"\(channel.name)\""), .prepared(.forgetSubscriber, [.text(String(channel.number))]),
-            ]
-        }
-    }
-}
-
-/// The channel on which clients hear what becomes of a key. A name has 63 bytes at most, so it is made from a hash (FNV-1a). If two
-/// keys share a channel, a client asks for its lock too early, and no more.
-package struct PostgreSQLChannel {
-    package let number: Int64
-
-    package init(_ key: [UInt8]) {
-        var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-        for byte in key { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
-        number = Int64(bitPattern: hash)
-    }
-
-    var name: String { "redlock:" + String(UInt64(bitPattern: number), radix: 16) }
 }

@@ -9,15 +9,17 @@ enum PostgreSQLTable {
     private static func connected<Value>(
         to address: NodeAddress, _ body: (OpaquePointer) throws(SQLTable.Failure) -> Value
     ) throws(SQLTable.Failure) -> Value {
+        if let failure = LibPQ.failure { throw SQLTable.Failure(failure) }
         let parameters =
             PostgreSQLParameters.all(for: address, hosts: []) + [("connect_timeout", String(SQLTable.patience))]
         let connection = unsafe withCStrings(parameters.map(\.0)) { names in
-            unsafe withCStrings(parameters.map(\.1)) { values in unsafe PQconnectdbParams(names, values, 0) }
+            unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectdbParams(names, values, 0) }
         }
-        defer { unsafe PQfinish(connection) }
-        unsafe PQsetNoticeReceiver(connection, { _, _ in }, nil)
-        guard unsafe PQstatus(connection) == CONNECTION_OK, let connection = unsafe connection else {
-            throw SQLTable.Failure(PostgreSQLMessage.outage(unsafe String(cString: PQerrorMessage(connection))).reason)
+        defer { unsafe libpq.PQfinish(connection) }
+        _ = unsafe libpq.PQsetNoticeReceiver(connection, { _, _ in }, nil)
+        guard unsafe libpq.PQstatus(connection) == CONNECTION_OK, let connection = unsafe connection else {
+            throw SQLTable.Failure(
+                PostgreSQLMessage.outage(unsafe String(cString: libpq.PQerrorMessage(connection)!)).reason)
         }
         return try unsafe body(connection)
     }
@@ -26,44 +28,35 @@ enum PostgreSQLTable {
         upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, _ prefix: [UInt8], _ isDry: Bool
     ) throws(SQLTable.Failure) -> Int {
         try unsafe connected(to: address) { connection throws(SQLTable.Failure) in
-            let result = unsafe PQexec(
-                connection, PostgreSQLStatements.forgetNumbers(upTo: cutoff, age: age, prefix: prefix, isDry: isDry))
-            defer { unsafe PQclear(result) }
-            guard unsafe PQresultStatus(result) == PGRES_TUPLES_OK else {
-                throw SQLTable.Failure(unsafe failure(result))
-            }
-            return unsafe firstValue(result).flatMap { Int($0) } ?? 0
+            let text = PostgreSQLStatements.forgetNumbers(upTo: cutoff, age: age, prefix: prefix, isDry: isDry)
+            let path = unsafe try schema(over: connection).map { "SET LOCAL search_path = \($0); " } ?? ""
+            return Int(unsafe try run(path + text, over: connection)[0] ?? 0)
         }
     }
 
     static func make(at address: NodeAddress) throws(SQLTable.Failure) -> SQLTable.Outcome {
-        try unsafe connected(to: address) { connection throws(SQLTable.Failure) in unsafe try make(over: connection) }
-    }
-
-    private static func make(over connection: OpaquePointer) throws(SQLTable.Failure) -> SQLTable.Outcome {
-        // One transaction, because it is one text.
-        let result = unsafe PQexec(connection, PostgreSQLStatements.table)
-        defer { unsafe PQclear(result) }
-        guard unsafe PQresultStatus(result) != PGRES_COMMAND_OK else { return .made }
-        let failure = unsafe failure(result)
-        guard failure.hasSuffix("(42P07)") else { throw SQLTable.Failure(failure) }
-        let version = unsafe PQexec(connection, "SELECT token FROM redlock WHERE resource = ''")
-        defer { unsafe PQclear(version) }
-        guard unsafe firstValue(version) == SQLServer.tableVersion
-        else {
-            throw SQLTable.Failure("there is another table of the name redlock, or one of another version")
+        try unsafe connected(to: address) { connection throws(SQLTable.Failure) in
+            guard unsafe try schema(over: connection) == nil else { return .found }
+            _ = unsafe try run(PostgreSQLStatements.table, over: connection)
+            return .made
         }
-        return .found
     }
 
-    private static func failure(_ result: OpaquePointer?) -> String {
-        guard let result = unsafe result else { return "the connection was lost" }
-        return unsafe PostgreSQLMessage.failure(result, statement: nil).reason
+    /// The schema of the table, quoted; nil if the database has no table.
+    private static func schema(over connection: OpaquePointer) throws(SQLTable.Failure) -> String? {
+        unsafe try run(PostgreSQLStatements.discovery, over: connection).row.dropFirst().first.flatMap { $0 }
     }
 
-    private static func firstValue(_ result: OpaquePointer?) -> String? {
-        guard unsafe PQntuples(result) == 1, unsafe PQnfields(result) > 0 else { return nil }
-        return unsafe String(cString: PQgetvalue(result, 0, 0))
+    /// Carries out all statements of the text in one transaction. Returns the result of the last one.
+    private static func run(_ text: String, over connection: OpaquePointer) throws(SQLTable.Failure) -> SQLResult {
+        guard let result = unsafe libpq.PQexec(connection, text) else {
+            throw SQLTable.Failure("the connection was lost")
+        }
+        defer { unsafe libpq.PQclear(result) }
+        guard unsafe [PGRES_COMMAND_OK, PGRES_TUPLES_OK].contains(libpq.PQresultStatus(result)) else {
+            throw SQLTable.Failure(unsafe PostgreSQLMessage.failure(result, statement: nil).reason)
+        }
+        return unsafe SQLResult(result)
     }
 }
 #endif

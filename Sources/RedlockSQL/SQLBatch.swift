@@ -8,7 +8,7 @@ struct SQLBatch {
     /// command is repeated that met a key in change, before the key counts as held.
     static let repetitions = 3
 
-    private let scripts: [SQLScript]
+    private var scripts: [SQLScript]
     private var answers: [Answer?]
     /// Commands without an answer, sorted by key. Commands with the same key keep their order: a release follows its acquire.
     private var open: [Int]
@@ -28,7 +28,9 @@ struct SQLBatch {
     var statements: [SQLStatement] { open.flatMap { scripts[$0].statements } }
 
     /// All answers, in the order of the commands; nil while one is missing.
-    var result: [Answer]? { open.isEmpty ? answers.map { $0! } : nil }
+    var result: [Answer]? {
+        open.isEmpty ? scripts.indices.compactMap { scripts[$0].isOwn ? nil : answers[$0] } : nil
+    }
 
     /// The transaction was committed.
     mutating func succeeded(_ results: [SQLResult]) {
@@ -40,7 +42,8 @@ struct SQLBatch {
             rest = rest.dropFirst(own.count)
             // If the release of the same key has been carried out already, nobody would release the key again.
             let isLast = place + 1 == open.count || scripts[open[place + 1]].key != script.key
-            if decisionsLeft > 0, isLast, script.isUndecided(own) {
+            if decisionsLeft > 0, isLast, let sequel = script.sequel(own) {
+                scripts[index] = sequel
                 undecided.append(index)
             } else {
                 answers[index] = script.answer(own)

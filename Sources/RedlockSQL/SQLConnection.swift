@@ -8,6 +8,9 @@ protocol SQLConnection: AnyObject {
     /// Carries statements out in one transaction. Call it when the connection is open, and again after its outcome.
     func run(_ statements: [SQLStatement])
 
+    /// Whether it can subscribe to keys. Known when it is open.
+    var canListen: Bool { get }
+
     /// Ends it without an event.
     ///
     /// - Parameter discardUnsent: Whether to drop what has not left this machine, and not to send it later.

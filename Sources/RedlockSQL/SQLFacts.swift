@@ -1,30 +1,159 @@
 internal import PrintableText
 internal import RedlockCore
 
-/// Makes ``NodeFacts`` of the columns that every SQL store answers to ``SQLStatement/facts``, after the version of the table:
+/// What a SQL server and its table say about themselves: the columns of ``SQLStatement/facts``, in their order.
 ///
-/// 1. the identity of the run: another one after a restart, and after a crash of a part of the server
-/// 2. the time since its start, in microseconds
-/// 3. 0 if it takes writes, 1 if it takes none because it is a replica, or another reason
-/// 4. 1 if every commit is on the disk before it is answered
-/// 5. the name of its history; null if it has none
-/// 6. if it was a replica since its start, any value but 0; else 0 or nothing
-enum SQLFacts {
-    static func greeting(_ values: [String?]) throws(SQLServer.Unfit) -> Greeting {
-        guard values.count >= 5, let run = values[0], !run.isEmpty, let text = values[1],
-            let uptime = Int64(text), let readOnly = values[2], let isDurable = values[3]
-        else { return .malformed("the server did not say since when it runs, or how it keeps its writes") }
-        guard readOnly == "0" || readOnly == "1" else {
-            throw SQLServer.Unfit(reason: "it takes no locks: \(readOnly.excerpt())")
+/// Times are microseconds since 1970, by the clock of the server.
+struct SQLFacts: Sendable {
+    enum Role: String, Sendable {
+        case primary
+        case replica
+        /// It is set up as a replica, and applies nothing now. Either somebody stopped it to promote it, or it has failed.
+        case halted
+        /// It takes writes, and does not show this user whether it replicates.
+        case hidden
+    }
+
+    /// The times that are believed: 1970 to 2100.
+    static let times: Range<Int64> = 0..<4_102_444_800_000_000
+
+    /// Why the server gives no locks, with what to change; nil if there is no such reason.
+    var problem: String?
+    var role = Role.primary
+    /// The table's first line: its token, its holder, and its expiry. Clients set that to the time of their writes.
+    var version: String? = SQLServer.tableVersion
+    var line = ""
+    var writtenAt: Int64 = 0
+    var now: Int64
+    var startedAt: Int64
+    /// Whether every commit is on the disk before it is answered.
+    var isDurable = true
+    /// Names the server with its table. A restart keeps the name. A replica has another one, also after its promotion.
+    var server: String
+    /// Where the server runs. A copy of its disk may run elsewhere at the same time.
+    var machine: String
+    /// Whether this run began with the disk of a running server: after a crash, or on a snapshot.
+    var wasRecovered = false
+    /// Names the Galera cluster; nil for a server of its own.
+    var cluster: String?
+    /// The other schemas that have a table for locks; nil if there is none.
+    var otherSchemas: String?
+    /// How often replication was stopped in this run, in any words; empty for never.
+    var stops = ""
+
+    /// Names this process of the server.
+    var run: String { "\(machine)@\(startedAt)" }
+    var isReplica: Bool { role == .replica || role == .halted && stops.isEmpty }
+}
+
+extension SQLFacts {
+    /// Nil if a column is missing or impossible.
+    init?(_ row: [String?]) {
+        func time(_ column: Int) -> Int64? { row[column].flatMap { Int64($0) }.flatMap { Self.times ~= $0 ? $0 : nil } }
+        guard row.count >= 13, let role = row[1].flatMap(Role.init), let now = time(5), let startedAt = time(6),
+            let server = row[8], let machine = row[9]
+        else { return nil }
+        self.init(
+            problem: row[0], role: role, version: row[2], line: row[3] ?? "", writtenAt: time(4) ?? 0, now: now,
+            startedAt: startedAt, isDurable: row[7] == "1", server: server, machine: machine,
+            wasRecovered: row[10] == "1", cluster: row[11], otherSchemas: row[12],
+            stops: row[13...].compactMap { $0 }.joined())
+    }
+}
+
+// MARK: - Whose table it is
+
+extension SQLFacts {
+    enum Verdict: Hashable, Sendable {
+        case greeting(Greeting)
+        /// The table has no claim of this run. Write this one, and ask again.
+        case claim(Claim)
+    }
+
+    func verdict(for claimant: Claimant) -> Verdict {
+        if let reason = unfitness { return .greeting(.unfit(reason)) }
+        guard !isReplica else { return .greeting(.server(facts(since: startedAt))) }
+        var own = ownClaim
+        guard let found = Claim(line), found.server == own.server, claimant != .maker,
+            found.run == own.run || stops.isEmpty
+        else {
+            guard role != .hidden || claimant != .client else { return .greeting(.unfit(Self.unconfirmed)) }
+            own.isTakeover = claimant != .maker
+            if claimant == .maker { own.inherited = now }
+            return .claim(own)
         }
-        let wasReplica = values.count > 5 && values[5] ?? "0" != "0"
+        guard found.run != own.run else { return .greeting(.server(facts(found))) }
+        (own.since, own.isTakeover) = (found.since, found.isTakeover)
+        // Then this may be a copy that ran beside the original. Its uptime would say nothing about when the original stopped.
+        if wasRecovered || found.machine != own.machine || startedAt < writtenAt { own.start = now }
+        return .claim(own)
+    }
+
+    /// The members of a cluster share one table, so they share one claim.
+    private var ownClaim: Claim {
+        Claim(
+            server: (cluster ?? server).utf8.digest, since: now, isTakeover: false,
+            run: (cluster ?? run + stops).utf8.digest, machine: (cluster ?? machine).utf8.digest, start: startedAt,
+            inherited: writtenAt)
+    }
+
+    private var unfitness: String? {
+        if let problem { return "it takes no locks: \(problem.excerpt())" }
+        guard let version else {
+            return "the table redlock lacks its first line; drop it, and make it by `redlock init`"
+        }
+        guard version != SQLServer.tableVersion else { return nil }
+        return "the table redlock is of another version; this client needs '\(SQLServer.tableVersion)'"
+    }
+
+    private func facts(since start: Int64) -> NodeFacts {
+        NodeFacts(
+            runID: run, uptime: Self.time(from: start, to: now), durability: isDurable ? .everyWrite : .no,
+            isReplica: isReplica)
+    }
+
+    private func facts(_ claim: Claim) -> NodeFacts {
+        var facts = facts(since: max(claim.start, startedAt))
+        facts.provenance = Provenance(
+            name: "\(claim.server) \(claim.since)", position: writtenAt, positionAtStart: claim.inherited,
+            gap: Self.time(from: claim.inherited, to: claim.start),
+            sinceTakeover: claim.isTakeover ? Self.time(from: claim.since, to: now) : nil)
+        facts.cluster = cluster
+        facts.remarks = remarks
+        return facts
+    }
+
+    private static func time(from start: Int64, to end: Int64) -> Nanoseconds {
         let longest = Limits.longestUptime.count / 1_000
-        return .server(
-            NodeFacts(
-                runID: run, uptime: .microseconds(min(max(uptime, -longest), longest)),
-                durability: isDurable == "1" ? .everyWrite : .no, isReplica: readOnly == "1",
-                lineage: values[4].map {
-                    NodeFacts.Lineage(present: $0, beforePromotion: wasReplica ? "a replica" : nil)
-                }))
+        return .microseconds(min(max(end - start, -longest), longest))
+    }
+}
+
+// MARK: - Words
+
+extension SQLFacts {
+    private static let grant = "GRANT SELECT ON performance_schema.replication_applier_status TO the user"
+
+    private static let unconfirmed =
+        "its table was last used on another server, or never, and it does not show whether it is a replica; "
+        + "\(grant), or confirm by `redlock init` that it is the primary"
+
+    private var remarks: [NodeFacts.Remark] {
+        var remarks: [NodeFacts.Remark] = []
+        if let otherSchemas {
+            remarks.append(
+                NodeFacts.Remark(
+                    seen: "the database has more tables named redlock, in the schemas \(otherSchemas.excerpt())",
+                    risk: "Clients use the oldest table. Programs that use another one are not excluded.",
+                    change: "Drop the others."))
+        }
+        if role == .hidden {
+            remarks.append(
+                NodeFacts.Remark(
+                    seen: "the user may not see whether the server replicates",
+                    risk: "After a failover, clients get no locks until somebody runs `redlock init`.",
+                    change: "\(Self.grant)."))
+        }
+        return remarks
     }
 }

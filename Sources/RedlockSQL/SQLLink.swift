@@ -5,13 +5,15 @@ internal import RedlockCore
 final class SQLLink {
     /// Commands of one transaction. More wait for the next, so that rows are not locked for long.
     static let commandsPerBatch = 256
-    /// The time between two clean-ups of a client that uses the node, in nanoseconds.
-    static let cleaningInterval: Int64 = 1_000_000_000
+    /// The time between two renewals of the table's first line by one client, in nanoseconds.
+    static let renewalInterval: Int64 = 1_000_000_000
+    /// Claims that one greeting writes. One is enough, unless another server writes the same table.
+    static let claims = 2
 
     private enum Phase {
         case connecting
         /// Waiting for what the server says about itself.
-        case greeting
+        case greeting(claimsLeft: Int)
         case idle
         case busy(SQLBatch)
         case cleaning
@@ -23,17 +25,18 @@ final class SQLLink {
     private let handler: (LinkEvent) -> Void
     private var phase = Phase.connecting
     private var queue: [SQLScript] = []
-    private var cleanedAt: Int64
-    private var cleanedTo = ""
+    private let claimant: Claimant
+    private var cleaning = Cleaning()
+    private var nextRenewal = Int64.min
 
     /// - Parameter connect: Makes the connection, which passes its events to this function.
     init(
-        loop: EventLoop, by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
+        loop: EventLoop, claimant: Claimant = .client, by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
         handler: @escaping (LinkEvent) -> Void
     ) {
         self.handler = handler
         time = loop.time
-        cleanedAt = loop.time.nanoseconds
+        self.claimant = claimant
         let relay = Relay()
         connection = connect { relay.link?.handle($0) }
         relay.link = self
@@ -43,6 +46,8 @@ final class SQLLink {
     private final class Relay {
         weak var link: SQLLink?
     }
+
+    var canListen: Bool { connection.canListen }
 
     func open() { connection.open() }
 
@@ -66,21 +71,28 @@ final class SQLLink {
     /// Begins a transaction with what was taken, unless one is under way.
     func flush() {
         // A fast server ends a transaction at once.
-        while hasWork {
-            let batch = SQLBatch(Array(queue.prefix(Self.commandsPerBatch)))
-            queue.removeFirst(min(queue.count, Self.commandsPerBatch))
-            run(batch)
+        while case .idle = phase {
+            if let place = cleaning.begin(isIdle: queue.isEmpty, at: time.nanoseconds) {
+                phase = .cleaning
+                connection.run([.clean(after: place)])
+            } else if queue.isEmpty {
+                return
+            } else {
+                run(nextBatch())
+            }
         }
-        guard case .idle = phase else { return }
-        guard isWorthCleaning, time.nanoseconds >= cleanedAt + Self.cleaningInterval else { return }
-        isWorthCleaning = false
-        cleanedAt = time.nanoseconds
-        phase = .cleaning
-        connection.run([.clean(after: cleanedTo)])
     }
 
-    /// Whether this client has used the node since its last clean-up.
-    private var isWorthCleaning = false
+    private func nextBatch() -> SQLBatch {
+        var scripts = Array(queue.prefix(Self.commandsPerBatch))
+        queue.removeFirst(scripts.count)
+        for script in scripts { if let key = script.newKey { cleaning.count(key) } }
+        if scripts.contains(where: \.grants), case let now = time.nanoseconds, now >= nextRenewal {
+            nextRenewal = now + Self.renewalInterval
+            scripts.append(.renewal)
+        }
+        return SQLBatch(scripts)
+    }
 
     private func run(_ batch: SQLBatch) {
         var batch = batch
@@ -99,21 +111,26 @@ final class SQLLink {
         case (_, .closed):
             break
         case (.opened, _):
-            phase = .greeting
-            connection.run(SQLScript.facts.statements)
-        case (.committed(let results), .greeting):
-            greeted(results[0].row)
+            phase = .greeting(claimsLeft: Self.claims)
+            connection.run([.facts])
+        case (.committed(let results), .greeting(let claimsLeft)):
+            greeted(results.last.flatMap { SQLFacts($0.row) }, claimsLeft: claimsLeft)
         case (.rolledBack(let failure), .greeting):
             end(failure.reason, .turnedAway)
         case (.committed(let results), .busy(var batch)):
-            isWorthCleaning = true
             batch.succeeded(results)
             run(batch)
         case (.rolledBack(let failure), .busy(var batch)):
+            // The table may have moved, and only a new connection finds it.
+            if failure.scope == .server, let place = failure.statement,
+                batch.statements.dropFirst(place).first == .facts
+            {
+                return end(failure.reason, .turnedAway)
+            }
             batch.failed(failure)
             run(batch)
         case (.committed(let results), .cleaning):
-            cleanedTo = results.first?.row.first.flatMap { $0 } ?? ""
+            cleaning.end(at: results.first?.row.first.flatMap { $0 })
             phase = .idle
         case (.rolledBack, .cleaning):
             phase = .idle
@@ -127,13 +144,24 @@ final class SQLLink {
         }
     }
 
-    private func greeted(_ facts: [String?]) {
-        do throws(SQLServer.Unfit) {
-            let greeting = try SQLServer.greeting(facts)
+    private func greeted(_ facts: SQLFacts?, claimsLeft: Int) {
+        // A maker writes its claim whatever it finds, so it reads that claim back as a client does.
+        switch facts?.verdict(for: claimsLeft == Self.claims ? claimant : .client) {
+        case .greeting(.unfit(let reason)):
+            end(reason, .turnedAway)
+        case .greeting(let greeting):
             phase = .idle
             handler(.connected(greeting))
-        } catch {
-            end(error.reason, .turnedAway)
+        case .claim(let claim) where claimsLeft > 0:
+            phase = .greeting(claimsLeft: claimsLeft - 1)
+            // A new table has all its writes so far.
+            connection.run(
+                [.claim(claim, insteadOf: facts?.line ?? "")] + (claimant == .maker ? [.renew] : []) + [.facts])
+        case .claim:
+            end("another server writes its table too; name one server, the primary", .turnedAway)
+        case nil:
+            phase = .idle
+            handler(.connected(SQLScript.malformedFacts))
         }
     }
 

@@ -3,26 +3,31 @@ package import RedlockCore
 
 /// The links to nodes that are SQL servers.
 package final class SQLLinks: NodeLinks {
-    /// Subscriptions of one client at one node. Each takes a place in the server's table of locks, which is shared with all others.
+    /// Subscriptions of one client at one node. The server searches all of them for each message.
     static let subscriptions = 1_000
 
     private struct Node {
-        let server: SQLServer
-        let listenerServer: SQLServer
+        var server: SQLServer
+        var listenerServer: SQLServer
         var link: SQLLink?
         var listener: SQLLink?
         var subscriptions = 0
-        /// Asks the listener for releases, if the store tells nobody of them.
+        /// Asks the listener for releases, if it cannot subscribe to them.
         var poller: SQLPoller?
     }
 
     private let loop: EventLoop
     private let label: String
+    private let claimant: Claimant
     private var nodes: [Node]
 
     /// - Parameter addresses: Those of other stores are never used.
-    package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
+    package init(
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
+        claimant: Claimant = .client
+    ) {
         self.loop = loop
+        self.claimant = claimant
         label = identity.label
         nodes = addresses.map {
             Node(
@@ -33,14 +38,17 @@ package final class SQLLinks: NodeLinks {
 
     // MARK: Opening and closing
 
-    private static func link(
-        to server: SQLServer, _ loop: EventLoop, _ handler: @escaping (LinkEvent) -> Void
-    ) -> SQLLink {
-        SQLLink(loop: loop, by: { server.connection(loop, $0) }, handler: handler)
+    private func link(to server: SQLServer, _ handler: @escaping (LinkEvent) -> Void) -> SQLLink {
+        SQLLink(loop: loop, claimant: claimant, by: { server.connection(loop, $0) }, handler: handler)
+    }
+
+    package func use(_ credentials: Secret, at node: Int) {
+        nodes[node].server.address.use(credentials)
+        nodes[node].listenerServer.address.use(credentials)
     }
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        let link = Self.link(to: nodes[node].server, loop, handler)
+        let link = link(to: nodes[node].server, handler)
         nodes[node].link = link
         link.open()
     }
@@ -51,9 +59,9 @@ package final class SQLLinks: NodeLinks {
     }
 
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        let server = nodes[node].listenerServer
-        let poller = server.notifies ? nil : SQLPoller(handler: handler)
-        let listener = Self.link(to: server, loop, poller?.handle ?? { handler($0.ofListener) })
+        let canListen = nodes[node].link?.canListen ?? nodes[node].server.store.capabilities.hasChannels
+        let poller = canListen ? nil : SQLPoller(handler: handler)
+        let listener = link(to: nodes[node].listenerServer, poller?.handle ?? { handler($0.ofListener) })
         nodes[node].listener = listener
         nodes[node].poller = poller
         nodes[node].subscriptions = 0

@@ -1,7 +1,7 @@
 internal import NodeLinks
 internal import RedlockCore
 
-/// Notices releases on a server that tells nobody of them: it reads the keys that this client waits for again and again, and passes
+/// Notices releases without a subscription: it reads the keys that this client waits for again and again, and passes
 /// on what other stores would have sent.
 final class SQLPoller {
     /// The time from one read to the next, in nanoseconds.

@@ -8,9 +8,15 @@ struct SQLScript: Sendable {
     var statements: [SQLStatement] = []
     /// Makes the answer from the results, one for each statement.
     var answer: @Sendable ([SQLResult]) -> Answer
-    /// Whether the key was neither free nor held: another client was taking it, or deleting its row. A moment later it is known what
-    /// became of it.
-    var isUndecided: @Sendable ([SQLResult]) -> Bool = { _ in false }
+    /// Returns the script that has to follow if the results decide nothing; nil if they do. Another client may have been taking
+    /// the key, or deleting its row. A moment later it is known what became of it.
+    var sequel: @Sendable ([SQLResult]) -> SQLScript? = { _ in nil }
+    /// The key that it may add a row for; nil if it adds none.
+    var newKey: [UInt8]?
+    /// Whether it may set a key, or make one last longer.
+    var grants = false
+    /// Whether the link has added it for itself. Then nobody gets its answer.
+    var isOwn = false
 
     /// How long a key that another client is taking is said to be held, in milliseconds: the client that waits is to ask again soon.
     private static let undecidedTime: Int64 = 5
@@ -24,7 +30,10 @@ extension SQLScript {
             return
         }
         switch command.operation {
-        case .verb(let verb): self.init(verb, of: command, notifies: store.hasChannels, label)
+        case .verb(let verb):
+            self.init(verb, of: command, notifies: store.hasChannels, label)
+            newKey = command.setsKey ? command.key : nil
+            grants = command.setsKey || command.isExtension
         case .announce:
             self.init(command.key, [.announce(key: command.key, message: Channel.Message.released.payload)]) { _ in
                 .granted
@@ -39,11 +48,16 @@ extension SQLScript {
         let (key, token) = (command.key, command.token)
         let state = SQLStatement.state(key: key, token: token)
         switch verb {
+        case .take(let milliseconds, .plain):
+            // Most keys are free, and one statement takes them. Only a refusal needs to know more.
+            let take = SQLStatement.take(
+                key: key, token: token, milliseconds: milliseconds, label: label, isContended: false)
+            self.init(key, [take]) { $0[0].changed > 0 ? .granted : .refused() }
+            sequel = { $0[0].changed > 0 ? nil : SQLScript(taking: key, token, milliseconds, .plain, label, nil) }
         case .take(let milliseconds, let take):
-            self.init(taking: key, token, milliseconds, take, label)
-            guard notifies, take != .plain, command.notice != .nothing else { return }
-            let message = Channel.Message.taken(.milliseconds(milliseconds)).payload
-            statements.append(.announceTaken(key: key, token: token, message: message))
+            let isAnnounced = notifies && command.notice != .nothing
+            let message = isAnnounced ? Channel.Message.taken(.milliseconds(milliseconds)) : nil
+            self.init(taking: key, token, milliseconds, take, label, message)
         case .raise(let number):
             self.init(key, [.raise(key: key, token: token, number: number), state]) { results in
                 guard let state = KeyState(results[1]) else { return .missing }
@@ -55,7 +69,8 @@ extension SQLScript {
                 KeyState(results[1]).map { $0.isOurs ? .granted : .refused() } ?? .missing
             }
         case .repair(let milliseconds):
-            let take = SQLStatement.take(key: key, token: token, milliseconds: milliseconds, label: label)
+            let take = SQLStatement.take(
+                key: key, token: token, milliseconds: milliseconds, label: label, isContended: true)
             self.init(key, [take, .extend(key: key, token: token, milliseconds: milliseconds), state]) {
                 KeyState($0[2])?.isOurs == true ? .granted : .refused()
             }
@@ -73,11 +88,18 @@ extension SQLScript {
         }
     }
 
-    private init(taking key: [UInt8], _ token: Token, _ milliseconds: Int64, _ take: Verb.Take, _ label: String) {
-        var statements = [SQLStatement.take(key: key, token: token, milliseconds: milliseconds, label: label)]
+    private init(
+        taking key: [UInt8], _ token: Token, _ milliseconds: Int64, _ take: Verb.Take, _ label: String,
+        _ message: Channel.Message?
+    ) {
+        var statements: [SQLStatement] = [
+            .take(key: key, token: token, milliseconds: milliseconds, label: label, isContended: true)
+        ]
         if let number = take.number { statements.append(.raise(key: key, token: token, number: number)) }
         let last = statements.count
-        self.init(key, statements + [.state(key: key, token: token)]) { results in
+        statements.append(.state(key: key, token: token))
+        if let message { statements.append(.announceTaken(key: key, token: token, message: message.payload)) }
+        self.init(key, statements) { results in
             let state = KeyState(results[last])
             guard results[0].changed > 0 else {
                 return take == .plain ? .refused() : .refused(milliseconds: state?.milliseconds ?? Self.undecidedTime)
@@ -85,7 +107,10 @@ extension SQLScript {
             return take.number == nil || results[1].changed > 0
                 ? .granted : .tooLow(state?.number ?? Limits.fencingNumber)
         }
-        isUndecided = { $0[0].changed == 0 && KeyState($0[last]) == nil }
+        sequel = { results in
+            guard results[0].changed == 0, KeyState(results[last]) == nil else { return nil }
+            return SQLScript(taking: key, token, milliseconds, take, label, message)
+        }
     }
 
     private init(reading key: [UInt8], notifies: Bool) {
@@ -109,13 +134,19 @@ extension SQLScript {
     /// Reads only the holder of a key, and its remaining time.
     static func holder(of key: [UInt8]) -> SQLScript { SQLScript(key, [.holder(key: key)]) { .key(report($0[0])) } }
 
+    /// A look. Only a greeting writes a claim, so a table without one of this run ends the link.
     static let facts = SQLScript(statements: [.facts]) { results in
-        do throws(SQLServer.Unfit) {
-            return .identity(try SQLServer.greeting(results[0].row))
-        } catch {
-            return .failed(.other, error.reason)
+        switch SQLFacts(results[0].row)?.verdict(for: .client) {
+        case .greeting(let greeting): .identity(greeting)
+        case .claim: .identity(.unfit("its table is now that of another server or run"))
+        case nil: .identity(malformedFacts)
         }
     }
+
+    static let malformedFacts = Greeting.malformed("the server did not say since when it runs, or what it is")
+
+    /// Goes with a grant, so that the table shows until when it has the grants.
+    static let renewal = SQLScript(statements: [.renew], answer: { _ in .granted }, isOwn: true)
 
     /// A subscription to the channel of a key, or its end. ``LinkEvent/ofListener`` reads the answer.
     static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLScript {

@@ -3,10 +3,15 @@ internal import RedlockCore
 
 /// A SQL server that is a node, and what differs between stores.
 struct SQLServer {
-    /// The table's first line: its key is empty, so it is no resource. Its number is the floor of all fencing numbers.
+    /// The table's first line: its key is empty, so it is no resource. Its number is the floor of all fencing numbers, and its
+    /// holder is a ``Claim``.
     static let tableVersion = "redlock table version 1"
+    /// Without the key, two clients could each insert a row for one lock.
+    static let keyMissing = "the table redlock lacks its primary key; ALTER TABLE redlock ADD PRIMARY KEY (resource)"
+    static let locked =
+        "another session has locked the row or the table for too long; if it is a backup, leave the table redlock out of it"
 
-    let address: NodeAddress
+    var address: NodeAddress
     /// The name of its connections on the server.
     let name: String
     /// For connections of one kind: there is one at a time.
@@ -21,14 +26,11 @@ struct SQLServer {
         self.name = name ?? "redlock"
         resolver = Resolver(address.endpoint, loop: loop)
         #if MySQL
-        dialler = MySQLDialler(address, name: self.name, loop: loop)
+        dialler = MySQLDialler(name: self.name, loop: loop)
         #endif
     }
 
     var store: Store { address.store }
-
-    /// Whether it tells clients of a release.
-    var notifies: Bool { store.capabilities.hasChannels }
 
     func connection(_ loop: EventLoop, _ handler: @escaping (SQLEvent) -> Void) -> any SQLConnection {
         #if PostgreSQL
@@ -37,23 +39,8 @@ struct SQLServer {
         }
         #endif
         #if MySQL
-        if store == .mariaDB { return MySQLConnection(by: dialler, loop: loop, handler: handler) }
+        if store == .mariaDB { return MySQLConnection(to: address, by: dialler, loop: loop, handler: handler) }
         #endif
         preconditionFailure("the URL of a store that is not built in is refused")
-    }
-
-    /// The server has no table for locks, or one that this version cannot use.
-    struct Unfit: Error {
-        let reason: String
-    }
-
-    static func greeting(_ values: [String?]) throws(Unfit) -> Greeting {
-        guard case let version?? = values.first else {
-            throw Unfit(reason: "the table redlock lacks its first line; drop it, and make it by `redlock init`")
-        }
-        guard version == tableVersion else {
-            throw Unfit(reason: "the table redlock is of another version; this client needs '\(tableVersion)'")
-        }
-        return try SQLFacts.greeting(Array(values.dropFirst()))
     }
 }

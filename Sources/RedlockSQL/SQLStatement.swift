@@ -4,7 +4,9 @@ internal import RedlockCore
 /// when that expires by the server's clock, and its fencing number.
 enum SQLStatement: Hashable, Sendable {
     /// Gives the key this token, and the label of its holder, if it is free. Changes a row if so.
-    case take(key: [UInt8], token: Token, milliseconds: Int64, label: String)
+    ///
+    /// - Parameter isContended: If so, a refusal must lock no row. Otherwise contenders would wait for each other's commits.
+    case take(key: [UInt8], token: Token, milliseconds: Int64, label: String, isContended: Bool)
     /// Raises the expiry of the key to this time from now, and never lowers it, if it holds the token.
     case extend(key: [UInt8], token: Token, milliseconds: Int64)
     /// Sets the expiry of the key to this time from now, if it holds the token. Changes a row if so.
@@ -14,12 +16,12 @@ enum SQLStatement: Hashable, Sendable {
     /// Reads a key: whether it holds the token, for how many more milliseconds, and the highest fencing number. No row if the key
     /// is free.
     case state(key: [UInt8], token: Token)
-    /// Frees the key if it holds the token. Returns or changes a row if so, and returns how many clients are subscribed to the
-    /// key, if the server knows. They get the message, if there is one.
+    /// Frees the key if it holds the token. Returns or changes a row if so, and returns whether no client, one or more (2) are
+    /// subscribed to the key, if the server knows. They get the message, if there is one.
     case free(key: [UInt8], token: Token, Notice)
-    /// Sends a message to the clients that are subscribed to the key, if it holds the token. Returns their number.
+    /// Sends a message to the clients that are subscribed to the key, if it holds the token.
     case announceTaken(key: [UInt8], token: Token, message: [UInt8])
-    /// Sends a message to the clients that are subscribed to the key. Returns their number.
+    /// Sends a message to the clients that are subscribed to the key.
     case announce(key: [UInt8], message: [UInt8])
     /// Reads who holds a key, as ``StoredValue`` has it, and for how many more milliseconds. No row if the key is free.
     case holder(key: [UInt8])
@@ -29,9 +31,14 @@ enum SQLStatement: Hashable, Sendable {
     case subscribers(key: [UInt8])
     /// Reads the server's clock, in microseconds since 1970.
     case clock
-    /// Reads what the server says about itself, in the words of its store.
+    /// Reads the columns of ``SQLFacts``.
     case facts
-    /// Deletes a few keys that expired some time ago. Returns where to go on; null after the last key.
+    /// Replaces the holder of the table's first line, if that is still the earlier one.
+    case claim(Claim, insteadOf: String)
+    /// Sets the expiry of the table's first line to now, unless that was done within a second or is being done.
+    case renew
+    /// Deletes the keys of one page that expired some time ago. Returns where to go on; null after the last key. Both places are
+    /// keys, as hexadecimal digits.
     case clean(after: String)
     case subscribe(key: [UInt8])
     case unsubscribe(key: [UInt8])

@@ -24,8 +24,32 @@ package enum SQLTable {
         return store == .postgreSQL ? PostgreSQLStatements.table : nil
     }
 
-    /// Makes the table, unless it is there. Blocks for as long as the server takes, or ``patience`` to connect.
+    /// Makes the table unless it is there, and claims it for this server. Blocks for as long as the server takes, or ``patience``
+    /// to connect.
     package static func make(at address: NodeAddress) throws(Failure) -> Outcome {
+        let outcome = try create(at: address)
+        try claim(at: address, as: outcome == .made ? .maker : .administrator)
+        return outcome
+    }
+
+    /// Greets the server, which writes the claim. Throws if the server would give a client no locks.
+    package static func claim(at address: NodeAddress, as claimant: Claimant) throws(Failure) {
+        let link: BlockingLink
+        do throws(EventLoop.SystemError) {
+            link = try BlockingLink { SQLLinks(to: [address], loop: $0, claimant: claimant) }
+        } catch {
+            throw Failure(error.description)
+        }
+        defer { link.end() }
+        switch link.next(until: BootClock.nanoseconds + Int64(patience) * 1_000_000_000) {
+        case .connected(.server(let facts)) where facts.isReplica: throw Failure("it is a replica; name the primary")
+        case .connected: return
+        case .closed(let reason, _): throw Failure(reason)
+        default: throw Failure("it did not answer within \(patience) s")
+        }
+    }
+
+    private static func create(at address: NodeAddress) throws(Failure) -> Outcome {
         #if PostgreSQL
         if address.store == .postgreSQL { return try PostgreSQLTable.make(at: address) }
         #endif

@@ -39,7 +39,7 @@ struct EtcdTests {
         let (redlock, events) = try Redlock.observed([server.url])
         await events.nodesConnected(1)
         // As after the restore of a backup of another cluster.
-        let old = EtcdIdentity(name: "backup", since: 1_000_000_000, cluster: "7")
+        let old = EtcdIdentity(name: "backup", since: 1_000_000_000, cluster: EtcdCluster(id: "7"))
         try server.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.put(EtcdKeys.identity, old.value)]))
         await events.wait(for: .nodeQuarantined)
         #expect(await Self.refusal(of: redlock).contains("may not know all locks"))

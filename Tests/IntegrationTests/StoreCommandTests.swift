@@ -3,6 +3,7 @@ import HostSystem
 import LocalCluster
 import Redlock
 import NodeLinks
+import TestSupport
 import Testing
 
 #if PostgreSQL || MySQL
@@ -24,7 +25,7 @@ struct SQLCommandTests {
     @Test("redlock init creates the table once, and a client can lock then", arguments: SQLStore.allCases)
     func initialise(on store: SQLStore) async throws {
         let server = try await store.start()
-        try server.administrate("DROP TABLE redlock")
+        try server.administrate("DROP TABLE redlock" + store(postgreSQL: "", mariaDB: "; SET GLOBAL autocommit = 0"))
         let admin = server.url(user: "admin:secret")
 
         let dry = try await Self.redlock("init", "--dry-run", "--node", admin)
@@ -46,7 +47,7 @@ struct SQLCommandTests {
         #expect(run.status == .exited(0))
         #expect(run.text == "done")
 
-        try server.administrate("UPDATE redlock SET token = 'redlock table version 0'")
+        try server.administrate("BEGIN; UPDATE redlock SET token = 'redlock table version 0'; COMMIT")
         let other = try await Self.redlock("init", "--node", admin)
         #expect(other.status == .exited(69))
         #expect(other.text.contains("another version"), "\(other.text)")
@@ -74,10 +75,9 @@ struct SQLCommandTests {
 
         try server.administrate(
             store(
-                postgreSQL: "ALTER ROLE client SET synchronous_commit = off",
-                mariaDB: "SET GLOBAL innodb_flush_log_at_trx_commit = 2"))
-        let forgetful = try await examine()
-        #expect(forgetful.text.contains("it does not keep every commit"), "\(forgetful.text)")
+                postgreSQL: "ALTER SYSTEM SET fsync = off", mariaDB: "SET GLOBAL innodb_flush_log_at_trx_commit = 2"))
+        try server.administrate(store(postgreSQL: "SELECT pg_reload_conf()", mariaDB: "SELECT 1"))
+        try await eventually("it is reported") { try await examine().text.contains("it does not keep every commit") }
 
         server.kill()
         let gone = try await examine()

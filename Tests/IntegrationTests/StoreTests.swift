@@ -304,9 +304,7 @@ struct SQLFailureTests {
                 change: store(
                     postgreSQL: "ALTER ROLE client SET default_transaction_read_only = on",
                     mariaDB: "SET GLOBAL read_only = 1"),
-                words: store(
-                    postgreSQL: ["takes no locks", "read_only"], mariaDB: ["takes no locks", "read_only"],
-                    mySQL: ["replica"])),
+                words: ["takes no locks", "read_only"]),
             Case(
                 store: store, name: "table of another version",
                 change: "UPDATE redlock SET token = 'redlock table version 0' WHERE resource = ''",
@@ -317,6 +315,36 @@ struct SQLFailureTests {
                     + store(postgreSQL: "; GRANT ALL ON redlock TO client", mariaDB: ""),
                 words: ["another version"]),
         ]
+    }
+
+    @Test(
+        "A table that could not keep a lock is refused with the statement that mends it", arguments: SQLStore.allCases)
+    func tables(on store: SQLStore) async throws {
+        let server = try await store.start()
+        let drop = "ALTER TABLE redlock DROP " + store(postgreSQL: "CONSTRAINT redlock_pkey", mariaDB: "PRIMARY KEY")
+        let add = "ALTER TABLE redlock ADD PRIMARY KEY (resource)"
+        let others = store(
+            postgreSQL: [
+                ("ALTER TABLE redlock SET UNLOGGED", "ALTER TABLE redlock SET LOGGED"),
+                ("ALTER TABLE redlock ENABLE ROW LEVEL SECURITY", "ALTER TABLE redlock DISABLE ROW LEVEL SECURITY"),
+            ],
+            mariaDB: [
+                (
+                    "ALTER TABLE redlock MODIFY resource VARBINARY(900), ENGINE = MyISAM",
+                    "ALTER TABLE redlock ENGINE = InnoDB"
+                )
+            ])
+        let connected = try Redlock.patient([server.url])
+        #expect(await connected.answer() == "granted")
+        for (change, mend) in [(drop, add)] + others {
+            try server.administrate(change)
+            #expect(try await Redlock.firstAnswer(of: server.url).contains(mend))
+            if mend == add { #expect(await connected.answer().contains(add), "also between two looks") }
+            try server.administrate(mend)
+        }
+        await connected.shutdown()
+        try server.administrate("\(drop), ADD PRIMARY KEY (resource, token)")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(add))
     }
 
     /// Slow: each case breaks a server of its own.

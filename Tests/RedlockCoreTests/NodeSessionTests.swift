@@ -375,7 +375,9 @@ import Testing
 
     @Test("A command that waits too long for a connection times out")
     func waitTimedOut() {
-        play(nodes: 1, connected: false) { script in
+        play(nodes: 1) { script in
+            script.disconnect(0)
+            script.advance(by: Limits.firstReconnectDelay)
             let lock = script.acquire()
             script.advance(by: .milliseconds(100) - Nanoseconds(1))
             #expect(script.news() == [])

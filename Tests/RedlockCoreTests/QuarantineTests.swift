@@ -200,7 +200,7 @@ struct QuarantineTests {
                 facts("a", up: .seconds(5_000), .everyWrite, isReplica: true),
                 "it is a replica; writes go to its primary"
             ),
-            (Greeting.sentinel, "it is a Sentinel, not a server of data"),
+            (Greeting.unfit("it has no table"), "it has no table"),
         ])
     func unfit(greeting: Greeting, reason: String) {
         Self.play { script in

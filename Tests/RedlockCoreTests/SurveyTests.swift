@@ -69,13 +69,13 @@ import Testing
         }
     }
 
-    @Test("a question waits for the first connection, for the node timeout at most")
+    @Test("a question waits for the first connection, for the connect timeout at most")
     func firstConnection() throws {
         try play(connected: false) { script in
             let survey = script.survey(.look([key]))
             script.connected(0)
             script.serve(0)
-            script.advance(by: .milliseconds(100))
+            script.advance(by: .seconds(1))
             let found = try reports(script, survey)
             #expect(found == [KeyReport(subscribers: 0), nil, nil])
         }

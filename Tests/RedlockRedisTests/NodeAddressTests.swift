@@ -113,7 +113,7 @@ import Testing
             ("redis://h/65536", "the database '65536'", "0 to 65535"),
             ("redis://h/1/", "the database '1/'", "0 to 65535"),
             ("redis://h?db=1", "'redis://h?db=1'", "write the database as a path"),
-            ("redis://h#1", "'redis://h#1'", "options after ? or #"),
+            ("redis://h#1", "'redis://h#1'", "the only option here is"),
             ("unix://run/redis.sock", "'unix://run/redis.sock'", "absolute"),
             ("unix://", "'unix://'", "absolute"),
             ("unix:///s?x=1", "'unix:///s?x=…'", "?db=number"),
@@ -226,7 +226,7 @@ extension NodeAddressTests {
             ("rediss://h?ca=%zz", "two hexadecimal digits"), ("rediss://h?cert=c", "give both options cert and key"),
             ("rediss://h?key=k", "give both options cert and key"), ("rediss://h?CA=a", "unknown option 'CA'"),
             ("rediss://h?accept-any-certificate=yes", "the only value of accept-any-certificate is unsafe"),
-            ("redis://h?ca=a", "options after ? or # are not supported here"),
+            ("redis://h?ca=a", "the only option here is"),
         ])
     func wrongOptions(url: String, rule: String) throws {
         let error = try #require(throws: NodeAddress.ParseError.self) { try NodeAddress(url) }

@@ -130,7 +130,9 @@ struct NodeFactsReaderTests {
 
     @Test("a Sentinel is recognised by its mode alone", arguments: ["redis_mode", "server_mode"])
     func sentinel(field: String) {
-        #expect(Self.greeting(server: "\(field):sentinel\r\n", persistence: "", replication: "") == .sentinel)
+        #expect(
+            Self.greeting(server: "\(field):sentinel\r\n", persistence: "", replication: "")
+                == .unfit("it is a Sentinel, not a server of data"))
         #expect(Self.greeting(server: Self.server + "\(field):cluster\r\n") == Self.greeting())
     }
 

@@ -22,7 +22,7 @@ struct SQLBatchTests {
     private static func keys(_ batch: SQLBatch) -> [String] {
         batch.statements.compactMap {
             switch $0 {
-            case .take(let key, _, _, _), .free(let key, _, _): String(decoding: key, as: UTF8.self)
+            case .take(let key, _, _, _, _), .free(let key, _, _): String(decoding: key, as: UTF8.self)
             default: nil
             }
         }
@@ -35,16 +35,18 @@ struct SQLBatchTests {
             Self.script(.verb(.take(milliseconds: 9)), "a"),
         ])
         #expect(Self.keys(batch) == ["a", "b", "b"])
-        batch.succeeded([Self.none, Self.held(5), Self.changed, Self.none, SQLResult(row: ["0"], changed: 1)])
+        batch.succeeded([Self.none, Self.changed, SQLResult(row: ["0"], changed: 1)])
+        #expect(Self.keys(batch) == ["a"], "only a second transaction asks why a key was refused")
+        batch.succeeded([Self.none, Self.held(5)])
         #expect(batch.result == [.granted, .released(subscribers: 0), .refused()], "in the order of the commands")
     }
 
     @Test("If a statement fails, its command gets the error, and the others are carried out")
     func failure() {
         var batch = SQLBatch(["a", "b", "c"].map { Self.script(.verb(.take(milliseconds: 9)), $0) })
-        batch.failed(SQLFailure(scope: .statement, statement: 2, reason: "ERR no"))
+        batch.failed(SQLFailure(scope: .statement, statement: 1, reason: "ERR no"))
         #expect(Self.keys(batch) == ["a", "c"])
-        batch.succeeded([Self.changed, Self.none, Self.changed, Self.none])
+        batch.succeeded([Self.changed, Self.changed])
         #expect(batch.result == [.granted, .failed(.other, "ERR no"), .granted])
     }
 

@@ -11,6 +11,8 @@ struct SQLLinkTests {
         let handler: (SQLEvent) -> Void
         var transactions: [[SQLStatement]] = []
         var isClosed = false
+        let canListen = false
+        private var line = ""
 
         init(_ handler: @escaping (SQLEvent) -> Void) {
             self.handler = handler
@@ -20,9 +22,9 @@ struct SQLLinkTests {
 
         func run(_ statements: [SQLStatement]) {
             transactions.append(statements)
-            guard statements != SQLScript.facts.statements else {
-                let facts = [SQLServer.tableVersion, "run", "1000000", "0", "1", nil, "0"]
-                return handler(.committed([SQLResult(row: facts)]))
+            if case .claim(let claim, _) = statements[0] { line = claim.text }
+            guard statements.last != .facts else {
+                return handler(.committed([SQLResult(row: SQLFacts.row(line: line))]))
             }
             handler(.committed(statements.map { _ in SQLResult(changed: 1) }))
         }
@@ -40,6 +42,32 @@ struct SQLLinkTests {
         for _ in 0...SQLLink.commandsPerBatch { link.take(.holder(of: [1])) }
         link.flush()
         #expect(answers == SQLLink.commandsPerBatch + 1)
+    }
+
+    @Test("A grant renews the table's first line in the same transaction, once a second")
+    func renewal() async throws {
+        let (time, token) = (ManualTime(), Token(number: 1))
+        var made: FastConnection?
+        var answers: [Answer] = []
+        let link = SQLLink(
+            loop: try EventLoop(time: .manual(time)),
+            by: {
+                made = FastConnection($0)
+                return made!
+            }, handler: { if case .answers(let more) = $0 { answers += more } })
+        link.open()
+        func renews(_ verb: Verb) -> Bool {
+            made?.transactions = []
+            link.take(SQLScript(Command(.verb(verb), key: [1], token: token), of: .mariaDB))
+            link.flush()
+            return made?.transactions[0].contains(.renew) == true
+        }
+        #expect(!renews(.release()))
+        #expect(renews(.take(milliseconds: 9)))
+        #expect(!renews(.extend(milliseconds: 9)))
+        await time.advance(by: SQLLink.renewalInterval)
+        #expect(renews(.extend(milliseconds: 9)))
+        #expect(answers.count == 4, "the renewal has no answer")
     }
 
     @Test("Releases that are left are sent when the link closes, also to a server that ends the transaction at once")
@@ -60,7 +88,7 @@ struct SQLLinkTests {
         let release = Command(.verb(.release()), key: [1], token: Token(number: 1))
         link.take(SQLScript(release, of: .postgreSQL))
         link.close(discardUnsent: false)
-        #expect(connection.transactions.count == 2)
+        #expect(connection.transactions.count == 3, "the facts, the claim and the release")
         #expect(connection.isClosed)
         #expect(replies == 0, "a link that is closed has no events")
     }

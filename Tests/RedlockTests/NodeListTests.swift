@@ -14,6 +14,10 @@ struct NodeListTests {
             ("a,\u{301}b", ["a", "\u{301}b"]),
             // An old list and a new one.
             ("a,b|a,c", ["a", "b", "|", "a", "c"]), ("a\n|\nb\n", ["a", "|", "b"]), ("|a", ["|", "a"]),
+            // Members of one etcd cluster.
+            ("etcd://a, b:1,c?ca=x,d", ["etcd://a,b:1,c?ca=x", "d"]),
+            ("etcd://a,etcd://b\nc", ["etcd://a", "etcd://b", "c"]),
+            ("etcd://a|b", ["etcd://a", "|", "b"]),
             ("", []), (" ", []), ("\n", []), (" \t\r\n ", []),
         ])
     func entries(_ list: String, _ entries: [String]) throws {

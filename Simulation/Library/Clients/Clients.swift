@@ -76,6 +76,9 @@ struct Clients {
         let lists = options.lists(of: client, at: time, mutant?.rollout)
         if lists.count > 1 { parameters.lists = lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) } }
         parameters.nodeTimeout = Nanoseconds(options.nodeTimeout(of: client))
+        parameters.unpipelined = NodeSet(first: view).filter {
+            !options.store(ofNode: nodes[$0]).capabilities.isPipelined
+        }
         parameters.connectTimeout = Nanoseconds(options.connectTimeout)
         parameters.silenceTimeout = Nanoseconds(options.asSeen(by: client).silenceTimeout)
         parameters.driftPartsPerMillion = options.drift(of: client)

@@ -12,13 +12,15 @@ extension Cluster {
 
     private func facts(of node: Int, at time: Int64) -> NodeFacts {
         let run = runID(of: node)
-        return NodeFacts(
+        var facts = NodeFacts(
             runID: run, uptime: nodes[node].uptime(at: time),
             durability: nodes[node].keepsEveryWrite(at: time) ? .everyWrite : .no,
             isReplica: nodes[node].stored.isReplica,
             lineage: nodes[node].wasPromoted
                 ? NodeFacts.Lineage(present: run + " promoted", beforePromotion: run)
                 : NodeFacts.Lineage(present: run))
+        if nodes[node].store != .redis { facts.provenance = nodes[node].provenance(at: time) }
+        return facts
     }
 
     mutating func greeting(of node: Int, at time: Int64) -> Greeting {

@@ -58,6 +58,7 @@ extension Cluster {
         loseKeys(node, isSeen: true, &timeline) { $0.restore(asOf: $1 - lag) }
         nodes[node].incarnation += 1
         nodes[node].began(at: timeline.now, longAgo: true)
+        nodes[node].past.takenOverAt = timeline.now
         nodes[node].wasPromoted = false
         if nodes[node].stored.isReplica { timeline.record(.nodeIsReplica(node, false)) }
         nodes[node].stored.isReplica = false
@@ -80,9 +81,18 @@ extension Cluster {
     /// it; but it does not know their connections, so these end.
     mutating func restoreMachine(_ node: Int, age: Int64, _ network: inout Network, _ timeline: inout Timeline) {
         guard nodes[node].power == .up else { return }
+        guard nodes[node].store == .redis else { return restoreDisk(node, age: age, &network, &timeline) }
         loseKeys(node, &timeline) { $0.restore(asOf: max($1 - age, $0.beganAt)) }
         network.closeAll(of: node, &timeline)
         timeline.trace(.node, node: node, "restored from a snapshot")
+    }
+
+    /// Restarts a database on an old copy of its disk. The server says that it keeps every write.
+    private mutating func restoreDisk(_ node: Int, age: Int64, _ network: inout Network, _ timeline: inout Timeline) {
+        stop(node, .down, &network, &timeline)
+        timeline.record(.nodeForgot(node, asOf: timeline.now))
+        loseKeys(node, isSeen: true, &timeline) { $0.restore(asOf: $1 - age) }
+        restart(node, after: .nodeKill, &network, &timeline)
     }
 
     /// Changes the persistence. A log that is switched on contains all keys once it is written.

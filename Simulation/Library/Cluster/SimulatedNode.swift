@@ -11,6 +11,14 @@ package struct SimulatedNode: Sendable {
         case dark
     }
 
+    /// All times are true times.
+    struct Past: Sendable {
+        /// When a client last set or extended a key.
+        var writtenAt = -SimulatedNode.longAgo
+        var writtenAtStart = -SimulatedNode.longAgo
+        var takenOverAt: Int64?
+    }
+
     package var clock: Clock
     var store = NodeStore.redis
     /// Until when a transaction changes the row of each resource, on a SQL server.
@@ -34,6 +42,8 @@ package struct SimulatedNode: Sendable {
     var logEndedAt = -Clock.never
     /// Whether the process was promoted from replica to primary since it was started.
     var wasPromoted = false
+    /// What clients have written into its data about the data's past. Redis has no such record.
+    var past = Past()
     /// How many faults make it refuse INFO now.
     var silences = 0
     /// When each key was last removed: deleted, or expired.
@@ -65,12 +75,13 @@ package struct SimulatedNode: Sendable {
         rowsLockedUntil = Array(repeating: 0, count: resources)
     }
 
-    private static let longAgo = WorldOptions.milliseconds(10 * 86_400_000)
+    fileprivate static let longAgo = WorldOptions.milliseconds(10 * 86_400_000)
 
     /// Starts the process at this time. A replica that takes over has been running for long.
     mutating func began(at time: Int64, longAgo isOld: Bool = false) {
         startReading = clock.reading(at: time) - (isOld ? Self.longAgo : 0)
         beganAt = time
+        past.writtenAtStart = past.writtenAt
     }
 
     /// The uptime as Redis reports it: the difference of two readings of its wall clock, each in whole seconds.
@@ -116,6 +127,7 @@ extension SimulatedNode {
     ) -> (answer: Answer, effect: StoredKeys.Effect) {
         let reading = clock.reading(at: time)
         let origin = StoredKeys.Origin(attempt: attempt, connection: connection, setAt: time)
+        if command.setsKey || command.isExtension { past.writtenAt = time }
         return change(at: time) { stored in
             command.mode == .several
                 ? stored.execute(
@@ -146,6 +158,7 @@ extension SimulatedNode {
 extension SimulatedNode {
     /// Restores the keys of an earlier time. Later deletions are undone too.
     mutating func restore(asOf moment: Int64) {
+        past.writtenAt = min(past.writtenAt, moment)
         while let last = journal.last, last.time > moment {
             stored.undo(last.change)
             journal.removeLast()

@@ -90,6 +90,17 @@ extension Mutant {
                 .promotionBelieved, "a promoted replica votes at once", killedBy: [.quorumMargin, .overlap],
                 hunt: { $0.promoteReplicas() }),
             without(
+                .rollbackIgnored, "a database votes although its data lacks writes that the client saw",
+                killedBy: [.quorumMargin, .overlap], hunt: { $0.setDatabasesBack(.nodeRestore) }),
+            without(
+                .takeoverIgnored, "a new client believes the uptime of a database that was a replica",
+                killedBy: [.quorumMargin, .overlap],
+                hunt: { $0.setDatabasesBack(.nodeFailover, restartingClients: true) }),
+            without(
+                .oldDataTrusted, "a new client trusts a database that was restored from an old copy",
+                killedBy: [.quorumMargin, .overlap],
+                hunt: { $0.setDatabasesBack(.nodeRestore, restartingClients: true, trusting: true) }),
+            without(
                 .unknownVotes, "a node that denies INFO votes at once",
                 killedBy: [.quorumMargin, .overlap], hunt: { $0.killSilentNodes() }),
             without(

@@ -27,6 +27,30 @@ extension Scenario {
                 $0.acquire(1, at: 600, wait: 5_000)
             },
             Scenario(
+                "database-restored",
+                "a database of a bare majority restarts on an old copy of its disk; a new client trusts durable nodes",
+                grants: 1, marks: [.quarantined], simulatedOnly: "live runs keep no copies of disks"
+            ) {
+                $0.restoreDatabase(age: 5_000)
+            },
+            Scenario(
+                "database-restored-young", "the same with a copy that is younger than the longest ttl",
+                .inconclusive(doubleGrant, .uptime), grants: 2, simulatedOnly: "live runs keep no copies of disks"
+            ) {
+                $0.restoreDatabase(age: 1_000)
+            },
+            Scenario(
+                "database-promoted",
+                "a lagging replica that says nothing of its past takes the place of a database; the other client is new",
+                grants: 1, marks: [.quarantined], simulatedOnly: "live runs have replicas of Redis only"
+            ) {
+                $0.options.stores = [.postgresql]
+                $0.holdBareMajority()
+                $0.fault(.nodeFailover, at: 1_100, nodes: [0], amount: 1_000)
+                $0.fault(.clientCrash, at: 1_200, clients: [1], for: 100)
+                $0.acquire(1, at: 1_500)
+            },
+            Scenario(
                 "etcd-overtime", "etcd keeps the keys of a client that died longer than their ttl; then they are free",
                 grants: 2, marks: [.clientCrashedHolding]
             ) {
@@ -38,5 +62,16 @@ extension Scenario {
                 $0.acquire(1, at: 600, wait: 12_000)
             },
         ]
+    }
+}
+
+extension Schedule {
+    fileprivate mutating func restoreDatabase(age: Int64) {
+        options.stores = [.postgresql]
+        options.trustsDurableNodes = true
+        holdBareMajority()
+        fault(.nodeRestore, at: 1_100, nodes: [0], amount: age)
+        fault(.clientCrash, at: 1_200, clients: [1], for: 100)
+        acquire(1, at: 1_500)
     }
 }

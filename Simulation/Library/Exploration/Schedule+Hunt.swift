@@ -275,6 +275,34 @@ extension Schedule {
         endAt = max(endAt, lastFaultEnd + options.livenessBound)
     }
 
+    /// Gives a majority of databases the data of two ttls ago, by this fault.
+    ///
+    /// - Parameter restartingClients: Whether one client is a new process after each fault.
+    mutating func setDatabasesBack(_ kind: Fault.Kind, restartingClients: Bool = false, trusting: Bool = false) {
+        var random = Randomness(seed: seed, .test)
+        trustNothing()
+        options.trustsDurableNodes = trusting
+        options.stores = [.postgresql]
+        options.nodeTimeout += 4 * WorldOptions.transactionTime
+        options.keepStores()
+        options.ttl = max(options.ttl, WorldOptions.milliseconds(4_000))
+        options.selfExtending = 0
+        options.hold = options.ttl * 3
+        options.clients = max(options.clients, 2)
+        faults = []
+        var time = options.ttl * 2
+        healAt = options.ttl * 8
+        while time < healAt {
+            let start = Self.microseconds(time)
+            faults.append(Fault(kind, at: start, nodes: Array(0..<options.quorum)).with(amount: options.ttl * 2))
+            if restartingClients {
+                faults.append(Fault(.clientCrash, at: start, clients: [0], for: WorldOptions.milliseconds(100)))
+            }
+            time += options.ttl * 3 + random.below(options.ttl)
+        }
+        endAt = max(endAt, lastFaultEnd + options.livenessBound)
+    }
+
     /// Kills nodes that persist nothing and refuse INFO.
     mutating func killSilentNodes() {
         killNodesWithoutMemory()

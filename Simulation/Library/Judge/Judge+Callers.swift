@@ -125,7 +125,9 @@ extension Judge {
             clients[client].faults.isQuiet(since: trueTime(of: deadline, client))
         else { return }
         let late = clientTime(client) - deadline
-        let bound = Nanoseconds(options.nodeTimeout * 8 + WorldOptions.milliseconds(10))
+        // The first attempt of a process waits for its connections.
+        let connecting = max(clients[client].beganAt + options.connectTimeout - trueTime(of: deadline, client), 0)
+        let bound = Nanoseconds(connecting + options.nodeTimeout * 8 + WorldOptions.milliseconds(10))
         guard late > bound else { return }
         violate(
             .answers,

@@ -81,7 +81,7 @@ struct NodeBook: Sendable {
             guard !isLook else { return }
             forget(at: now, rules)
         case .malformed: forget(at: now, rules)
-        case .sentinel: break
+        case .unfit: break
         }
     }
 
@@ -123,10 +123,14 @@ struct NodeBook: Sendable {
         let wasPromoted = !facts.isReplica && facts.lineage?.beforePromotion != nil
         guard let known else { return refusedAsUnknown || wasPromoted }
         if known.isReplica { return !facts.isReplica }
+        if let before = known.provenance, let data = facts.provenance {
+            let position = known.runID == facts.runID ? data.position : data.positionAtStart
+            if data.name != before.name || position < before.position { return true }
+        }
         guard known.runID != facts.runID else {
             return wasPromoted && known.lineage != nil && known.lineage != facts.lineage
         }
-        return wasPromoted || trueTime - age(facts, rules).count < aliveAt
+        return wasPromoted || trueTime - age(facts.uptime, rules).count < aliveAt
     }
 
     /// Until when a primary with this report is barred; nil if it votes.
@@ -134,15 +138,18 @@ struct NodeBook: Sendable {
         _ facts: NodeFacts, at now: Instant, isReplacement: Bool, _ rules: Rules
     ) -> Instant? {
         if isReplacement { return now + rules.quarantine }
+        let isTrusted = rules.trustsDurableNodes && facts.provenance?.gap ?? .zero <= rules.quarantine
         guard let known else {
-            if isDurable(facts), rules.trustsDurableNodes { return nil }
+            let takeover = facts.provenance?.sinceTakeover.map { now - age($0, rules) + rules.quarantine }
+            if isDurable(facts), isTrusted { return takeover }
             // (b)
-            return now - age(facts, rules) + rules.quarantine
+            let start = now - age(facts.uptime, rules) + rules.quarantine
+            return max(start, takeover ?? start)
         }
         // (a)
         if known.runID == facts.runID { return nil }
         if isDurable(facts) {
-            if isDurable(known), rules.trustsDurableNodes { return nil }
+            if isDurable(known), isTrusted { return nil }
             // (c)
             if let record, isSeenThrough(at: now) { return record.since + rules.quarantine }
         }
@@ -150,8 +157,8 @@ struct NodeBook: Sendable {
     }
 
     /// The least age of the server: its uptime minus one second and the drift.
-    private func age(_ facts: NodeFacts, _ rules: Rules) -> Nanoseconds {
-        let told = max(min(facts.uptime, Self.longestUptime) - .seconds(1), .zero)
+    private func age(_ uptime: Nanoseconds, _ rules: Rules) -> Nanoseconds {
+        let told = max(min(uptime, Self.longestUptime) - .seconds(1), .zero)
         return max(told - rules.drift(of: told), .zero)
     }
 }

@@ -94,6 +94,8 @@ struct ClientScene: Sendable {
     var isShuttingDown = false
     /// The number of its processes so far.
     var life = 0
+    /// When the latest one began, on the judge's clock.
+    var beganAt: Int64 = 0
     /// The lists of nodes of its process: one, or the old and the new one.
     var lists: [NodeSet] { didSet { view = Self.view(lists) } }
     /// The nodes of these lists, each once.
@@ -414,6 +416,7 @@ extension Judge {
             clients[client].isDown = false
             clients[client].isShuttingDown = false
             clients[client].life += 1
+            clients[client].beganAt = now
             clients[client].clock = clock
             clients[client].wall = wall
             clients[client].gain = 0

@@ -44,6 +44,8 @@ package final class MySQLServer: LocalSQLServer {
         let server = try MySQLServer(product, keepsKeys: keepsKeys, settings)
         try server.takeData(of: try template(of: product))
         try server.launch()
+        // A server that takes no writes is to become a replica.
+        if !settings.contains("--read-only") { try server.claimTable() }
         return server
     }
 
@@ -85,6 +87,9 @@ package final class MySQLServer: LocalSQLServer {
         try server.administrate("GRANT ALL ON locks.* TO admin@'%'; GRANT REPLICATION SLAVE ON *.* TO admin@'%'")
         _ = try SQLTable.make(at: try NodeAddress(server.url(user: "admin:secret")))
         try server.administrate("GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO client@'%'")
+        if product == .mySQL {
+            try server.administrate("GRANT SELECT ON performance_schema.replication_applier_status TO client@'%'")
+        }
         server.process.end(by: SIGTERM)
         // Each server makes its own name.
         _ = unsafe unlink("\(server.data)/auto.cnf")
@@ -96,7 +101,7 @@ package final class MySQLServer: LocalSQLServer {
             [
                 product.daemon, "--no-defaults", "--datadir=\(data)", "--socket=\(socket)", "--port=\(port)",
                 "--bind-address=127.0.0.1", "--pid-file=\(process.folder)/pid", "--innodb-buffer-pool-size=8M",
-                "--max-connections=200", "--server-id=\(port)",
+                "--max-connections=200", "--server-id=\(port)", "--tmpdir=\(process.folder)",
             ]
                 + product(
                     mariaDB: ["--innodb-log-file-size=4M"],

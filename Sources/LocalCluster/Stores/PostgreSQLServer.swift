@@ -18,13 +18,14 @@ package final class PostgreSQLServer: LocalSQLServer {
         let server = try PostgreSQLServer(keepsKeys: keepsKeys, settings)
         try server.takeData(of: try template.get())
         try server.launch()
+        try server.claimTable()
         return server
     }
 
     private init(keepsKeys: Bool, _ settings: [String] = []) throws {
         process = try ServerProcess()
         self.keepsKeys = keepsKeys
-        self.settings = settings + (keepsKeys ? [] : ["-c", "synchronous_commit=off"])
+        self.settings = settings + (keepsKeys ? [] : ["-c", "fsync=off"])
     }
 
     package func url(user: String, database: String) -> String {
@@ -66,8 +67,11 @@ package final class PostgreSQLServer: LocalSQLServer {
     }
 
     /// Starts a server that replicates this one. Blocks.
-    package func startedStandby() throws -> PostgreSQLServer {
-        let server = try PostgreSQLServer(keepsKeys: true)
+    ///
+    /// - Parameter isStreaming: If false, it waits for an archive that stays empty.
+    package func startedStandby(isStreaming: Bool = true) throws -> PostgreSQLServer {
+        let archive = ["-c", "primary_conninfo=", "-c", "restore_command=false"]
+        let server = try PostgreSQLServer(keepsKeys: true, isStreaming ? [] : archive)
         try ServerProcess.run([
             Self.program("pg_basebackup"), "-h", process.folder, "-p", String(port), "-U", "admin", "-D",
             server.data, "--write-recovery-conf", "--checkpoint=fast",

@@ -9,12 +9,18 @@ package struct Capabilities: Hashable, Sendable {
     package var hasChannels = false
     /// Whether its keys end by a wall clock, which can be set.
     package var hasWallClock = true
+    /// Whether a link that closes can still send its releases, although earlier commands are unanswered.
+    package var isPipelined = true
+    /// How many round trips one command may take. The node timeout is for each of them.
+    package var roundTrips: Int64 = 1
 
     package static let redis = Capabilities(store: "Redis", hasAllModes: true, hasChannels: true)
-    package static let postgreSQL = Capabilities(store: "PostgreSQL", hasChannels: true)
-    package static let mariaDB = Capabilities(store: "MariaDB or MySQL")
-    /// etcd counts whole seconds, and looks for leases that are over twice a second.
-    package static let etcd = Capabilities(store: "etcd", shortestTTL: .seconds(5), hasWallClock: false)
+    /// A command to a SQL server waits for the transaction under way, and its own may have to be repeated.
+    package static let postgreSQL = Capabilities(store: "PostgreSQL", hasChannels: true, roundTrips: 3)
+    package static let mariaDB = Capabilities(store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3)
+    /// etcd counts whole seconds, and looks for leases that are over twice a second. A transaction may need a lease first.
+    package static let etcd = Capabilities(
+        store: "etcd", shortestTTL: .seconds(5), hasWallClock: false, isPipelined: false, roundTrips: 4)
 
     /// Why the store can never grant such a lock; nil if it can.
     package func objection(to mode: Mode, ttl: Nanoseconds = .forever) -> String? {
@@ -48,5 +54,13 @@ extension [Capabilities] {
         let able = NodeSet(first: count).filter { objections[$0] == nil }
         guard able.count < count, !Quorum(nodes: count, lists: lists).isMet(by: able) else { return nil }
         return objections.lazy.compactMap { $0 }.first
+    }
+}
+
+extension Parameters {
+    /// Adapts the parameters to the store of each node.
+    package mutating func adapt(to stores: [Capabilities]) {
+        unpipelined = NodeSet(first: stores.count).filter { !stores[$0].isPipelined }
+        nodeTimeout = nodeTimeout * (stores.map(\.roundTrips).max() ?? 1)
     }
 }

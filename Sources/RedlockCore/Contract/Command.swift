@@ -74,9 +74,9 @@ package struct Command: Hashable, Sendable {
 extension Command {
     /// The key under which a node keeps a resource's number: `{r}:fencing` for the resource `r`.
     ///
-    /// The braces are a hash tag. A server in cluster mode runs a script only if its keys are in one slot, and the slot
+    /// The braces are a hash tag. A server in cluster mode runs a script only if its keys are in one hash slot, which
     /// depends on the text between the first `{` and the next `}`. A key that contains `}` gets no braces: either it
-    /// has a hash tag of its own, as `a{b}c`, and the suffix alone keeps the slot; or no tag can stand for it.
+    /// has a hash tag of its own, as `a{b}c`, and the suffix alone keeps the hash slot; or no tag can stand for it.
     package static func numberKey(of key: [UInt8]) -> [UInt8] {
         let suffix = [UInt8](numberSuffix.utf8)
         let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))

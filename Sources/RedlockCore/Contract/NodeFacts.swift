@@ -18,6 +18,12 @@ package struct NodeFacts: Hashable, Sendable {
     package var isReplica: Bool
     /// The names of the server's data set, now and before its last promotion; nil if it does not report them.
     package var lineage: Lineage?
+    /// Nil for a store whose data has no record of its past.
+    package var provenance: Provenance?
+    /// Names the cluster, if the server shares its keys with other members. All members together have one vote.
+    package var cluster: String?
+    /// For `redlock doctor`. Nothing is decided by them.
+    package var remarks: [Remark] = []
 
     package init(
         runID: String, uptime: Nanoseconds, durability: Durability, isReplica: Bool = false, lineage: Lineage? = nil
@@ -44,6 +50,25 @@ package struct NodeFacts: Hashable, Sendable {
         }
     }
 
+    /// Something that an operator should know about a server, as text.
+    package struct Remark: Hashable, Sendable {
+        package var seen: String
+        package var risk: String
+        package var change: String
+        /// Whether the server grants no locks because of it.
+        package var costsVote: Bool
+
+        package init(seen: String, risk: String, change: String, costsVote: Bool = false) {
+            self.seen = seen
+            self.risk = risk
+            self.change = change
+            self.costsVote = costsVote
+        }
+    }
+
+    /// Nodes with the same name have one vote between them.
+    package var voterName: String { cluster ?? runID }
+
     /// Whether the server was a replica at some time since its start.
     var wasPromoted: Bool { !isReplica && lineage?.beforePromotion != nil }
 
@@ -60,8 +85,8 @@ package struct NodeFacts: Hashable, Sendable {
 /// The result of asking a server for its ``NodeFacts``.
 package enum Greeting: Hashable, Sendable {
     case server(NodeFacts)
-    /// The server watches other servers, and stores no keys.
-    case sentinel
+    /// The server gives no locks, and why.
+    case unfit(String)
     /// The server may not be asked (an ACL, a proxy), and why.
     case unknown(String)
     /// The server's answer makes no sense, and what it is.
@@ -77,7 +102,7 @@ extension Greeting {
     var unfitness: String? {
         switch self {
         case .server(let facts) where facts.isReplica: Self.replica
-        case .sentinel: "it is a Sentinel, not a server of data"
+        case .unfit(let reason): reason
         case .server, .unknown, .malformed: nil
         }
     }

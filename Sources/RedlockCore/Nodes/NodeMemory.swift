@@ -22,7 +22,7 @@ struct NodeMemory: Sendable {
     private struct DurableRecord: Sendable {
         /// Grants before this instant are not covered.
         var since: Instant
-        /// The last sign of it.
+        /// When this was last confirmed.
         var seenAt: Instant
 
         mutating func extend(to sign: Instant) { seenAt = max(seenAt, sign) }
@@ -56,7 +56,7 @@ struct NodeMemory: Sendable {
 
     enum News: Hashable, Sendable {
         case quarantined(Quarantine)
-        /// A fact that should be known about the server is not. Reported once.
+        /// A fact about the server is unknown. Reported once.
         case unverified(String)
 
         func report(on node: Int) -> Report {
@@ -74,6 +74,7 @@ struct NodeMemory: Sendable {
         switch greeting {
         case .server(let facts):
             if case .unknown(let reason) = facts.durability { reportUnverified(reason, &news, moment.policy) }
+            bar(restOfTakeover(facts, at: moment), at: moment.now, &news)
             bar(judge(facts, at: moment), at: moment.now, &news)
             take(facts, from: dialledAt, at: moment)
         case .unknown(let reason):
@@ -83,7 +84,7 @@ struct NodeMemory: Sendable {
         case .malformed(let reason):
             forgetServer()
             bar(quarantine(.malformed(reason), at: moment), at: moment.now, &news)
-        case .sentinel:
+        case .unfit:
             break
         }
         return news
@@ -181,13 +182,27 @@ extension NodeMemory {
         return known.runID == facts.runID ? facts.wasPromoted(since: known) : facts.wasPromoted
     }
 
-    /// Whether this is another server, and not a restart of the known one: it was promoted, or it says that it was
-    /// running while the known one still answered. In the second case its clock may also have been set. Its disk does
-    /// not have what the known server had.
+    /// Whether this is another server, and not a restart of the known one: it was promoted, its data lacks what this
+    /// client saw, or it says that it was running while the known one still answered. In the last case its clock may also
+    /// have been set. Its disk does not have what the known server had.
     private func isReplacement(_ facts: NodeFacts, at moment: borrowing Moment) -> Bool {
         if isPromoted(facts), moment.rules.distrustsPromotion { return true }
-        guard let known = server, known.runID != facts.runID else { return false }
-        return latestStart(facts.uptime, at: moment) < aliveAt
+        guard let known = server else { return false }
+        if let now = facts.provenance, let before = known.provenance, moment.rules.comparesProvenance,
+            !now.continues(before, isSameRun: known.runID == facts.runID)
+        {
+            return true
+        }
+        return known.runID != facts.runID && latestStart(facts.uptime, at: moment) < aliveAt
+    }
+
+    /// The quarantine of a new server that has the data of another one, whatever its uptime and its durability are.
+    private func restOfTakeover(_ facts: NodeFacts, at moment: borrowing Moment) -> Quarantine? {
+        guard server == nil, moment.rules.distrustsTakeover, let age = facts.provenance?.sinceTakeover else {
+            return nil
+        }
+        let since = latestStart(age, at: moment)
+        return Quarantine(.replaced, since: since, until: since + moment.parameters.quarantine)
     }
 
     /// The quarantine that a server needs when it answers at this address now; nil if it may vote.
@@ -195,7 +210,7 @@ extension NodeMemory {
         let started = latestStart(facts.uptime, at: moment)
         if isReplacement(facts, at: moment) { return quarantine(.replaced, started: started, at: moment) }
         if server?.runID == facts.runID { return nil }
-        if facts.isDurable, server?.isDurable != false, moment.policy.believesDurability { return nil }
+        if facts.isDurable, server?.isDurable != false, moment.policy.believesDurability(of: facts) { return nil }
         // Only grants before the record began can be lost.
         let seen = facts.isDurable && isWatchedThroughout(at: moment) ? record?.since : nil
         let end = moment.rules.quarantineEnd(

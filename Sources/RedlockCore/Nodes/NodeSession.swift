@@ -77,6 +77,8 @@ struct NodeSession: Sendable {
     private(set) var dialledAt = Instant(nanoseconds: 0)
     private var connectedAt = Instant(nanoseconds: 0)
     private var failures = 0
+    /// Whether no connection has ended yet, and no dial has failed.
+    private var isFirstDial = true
     /// The first error in answer to the greeting that is under way.
     private var complaint: String?
     /// The outage that was reported last; nil while there is a connection, and before the first one.
@@ -85,9 +87,11 @@ struct NodeSession: Sendable {
     /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
     /// has answered what timed out.
     var isStalled: Bool { timedOut > 0 }
-    /// A release or an announcement was sent, and has neither been answered nor timed out.
-    var awaitsReleases: Bool {
-        (timedOut..<unanswered.count).contains {
+    /// A release or an announcement was sent, and has not been answered.
+    ///
+    /// - Parameter includingLate: Whether those count that have timed out. They end with the silence timeout.
+    func awaitsReleases(includingLate: Bool) -> Bool {
+        ((includingLate ? 0 : timedOut)..<unanswered.count).contains {
             let command = unanswered[$0].command
             return command.isRelease || command.operation == .announce
         }
@@ -146,6 +150,9 @@ extension NodeSession {
         } else if let failure = objection(to: entry.order, at: entry.sentAt) {
             return .failed(failure)
         } else if case .connecting = phase {
+            var entry = entry
+            // A process that has just started has had no time to connect. The connect timeout limits this wait.
+            if isFirstDial { entry.deadline = .distantFuture }
             queued.append(entry)
             return .queued
         }
@@ -241,13 +248,14 @@ extension NodeSession {
         var arrival = Arrival()
         arrival.news = memory.met(greeting, dialledAt: dialledAt, at: moment)
         scheduleLook(after: greeting, at: moment)
-        // Deadlines must not fall along the queue, and queued commands keep theirs.
-        let deadline = queued.first?.deadline
+        // Deadlines must not fall along the queue. Queued commands keep theirs, if they have one.
+        let latest = moment.now + moment.parameters.nodeTimeout
+        let deadline = min(queued.first?.deadline ?? latest, latest)
         if moment.parameters.watchesClocks { arrival.send.append(beginSample(at: moment, deadline: deadline)) }
         while var release = owed.popFirst() {
             release.command = release.command.delayed(by: moment.now - release.sentAt)
             release.sentAt = moment.now
-            release.deadline = deadline ?? moment.now + moment.parameters.nodeTimeout
+            release.deadline = deadline
             unanswered.append(release)
             arrival.send.append(release.command)
         }
@@ -261,6 +269,7 @@ extension NodeSession {
                 continue
             }
             entry.sentAt = moment.now
+            entry.deadline = min(entry.deadline, latest)
             unanswered.append(entry)
             arrival.send.append(entry.command)
         }
@@ -297,8 +306,19 @@ extension NodeSession {
         phase = .backingOff(
             until: moment.now + Limits.reconnectDelay(after: failures, random: moment.random()), reason: reason)
         failures += 1
+        isFirstDial = false
         defer { reportedOutage = kind.reported }
         return (undecided, droppedReleases, isNews: kind.reported != reportedOutage)
+    }
+
+    /// The unanswered releases that the node may refuse because it lacks their script, with the source of the script.
+    var releasesInFull: [Command] {
+        (0..<unanswered.count).compactMap {
+            var command = unanswered[$0].command
+            guard command.isRelease, command.spelling == .digest else { return nil }
+            command.spelling = .source
+            return command
+        }
     }
 
     mutating func close() {

@@ -80,7 +80,11 @@ extension Nodes {
 
     /// All nodes but second names of a server.
     var distinct: NodeSet { all.filter { sessions[$0].twin == nil } }
-    var awaitsReleases: Bool { sessions.contains { $0.awaitsReleases } }
+
+    /// Whether a shutdown has to wait. A release that has timed out is on its way, unless its link still holds it back.
+    func awaitsReleases(_ policy: Policy) -> Bool {
+        all.contains { sessions[$0].awaitsReleases(includingLate: policy.parameters.unpipelined.contains($0)) }
+    }
 
     /// Bars a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
     /// no key that was set before is certain, and the last of them ends after the longest ttl.
@@ -303,6 +307,8 @@ extension Nodes {
 
     /// Closes a node for good. Its unanswered commands fail.
     mutating func close(_ node: Int, _ batch: inout Batch) {
+        // Nobody will be there to send them again.
+        for release in sessions[node].releasesInFull { batch.directives.append(.send(release, to: node)) }
         disconnect(node, "shut down", .unreachable, discardUnsent: false, &batch)
         sessions[node].close()
     }

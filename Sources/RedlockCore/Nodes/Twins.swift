@@ -11,7 +11,7 @@ extension [NodeSession] {
     /// Records which server a node is, after the greeting and before the node is asked anything.
     mutating func identify(_ node: Int, _ greeting: Greeting, _ batch: inout Batch) {
         guard case .server(let facts) = greeting else { return }
-        self[node].names.met(facts.runID, at: batch.now, remembering: batch.moment.parameters.longestTTL)
+        self[node].names.met(facts.voterName, at: batch.now, remembering: batch.moment.parameters.longestTTL)
         appoint(node, &batch)
         updateTwins(at: batch.now)
     }
@@ -52,13 +52,13 @@ extension [NodeSession] {
     }
 }
 
-/// The servers that answered at one node's address, now and recently, by their run IDs.
+/// The servers that answered at one node's address, now and recently, by ``NodeFacts/voterName``.
 ///
 /// Two nodes that share a server are two names of it, and get one vote between them. A server counts as recent for the
 /// longest ttl. Until then a key that it granted under this name may exist, and may be a vote in some tally.
 struct ServerNames: Sendable {
     private struct Server: Sendable {
-        var runID: String
+        var name: String
         /// The distant future while it is connected.
         var until: Instant
     }
@@ -67,11 +67,11 @@ struct ServerNames: Sendable {
     private var servers: [Server] = []
 
     /// Notes that a server was greeted.
-    mutating func met(_ runID: String, at now: Instant, remembering length: Nanoseconds) {
+    mutating func met(_ name: String, at now: Instant, remembering length: Nanoseconds) {
         left(at: now, remembering: length)
-        servers.removeAll { $0.until <= now || $0.runID == runID }
+        servers.removeAll { $0.until <= now || $0.name == name }
         if servers.count == Limits.recentServers { servers.removeFirst() }
-        servers.append(Server(runID: runID, until: .distantFuture))
+        servers.append(Server(name: name, until: .distantFuture))
     }
 
     /// Notes that the connection to the present server has ended.
@@ -84,7 +84,7 @@ struct ServerNames: Sendable {
     func shared(with other: ServerNames, at now: Instant) -> Instant? {
         var end: Instant?
         for server in servers {
-            guard let match = other.servers.first(where: { $0.runID == server.runID }) else { continue }
+            guard let match = other.servers.first(where: { $0.name == server.name }) else { continue }
             let until = min(server.until, match.until)
             if until > now { end = max(end ?? until, until) }
         }

@@ -135,6 +135,15 @@ struct TestNodes: Sendable, RandomAccessCollection {
 
     // MARK: Clients
 
+    /// For connections without TLS; empty for nodes in memory.
+    var urls: [String] {
+        switch kind {
+        case .redis(let cluster): cluster.urls
+        case .memory: []
+        case .servers(let urls): urls
+        }
+    }
+
     func redlock(_ configuration: Redlock.Configuration) throws -> Redlock {
         switch kind {
         case .redis(let cluster):

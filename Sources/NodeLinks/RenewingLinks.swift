@@ -1,0 +1,127 @@
+internal import PrintableText
+package import RedlockCore
+
+/// Links whose credentials change. It fetches them for each new connection, and regularly for connections that stay.
+package final class RenewingLinks: NodeLinks {
+    package enum Source: Sendable {
+        case file(String)
+        /// Returns nil for the credentials of the URL.
+        case closure(@Sendable () async throws -> Secret?)
+    }
+
+    /// The time between two fetches for one node, and the longest time for one fetch.
+    package static let interval = Nanoseconds.seconds(60)
+
+    private struct Node {
+        let source: Source?
+        /// Counts the fetches, so that the result of one that took too long is dropped.
+        var fetches = 0
+        var running: Task<Void, Never>?
+        /// When to fetch again, in nanoseconds of the loop's time source; nil before the first dial.
+        var due: Int64?
+        /// Whether the last fetch was for a dial that has had no outcome. If a fetch and a dial together take longer than the
+        /// connect timeout, the next dial needs no fetch.
+        var isUntried = false
+        /// The handler of the dial that waits for credentials.
+        var waiting: ((LinkEvent) -> Void)?
+    }
+
+    private let links: any NodeLinks
+    private let loop: EventLoop
+    private let interval: Nanoseconds
+    private var nodes: [Node]
+
+    /// - Parameter sources: For each node; nil if its credentials never change.
+    package init(_ links: any NodeLinks, sources: [Source?], loop: EventLoop, interval: Nanoseconds = interval) {
+        self.links = links
+        self.loop = loop
+        self.interval = interval
+        nodes = sources.map { Node(source: $0) }
+    }
+
+    package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+        guard nodes[node].source != nil else { return links.connect(node, handler) }
+        nodes[node].waiting = handler
+        if nodes[node].isUntried { return dial(node) }
+        guard nodes[node].running == nil else { return handler(.complained("its credentials have not come yet")) }
+        fetch(node)
+    }
+
+    package func disconnect(_ node: Int, discardUnsent: Bool) {
+        if nodes[node].waiting.take() == nil { links.disconnect(node, discardUnsent: discardUnsent) }
+    }
+
+    package var deadline: Int64? { (nodes.compactMap(\.due) + [links.deadline].compactMap { $0 }).min() }
+
+    package func timer() {
+        for node in nodes.indices where nodes[node].due ?? .max <= loop.time.nanoseconds { fetch(node) }
+        links.timer()
+    }
+
+    package func close() {
+        for node in nodes { node.running?.cancel() }
+        nodes = nodes.map { _ in Node(source: nil) }
+        links.close()
+    }
+
+    package func use(_ credentials: Secret, at node: Int) { links.use(credentials, at: node) }
+    package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { links.listen(node, handler) }
+    package func stopListening(_ node: Int) { links.stopListening(node) }
+    package func send(_ command: Command, to nodes: NodeSet) { links.send(command, to: nodes) }
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
+        links.subscribe(isWanted, to: key, at: node)
+    }
+    package func flush() { links.flush() }
+}
+
+// MARK: - Fetching
+
+extension RenewingLinks {
+    private typealias Outcome = Result<Secret?, any Error>
+
+    private func fetch(_ node: Int) {
+        nodes[node].running.take()?.cancel()
+        nodes[node].fetches += 1
+        nodes[node].due = loop.time.nanoseconds + interval.count
+        let (number, isForDial) = (nodes[node].fetches, nodes[node].waiting != nil)
+        switch nodes[node].source {
+        case .file(let path):
+            finish(Outcome { try Secret(file: path) }, of: node, number, isForDial: false)
+        case .closure(let closure):
+            let passage = Passage(links: self)
+            nodes[node].running = Task.detached { [loop] in
+                let outcome: Outcome
+                do { outcome = .success(try await closure()) } catch { outcome = .failure(error) }
+                loop.perform { passage.links.finish(outcome, of: node, number, isForDial: isForDial) }
+            }
+        case nil: break
+        }
+    }
+
+    /// An open connection outlives a fetch that fails.
+    private func finish(_ outcome: Outcome, of node: Int, _ number: Int, isForDial: Bool) {
+        guard nodes[node].fetches == number else { return }
+        nodes[node].running = nil
+        switch outcome {
+        case .success(let credentials):
+            if let credentials { links.use(credentials, at: node) }
+            nodes[node].isUntried = isForDial
+            dial(node)
+        case .failure(let error):
+            nodes[node].waiting.take()?(.closed(reason: "no credentials: \("\(error)".excerpt())", kind: .turnedAway))
+        }
+    }
+
+    private func dial(_ node: Int) {
+        guard let handler = nodes[node].waiting.take() else { return }
+        links.connect(node) { [self] event in
+            nodes[node].isUntried = false
+            handler(event)
+        }
+    }
+
+    /// Passes the links through the task, which does not touch them, back to a turn of the loop.
+    private struct Passage: @unchecked Sendable {
+        let links: RenewingLinks
+    }
+}

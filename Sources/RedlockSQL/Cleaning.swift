@@ -1,0 +1,34 @@
+/// When a client deletes the rows of locks that have ended, and where in the table.
+///
+/// Each client reads rows twice as fast as it may add them, so the clean-up keeps up with any rate of locks.
+struct Cleaning {
+    /// Rows that one clean-up reads.
+    static let pageRows = 500
+    /// The time between two clean-ups of a client that takes few keys, in nanoseconds.
+    static let interval: Int64 = 1_000_000_000
+
+    /// The key after which the next page begins, as hexadecimal digits; nil before the first take.
+    private var place: String?
+    private var takes = 0
+    private var due = Int64.min
+
+    /// Counts a command that may add a row.
+    mutating func count(_ key: [UInt8]) {
+        takes += 1
+        // A short process cleans one page only. The rows of its predecessors are near its own key, or before it.
+        if place == nil { place = key.prefix(Int.random(in: 0...key.count)).hexadecimal }
+    }
+
+    /// Returns the place of a clean-up that is to begin now; nil if none is due.
+    ///
+    /// - Parameter isIdle: Whether no command waits.
+    mutating func begin(isIdle: Bool, at now: Int64) -> String? {
+        guard takes >= Self.pageRows / 2 || takes > 0 && isIdle && now >= due else { return nil }
+        takes = max(takes - Self.pageRows / 2, 0)
+        due = now + Self.interval
+        return place
+    }
+
+    /// - Parameter last: The last key of the page; nil if the page was empty.
+    mutating func end(at last: String?) { place = last ?? "" }
+}

@@ -1,0 +1,67 @@
+internal import RedlockCore
+
+/// A statement as it is sent: prepared or as text, with its parameters.
+enum PostgreSQLCall {
+    enum Parameter {
+        case text(String)
+        case bytes([UInt8])
+    }
+
+    case prepared(PostgreSQLStatements, [Parameter])
+    case text(String, [Parameter] = [])
+}
+
+extension SQLStatement {
+    /// The calls for this statement. The result of the last one is that of the statement.
+    func postgreSQLCalls(_ subscriptions: inout PostgreSQLSubscriptions) -> [PostgreSQLCall] {
+        func own(_ statement: PostgreSQLStatements, _ key: [UInt8], _ token: Token, _ number: Int64) -> [PostgreSQLCall]
+        {
+            [.prepared(statement, [.bytes(key), .text(token.description), .text(String(number))])]
+        }
+        func notifying(
+            _ statement: PostgreSQLStatements, _ key: [UInt8], _ token: String, channel: String?, _ message: [UInt8]
+        ) -> [PostgreSQLCall] {
+            let message = String(decoding: message, as: UTF8.self)
+            let parameters: [PostgreSQLCall.Parameter] = [
+                .bytes(key), .text(token), .text(channel ?? ""), .text(message),
+                .text(String(PostgreSQLChannel(key).number)),
+            ]
+            return [.prepared(statement, parameters)]
+        }
+        switch self {
+        case .take(let key, let token, let milliseconds, let label, _):
+            let parameters: [PostgreSQLCall.Parameter] = [
+                .bytes(key), .text(token.description), .text(String(milliseconds)), .text(label),
+            ]
+            return [.prepared(.take, parameters)]
+        case .extend(let key, let token, let milliseconds): return own(.extend, key, token, milliseconds)
+        case .shorten(let key, let token, let milliseconds): return own(.shorten, key, token, milliseconds)
+        case .raise(let key, let token, let number): return own(.raise, key, token, number)
+        case .state(let key, let token):
+            return [.prepared(.state, [.bytes(key), .text(token.description)])]
+        case .free(let key, let token, let notice):
+            let name = PostgreSQLChannel(key).name
+            let token = token.description
+            return switch notice {
+            case .nothing: notifying(.free, key, token, channel: nil, [])
+            case .count: notifying(.free, key, token, channel: name, [])
+            case .message(let message): notifying(.free, key, token, channel: name, message)
+            }
+        case .announceTaken(let key, let token, let message):
+            return notifying(.announceTaken, key, token.description, channel: PostgreSQLChannel(key).name, message)
+        case .announce(let key, let message):
+            return notifying(.announce, key, "", channel: PostgreSQLChannel(key).name, message)
+        case .holder(let key): return [.prepared(.holder, [.bytes(key)])]
+        case .number(let key): return [.prepared(.number, [.bytes(key)])]
+        case .subscribers(let key):
+            return [.prepared(.subscribers, [.text(String(PostgreSQLChannel(key).number))])]
+        case .clock: return [.prepared(.clock, [])]
+        case .facts: return [.prepared(.facts, [])]
+        case .clean(let place): return [.prepared(.clean, [.text(place)])]
+        case .claim(let claim, let earlier): return [.prepared(.claim, [.text(claim.text), .text(earlier)])]
+        case .renew: return [.prepared(.renew, [])]
+        case .subscribe(let key): return subscriptions.add(key)
+        case .unsubscribe(let key): return subscriptions.remove(key)
+        }
+    }
+}

@@ -1,0 +1,78 @@
+/// The channel on which clients hear what becomes of a key, and the advisory locks that show who listens to it.
+///
+/// NOTIFY makes all commits of a server wait for each other, so it is used only if somebody listens. A subscriber has two shared
+/// advisory locks: one on the number of the channel, and one on a seat beside it. Others find out by trying to get these locks.
+/// That is cheap, whereas `pg_locks` copies every lock of the server.
+package struct PostgreSQLChannel {
+    /// A connection has the seat that follows from its process ID. Two subscribers with one seat count as one, so they do not
+    /// give way to each other.
+    static let seats = 31
+    /// The number that a subscriber locks in place of all channels beyond ``PostgreSQLSubscriptions/counted``.
+    static let anyChannel = Int64(bitPattern: "redlock: any channel".utf8.digest)
+
+    package let number: Int64
+
+    /// A name has 63 bytes at most, so it is made from a hash. If two keys share a channel, a client asks for its lock too early,
+    /// and no more.
+    package init(_ key: [UInt8]) {
+        // Similar keys have similar hashes. The lowest bits are left to the seats.
+        number = Int64(bitPattern: key.digest << 5)
+    }
+
+    var name: String { "redlock:" + String(UInt64(bitPattern: number), radix: 16) }
+
+    /// Sends the message `$4` to the channel `$3` with the number `$5`, unless it is empty or nobody listens. Its value is 0, 1,
+    /// or 2 for more subscribers than one.
+    static let notification = """
+        CASE WHEN NOT \(isFree("$5::bigint")) THEN \(send) + greatest(1, (SELECT count(*) FROM
+        (SELECT FROM generate_series(1, \(seats)) seat WHERE NOT \(isFree("$5 | seat")) LIMIT 2) taken))
+        WHEN NOT \(isFree("(\(anyChannel))::bigint")) THEN \(send) ELSE 0 END
+        """
+
+    /// Counts the subscribers of the channel with the number `$1`, for people.
+    static let subscribers = """
+        SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock' AND objsubid = 1
+        AND classid = ($1::bigint >> 32 & 4294967295) AND objid = ($1 & 4294967295)
+        """
+
+    /// Its value is 0.
+    private static let send = "CASE WHEN $4::text = '' THEN 0 ELSE length(pg_notify($3::text, $4)::text) END"
+
+    private static func isFree(_ number: String) -> String {
+        "CASE WHEN pg_try_advisory_lock(\(number)) THEN pg_advisory_unlock(\(number)) ELSE false END"
+    }
+}
+
+/// The subscriptions of one connection.
+struct PostgreSQLSubscriptions {
+    /// Subscriptions with advisory locks of their own. A connection then has at most 49 locks, and the server has room for 64 for
+    /// each (`max_locks_per_transaction`). More would take the room of other programs.
+    static let counted = 24
+
+    /// By the names of their channels.
+    private(set) var keys: [String: [UInt8]] = [:]
+    private var countedKeys: Set<[UInt8]> = []
+
+    mutating func add(_ key: [UInt8]) -> [PostgreSQLCall] {
+        let channel = PostgreSQLChannel(key)
+        keys[channel.name] = key
+        if countedKeys.count < Self.counted { countedKeys.insert(key) }
+        return [.text("LISTEN \"\(channel.name)\""), locks("lock", channel, isCounted: countedKeys.contains(key))]
+    }
+
+    mutating func remove(_ key: [UInt8]) -> [PostgreSQLCall] {
+        let channel = PostgreSQLChannel(key)
+        let unlisten = PostgreSQLCall.text("UNLISTEN \"\(channel.name)\"")
+        // A subscription that was refused has no lock.
+        guard keys.removeValue(forKey: channel.name) != nil else { return [unlisten] }
+        return [unlisten, locks("unlock", channel, isCounted: countedKeys.remove(key) != nil)]
+    }
+
+    /// The server counts how often a connection has locked a number, in one entry of its table.
+    private func locks(_ verb: String, _ channel: PostgreSQLChannel, isCounted: Bool) -> PostgreSQLCall {
+        let own =
+            isCounted ? ["$1::bigint", "$1 | (1 + pg_backend_pid() % \(PostgreSQLChannel.seats))"] : ["$1::bigint"]
+        let calls = own.map { "pg_advisory_\(verb)_shared(\($0))" }.joined(separator: ", ")
+        return .text("SELECT \(calls)", [.text(String(isCounted ? channel.number : PostgreSQLChannel.anyChannel))])
+    }
+}

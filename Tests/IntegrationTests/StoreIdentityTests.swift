@@ -1,0 +1,257 @@
+#if PostgreSQL || MySQL || Etcd
+import HostSystem
+import JSONText
+import LocalCluster
+import Redlock
+import TestSupport
+import Testing
+
+/// The vote of a server that has the data of another one, or older data.
+private let replaced = "it may not know all locks"
+
+/// What administrators do to databases, and that none of it makes two holders. All clients trust durable nodes.
+@Suite("A database that is not what it was", .timeLimit(.minutes(4)))
+struct StoreIdentityTests {
+    /// Slow: each store starts three times.
+    @Test("A client bars a server that has started on an older copy of its disk", arguments: OtherStore.all)
+    func restoredDisk(on store: OtherStore) async throws {
+        let server = try await store.start()
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        server.kill()
+        try server.backUp()
+        try await server.start()
+        // The first line of a table is renewed if it is a second old.
+        try await Task.sleep(for: .seconds(1))
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "a restart alone bars nobody")
+        let (redlock, events) = try Redlock.observed([server.url])
+        await events.nodesConnected(1)
+        server.kill()
+        try server.restore()
+        try await server.start()
+        await events.wait(for: .nodeQuarantined)
+        #expect(await redlock.answer().contains(replaced))
+        await redlock.shutdown()
+    }
+
+    @Test("An administrator can make every client bar a server", arguments: OtherStore.all)
+    func byHand(on store: OtherStore) async throws {
+        let server = try await store.start()
+        let (redlock, events) = try Redlock.observed([server.url])
+        #expect(await redlock.answer() == "granted")
+        #if PostgreSQL || MySQL
+        try (server as? any SQLTestServer)?.administrate("UPDATE redlock SET holder = '' WHERE resource = ''")
+        #endif
+        #if Etcd
+        // The key redlock/identity and the value restored, in base64.
+        let put = JSON.record(["key": "cmVkbG9jay9pZGVudGl0eQ==", "value": "cmVzdG9yZWQ="])
+        try (server as? EtcdServer)?.ask("/v3/kv/put", put)
+        #endif
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+        try await eventually("the connected client looks") { await redlock.answer().contains(replaced) }
+        #expect(events.events.contains { $0.kind == .nodeQuarantined })
+        await redlock.shutdown()
+    }
+}
+
+#if PostgreSQL || MySQL
+@Suite("A SQL server that is not what it was", .timeLimit(.minutes(4)))
+struct SQLIdentityTests {
+    @Test(
+        "A new client does not trust a restart if the data is older than the longest ttl", arguments: SQLStore.allCases)
+    func oldData(on store: SQLStore) async throws {
+        let server = try await store.start()
+        try server.administrate(
+            "UPDATE redlock SET expires = \(type(of: server).now) - INTERVAL '10' MINUTE WHERE resource = ''")
+        try await server.restart()
+        #expect(try await Redlock.firstAnswer(of: server.url, longestTTL: .seconds(500)).contains("was started"))
+        #expect(try await Redlock.firstAnswer(of: server.url, longestTTL: .seconds(900)) == "granted")
+    }
+
+    #if MySQL
+    /// Slow: each case has two servers.
+    @Test(
+        "A replica that takes writes gives no locks, and is barred after its promotion",
+        arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
+    func writableReplica(of product: MySQLServer.Product) async throws {
+        let primary = try await MySQLServer.start(product, settings: ["--log-bin"])
+        let replica = try await primary.standby()
+        try replica.administrate("SET GLOBAL read_only = 0")
+        #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
+        if product == .mySQL {
+            try replica.administrate("REVOKE SELECT ON performance_schema.replication_applier_status FROM client@'%'")
+            #expect(try await Redlock.firstAnswer(of: replica.url).contains("does not show whether it is a replica"))
+        }
+        primary.kill()
+        try replica.promote()
+        if product == .mySQL { _ = try await Programs.run([Programs.redlock, "init", "--node", replica.url]) }
+        #expect(try await Redlock.firstAnswer(of: replica.url).contains(replaced))
+        try await eventually("new clients stop barring it") {
+            try await Redlock.firstAnswer(of: replica.url, longestTTL: .seconds(1)) == "granted"
+        }
+    }
+    #endif
+}
+#endif
+
+#if PostgreSQL
+@Suite("Roles, schemas and copies of PostgreSQL", .timeLimit(.minutes(4)))
+struct PostgreSQLIdentityTests {
+    private static let ttl = Duration.seconds(60)
+
+    @Test("A standby that never had a connection to its primary is barred after its promotion")
+    func archive() async throws {
+        let primary = try await PostgreSQLServer.start()
+        let standby = try await onOwnThread { try primary.startedStandby(isStreaming: false) }
+        try standby.promote()
+        #expect(try await Redlock.firstAnswer(of: standby.url).contains(replaced))
+    }
+
+    @Test("A table that a subscription writes gives no locks")
+    func subscriber() async throws {
+        let primary = try await PostgreSQLServer.start(settings: ["-c", "wal_level=logical"])
+        let copy = try await PostgreSQLServer.start()
+        try primary.administrate("CREATE PUBLICATION everything FOR ALL TABLES")
+        try copy.administrate(
+            "CREATE SUBSCRIPTION feed CONNECTION '\(primary.url(user: "admin:secret"))' PUBLICATION everything WITH (copy_data = false)"
+        )
+        #expect(try await Redlock.firstAnswer(of: copy.url).contains("it is a replica"))
+    }
+
+    @Test("A table that is restored from a dump is barred, also by a client that is connected")
+    func dump() async throws {
+        let server = try await PostgreSQLServer.start()
+        let redlock = try Redlock.patient([server.url])
+        #expect(await redlock.answer() == "granted")
+        try server.administrate(
+            """
+            CREATE SCHEMA restored; CREATE TABLE restored.redlock (LIKE redlock INCLUDING ALL);
+            INSERT INTO restored.redlock TABLE redlock; DROP TABLE redlock;
+            GRANT USAGE ON SCHEMA restored TO client; GRANT ALL ON restored.redlock TO client
+            """)
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+        try await eventually("the client finds the new table") { await redlock.answer().contains(replaced) }
+        await redlock.shutdown()
+    }
+
+    @Test("Users with schemas of their own lock in one table")
+    func schemas() async throws {
+        let server = try await PostgreSQLServer.start()
+        let other = server.url(user: "poor:secret")
+        try server.administrate("CREATE SCHEMA poor AUTHORIZATION poor; GRANT ALL ON redlock TO poor")
+        let made = try await Programs.run([Programs.redlock, "init", "--node", other])
+        #expect(made.lines.joined().contains("there already"), "\(made.lines)")
+        try server.administrate(
+            """
+            SET ROLE poor; CREATE TABLE poor.redlock (LIKE public.redlock INCLUDING ALL);
+            INSERT INTO poor.redlock TABLE public.redlock
+            """)
+        server.occupy("resource", for: Self.ttl)
+        #expect(try await Redlock.firstAnswer(of: other).hasPrefix("heldByAnother"))
+        let doctor = try await Programs.run([Programs.redlock, "doctor", "--timeout", "20s", "--node", other])
+        #expect(doctor.lines.joined().contains("more tables named redlock"), "\(doctor.lines)")
+    }
+
+    @Test("A lock survives a crash although the role of its holder does not wait for the disk")
+    func asynchronousRole() async throws {
+        let server = try await PostgreSQLServer.start(settings: [
+            "-c", "wal_writer_delay=10s", "-c", "bgwriter_delay=10s",
+        ])
+        try server.administrate("ALTER ROLE client SET synchronous_commit = off")
+        let redlock = try Redlock.patient([server.url])
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        try await server.restart()
+        #expect(server.value(of: "resource") != nil)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("A reset of the statistics changes nothing")
+    func statistics() async throws {
+        let server = try await PostgreSQLServer.start()
+        func identity() async throws -> String? {
+            let doctor = try await Programs.run([
+                Programs.redlock, "doctor", "--json", "--timeout", "20s", "--node", server.url,
+            ])
+            return doctor.lines.joined().split(separator: ",").first { $0.contains("run_id") }.map { String($0) }
+        }
+        let before = try #require(try await identity())
+        try server.administrate("SELECT pg_stat_reset_shared('bgwriter')")
+        #expect(try await identity() == before)
+    }
+}
+#endif
+
+#if Etcd
+@Suite("An etcd cluster that is not what it was", .timeLimit(.minutes(4)))
+struct EtcdIdentityTests {
+    @Test("A new client bars a cluster that was forced from one of its members")
+    func forced() async throws {
+        let members = try await onOwnThread { try EtcdServer.startedMembers(3) }
+        #expect(try await Redlock.firstAnswer(of: members[0].url) == "granted")
+        for member in members { member.kill() }
+        members[0].process.wrap(in: ["env", "ETCD_FORCE_NEW_CLUSTER=true"])
+        try await members[0].start()
+        #expect(try await Redlock.firstAnswer(of: members[0].url).contains(replaced))
+    }
+
+    @Test("A new client bars a cluster that was restored from a snapshot with the same ID")
+    func snapshot() async throws {
+        let server = try await EtcdServer.start()
+        for _ in 1...3 { #expect(try await Redlock.firstAnswer(of: server.url) == "granted") }
+        let (folder, peer) = (server.process.folder, "http://127.0.0.1:1")
+        try ServerProcess.run(["etcdctl", "--endpoints", server.name, "snapshot", "save", "\(folder)/snapshot"])
+        server.kill()
+        try ServerProcess.run([
+            "etcdctl", "snapshot", "restore", "\(folder)/snapshot", "--data-dir=\(folder)/backup", "--name=one",
+            "--initial-cluster=one=\(peer)", "--initial-advertise-peer-urls=\(peer)",
+        ])
+        try server.restore()
+        try await server.start()
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+    }
+
+    @Test("Two members in two URLs have one vote, and two clusters in one URL have none")
+    func members() async throws {
+        let members = try await onOwnThread { try EtcdServer.startedMembers(2) }
+        let (redlock, events) = try Redlock.observed(members.map(\.url))
+        await events.nodesConnected(2)
+        #expect(await redlock.health.voting == 1)
+        await redlock.shutdown()
+        let other = try await EtcdServer.start()
+        let (mixed, news) = try Redlock.observed(["\(members[0].url),\(other.name)"])
+        await news.wait { $0.reason.contains("different clusters") }
+        await mixed.shutdown()
+    }
+
+    /// Slow: the members elect leaders.
+    @Test("A lock outlives each member of its cluster that hangs")
+    func hungMember() async throws {
+        let members = try await onOwnThread { try EtcdServer.startedMembers(3) }
+        let url = "etcd://" + members.map(\.name).joined(separator: ",")
+        let (redlock, events) = try Redlock.observed([url]) { $0.nodeTimeout = .milliseconds(250) }
+        let lease = try await redlock.acquire("held", ttl: .seconds(600), waitingUpTo: .seconds(60))
+        for member in members {
+            member.pause()
+            try await eventually("it is extended") { (try? await lease.extend()) != nil }
+            try await eventually("a new client gets a lock") {
+                members.first { $0 !== member }?.delete("resource")
+                return try await Redlock.firstAnswer(of: url) == "granted"
+            }
+            member.resume()
+        }
+        #expect(!events.events.contains { $0.reason.contains("silence timeout") }, "it left within the node timeout")
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("redlock doctor reports a database that is full")
+    func full() async throws {
+        let server = try await EtcdServer.start()
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        server.refuse(.outOfMemory)
+        let doctor = try await Programs.run([Programs.redlock, "doctor", "--timeout", "20s", "--node", server.url])
+        #expect(doctor.status == .exited(69) && doctor.lines.joined().contains("NOSPACE"), "\(doctor.lines)")
+    }
+}
+#endif
+#endif

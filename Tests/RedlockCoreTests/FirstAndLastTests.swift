@@ -1,0 +1,78 @@
+import Testing
+
+@testable import RedlockCore
+
+/// The beginning and the end of a process that lives for one lock.
+struct FirstAndLastTests {
+    @Test(
+        "The first attempt waits for the first connection, and the node timeout begins then", arguments: [false, true])
+    func firstConnection(answers: Bool) {
+        play(nodes: 1, connected: false) { script in
+            let lock = script.acquire()
+            script.advance(by: .milliseconds(900))
+            script.connected(0)
+            script.advance(by: .milliseconds(100) - Nanoseconds(1))
+            #expect(script.news().isEmpty)
+            if answers { script.serve(0) } else { script.advance(by: Nanoseconds(1)) }
+            switch script.news().first {
+            case .granted(lock, let grant) where answers:
+                #expect(grant.validUntil < script.now + .seconds(9), "the validity counts from before the connection")
+                script.release(lock)
+                script.serve(0)
+            case .refused(lock, let refusal) where !answers: #expect(refusal.votes == [.failed(.timedOut)])
+            case let other: Issue.record("\(String(describing: other))")
+            }
+        }
+    }
+
+    @Test("The first attempt ends with the connect timeout, and later dials get the node timeout")
+    func laterConnections() {
+        play(nodes: 1, connected: false) { script in
+            for time in [Nanoseconds.seconds(1), .milliseconds(100)] {
+                script.acquire()
+                script.advance(by: time - Nanoseconds(1))
+                #expect(script.news().isEmpty)
+                script.advance(by: Nanoseconds(1))
+                #expect(script.news().count == 1)
+                script.advance(by: .milliseconds(10))
+            }
+        }
+    }
+
+    @Test(
+        "A shutdown waits for a late release only if the link holds it back, and at most for the silence timeout",
+        arguments: [false, true], [false, true])
+    func lateRelease(isPipelined: Bool, answers: Bool) {
+        play(nodes: 1) {
+            $0.unpipelined = isPipelined ? NodeSet() : NodeSet(0)
+        } script: { script in
+            script.acquire()
+            script.advance(by: .milliseconds(100))
+            script.shutdown()
+            script.advance(by: .milliseconds(100))
+            #expect(script.isClosed == isPipelined)
+            guard !isPipelined else { return }
+            if answers { script.serve(0) } else { script.advance(by: Parameters(nodes: 1).silenceTimeout) }
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("A release that is unanswered at the end is sent again with its script")
+    func releaseInFull() {
+        play(nodes: 1) { script in
+            script.acquire()
+            script.advance(by: .milliseconds(100))
+            script.shutdown()
+            script.advance(by: .milliseconds(100))
+            #expect(script.sent(0).filter(\.isRelease).map(\.spelling) == [.digest, .source])
+        }
+    }
+
+    @Test("The node timeout is for each round trip of the slowest store")
+    func stores() {
+        var parameters = Parameters(nodes: 4)
+        parameters.adapt(to: [.redis, .mariaDB, .postgreSQL, .etcd])
+        #expect(parameters.nodeTimeout == .milliseconds(400))
+        #expect(parameters.unpipelined == NodeSet(1).union(NodeSet(3)))
+    }
+}

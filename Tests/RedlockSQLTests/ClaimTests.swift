@@ -1,0 +1,129 @@
+import RedlockCore
+import Testing
+
+@testable import RedlockSQL
+
+/// What a client concludes from a server's facts and the claim in its table.
+@Suite("The claim of a SQL table")
+struct ClaimTests {
+    private static func time(_ seconds: Int64) -> Int64 { seconds * 1_000_000 }
+
+    /// A server that started at second 100, whose table was made at 1,000 and last written at 2,000.
+    private static var original: SQLFacts {
+        var facts = SQLFacts(now: time(1_000), startedAt: time(100), server: "one", machine: "host")
+        if case .claim(let claim) = facts.verdict(for: .maker) { facts.line = claim.text }
+        (facts.writtenAt, facts.now) = (time(2_000), time(3_000))
+        return facts
+    }
+
+    /// Greets the server as a link does, at second 3,000, and again at 3,005.
+    private static func greet(as claimant: Claimant = .client, _ change: (inout SQLFacts) -> Void) throws -> NodeFacts {
+        var facts = original
+        change(&facts)
+        if case .claim(let claim) = facts.verdict(for: claimant) { facts.line = claim.text }
+        facts.now = time(3_005)
+        guard case .greeting(.server(let result)) = facts.verdict(for: .client) else {
+            throw SQLTable.Failure("\(facts.verdict(for: .client))")
+        }
+        return result
+    }
+
+    @Test("A table that was made on its server has the server's uptime")
+    func made() throws {
+        let facts = try Self.greet { _ in }
+        #expect(facts.uptime == .seconds(2_905))
+        #expect(facts.provenance?.sinceTakeover == nil)
+        #expect(try #require(facts.provenance).gap <= .zero)
+    }
+
+    @Test("A restart keeps the name of the data, and shows for how long nothing was written")
+    func restart() throws {
+        let (before, after) = (try Self.greet { _ in }, try Self.greet { $0.startedAt = Self.time(2_500) })
+        #expect(after.runID != before.runID)
+        #expect(after.uptime == .seconds(505))
+        let name = try #require(before.provenance).name
+        #expect(
+            after.provenance
+                == Provenance(
+                    name: name, position: Self.time(2_000), positionAtStart: Self.time(2_000), gap: .seconds(500)))
+    }
+
+    @Test("The uptime of what may be a copy counts from the first client", arguments: 0..<3)
+    func copy(sign: Int) throws {
+        let facts = try Self.greet {
+            $0.startedAt = Self.time(sign == 0 ? 1_999 : 2_500)
+            $0.wasRecovered = sign == 1
+            if sign == 2 { $0.machine = "other host" }
+        }
+        #expect(facts.uptime == .seconds(5))
+        #expect(facts.provenance?.gap == .seconds(1_000))
+        #expect(facts.provenance?.sinceTakeover == nil)
+    }
+
+    @Test(
+        "Another server, a former replica and a table without a claim are takeovers, also after a restart",
+        arguments: 0..<4)
+    func takeover(sign: Int) throws {
+        var facts = Self.original
+        switch sign {
+        case 0: facts.server = "two"
+        case 1: facts.stops = "1"
+        case 2: facts.line = ""
+        default: facts.line = "1 2 3 4 5 6 ffffffffffffffff"
+        }
+        guard case .claim(let claim) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
+        facts.line = claim.text
+        #expect(claim.text.utf8.count <= 103)
+        let first = try Self.greet { $0 = facts }
+        #expect(first.provenance?.sinceTakeover == .seconds(5))
+        #expect(try first.provenance?.name != Self.greet { _ in }.provenance?.name)
+        guard facts.stops.isEmpty else { return }
+        (facts.startedAt, facts.now) = (Self.time(3_001), Self.time(3_002))
+        #expect(try Self.greet { $0 = facts }.provenance?.sinceTakeover == .seconds(5))
+    }
+
+    @Test("Nobody writes a claim on a replica", arguments: [SQLFacts.Role.replica, .halted])
+    func replica(role: SQLFacts.Role) throws {
+        let facts = try Self.greet(as: .administrator) { ($0.server, $0.role) = ("two", role) }
+        #expect(facts.isReplica && facts.provenance == nil)
+        #expect(try Self.greet { ($0.server, $0.role, $0.stops) = ("two", role, "1") }.isReplica == (role == .replica))
+    }
+
+    @Test("A server that hides its role takes a table over only if an administrator confirms it")
+    func hidden() throws {
+        #expect(throws: SQLTable.Failure.self) { try Self.greet { ($0.server, $0.role) = ("two", .hidden) } }
+        let confirmed = try Self.greet(as: .administrator) { ($0.server, $0.role) = ("two", .hidden) }
+        #expect(confirmed.provenance?.sinceTakeover == .seconds(5))
+        #expect(confirmed.remarks.count == 1)
+        #expect(try Self.greet { ($0.startedAt, $0.role) = (Self.time(2_500), .hidden) }.uptime == .seconds(505))
+    }
+
+    @Test("Members of one cluster share a claim and a vote, and each has its own uptime")
+    func cluster() throws {
+        var facts = Self.original
+        facts.cluster = "galera"
+        guard case .claim(let claim) = facts.verdict(for: .maker) else { throw SQLTable.Failure("no claim") }
+        (facts.line, facts.server, facts.machine, facts.startedAt) = (claim.text, "two", "other host", Self.time(2_900))
+        guard case .greeting(.server(let member)) = facts.verdict(for: .client) else {
+            throw SQLTable.Failure("a claim")
+        }
+        #expect(member.voterName == "galera")
+        #expect(member.uptime == .seconds(100))
+    }
+
+    @Test("Columns that are missing or impossible make no facts", arguments: [1, 5, 6, 8, 9])
+    func malformed(column: Int) {
+        var row = SQLFacts.row()
+        #expect(SQLFacts(row) != nil)
+        #expect(SQLFacts(Array(row.dropLast())) == nil)
+        row[column] = column < 8 ? String(Int64.max) : nil
+        #expect(SQLFacts(row) == nil)
+    }
+}
+
+extension SQLFacts {
+    /// The columns of a healthy server.
+    static func row(line: String = "") -> [String?] {
+        [nil, "primary", SQLServer.tableVersion, line, "0", "2000000", "1000000", "1", "one", "host", "0", nil, nil]
+    }
+}

@@ -1,0 +1,32 @@
+import Testing
+
+@testable import RedlockSQL
+
+@Suite("When a client deletes old rows")
+struct CleaningTests {
+    @Test("The first take is followed by a clean-up near its key, and the next one comes a second later")
+    func few() throws {
+        var cleaning = Cleaning()
+        #expect(cleaning.begin(isIdle: true, at: 0) == nil)
+        cleaning.count([0xab, 0xcd])
+        #expect(cleaning.begin(isIdle: false, at: 0) == nil, "commands come first")
+        let place = cleaning.begin(isIdle: true, at: 0)
+        #expect(["", "ab", "abcd"].contains(place))
+        cleaning.end(at: "ff")
+        cleaning.count([1])
+        #expect(cleaning.begin(isIdle: true, at: Cleaning.interval - 1) == nil)
+        #expect(cleaning.begin(isIdle: true, at: Cleaning.interval) == "ff")
+        #expect(cleaning.begin(isIdle: true, at: 5 * Cleaning.interval) == nil, "an idle client sends nothing")
+    }
+
+    @Test("A client that is never idle reads two rows for each key that it takes")
+    func many() {
+        var cleaning = Cleaning()
+        var rows = 0
+        for _ in 0..<10_000 {
+            cleaning.count([1])
+            if cleaning.begin(isIdle: false, at: 0) != nil { rows += Cleaning.pageRows }
+        }
+        #expect(rows == 20_000)
+    }
+}
