@@ -18,7 +18,8 @@ struct BenchArguments: Sendable {
         let given = try Nodes.given(arguments)
         if arguments.has("local"), !given.isEmpty { throw UsageError("give either --local or --node") }
         options.nodes = try given.isEmpty && !arguments.has("local") ? Nodes.ofEnvironment : given
-        guard !options.nodes.contains(where: { $0.lowercased().hasPrefix("rediss:") }) else {
+        let schemes = options.nodes.map { $0.prefix { $0 != ":" }.lowercased() }
+        guard !schemes.contains("rediss"), !schemes.contains("valkeys") else {
             throw UsageError("bench needs redis:// nodes; to measure TLS, use --local --tls")
         }
         let cases = arguments.values("case").compactMap { BenchOptions.Case(rawValue: $0) }

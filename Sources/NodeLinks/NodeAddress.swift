@@ -60,9 +60,9 @@ extension NodeAddress {
         let scheme = url[..<separator.lowerBound].lowercased()
         let rest = url[separator.upperBound...]
         switch scheme {
-        case "redis": self = try Self.parseTCP(rest, url: url)
+        case "redis", "valkey": self = try Self.parseTCP(rest, url: url)
         case "unix", "redis+unix": self = try Self.parseUnix(rest, url: url)
-        case "rediss": self = try Self.parseTLS(rest, url: url)
+        case "rediss", "valkeys": self = try Self.parseTLS(rest, url: url)
         default:
             guard let store = Store(scheme: scheme) else {
                 throw Self.error(
@@ -266,7 +266,9 @@ extension NodeAddress {
     package static func withoutSecrets(_ url: String) -> String {
         guard let separator = url.firstRange(of: "://") else {
             // The scheme may have lost a slash.
-            let scheme = ["redis:/", "unix:/"].first { url.hasPrefix($0) && !url.dropFirst($0.count).contains("/") }
+            let scheme = ["redis:/", "valkey:/", "unix:/"].first {
+                url.hasPrefix($0) && !url.dropFirst($0.count).contains("/")
+            }
             let rest = scheme.map { url.dropFirst($0.count) } ?? url[...]
             let shown = (rest.contains("@") ? "" : scheme ?? "") + hidden(rest)
             let isAddress = shown.allSatisfy { $0.isLetter || $0.isNumber || ".:/[]?=&…@-_%".contains($0) }

@@ -74,6 +74,7 @@ extension Driver {
             event = about(.notExtended, lock, refusal.votes, after: refusal.pause)
             event?.remaining = clients[lock]?.lease.map { until($0.validUntil) }
             event?.reason = refusal.message
+            event?.code = refusal.reason.code
         case .repaired(let lock, let node):
             event = about(.repaired, lock)
             event?.node = nodes[node]
@@ -89,6 +90,7 @@ extension Driver {
             event?.held = Duration(held)
             event?.remaining = until(loss.validUntil)
             event?.reason = loss.message
+            event?.code = .lost
         case .released(let lock, let held):
             event = about(.released, lock)
             event?.held = Duration(held)

@@ -117,8 +117,9 @@ extension Redlock {
         public var pause: Duration?
         /// The reason in words; empty if there is nothing to say.
         public var reason = ""
-        /// Why the attempt failed, in ``Kind/retry`` and ``Kind/refused``.
-        package var code: RedlockError.Code?
+        /// The code of the error, in ``Kind/retry``, ``Kind/refused``, ``Kind/notExtended`` and ``Kind/lost``; nil in all other
+        /// events. It tells ordinary contention (`heldByAnother`) from an outage (`unavailable`).
+        public var code: RedlockError.Code?
 
         /// Creates an event with only a kind, for tests of observers. Set the other properties as the kind has them.
         public init(kind: Kind) {

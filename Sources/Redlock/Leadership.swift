@@ -7,15 +7,16 @@ public struct Term: Sendable {
     /// A number that is higher than those of all earlier terms, of any process. Send it along with what the leader does, so that
     /// others can refuse an earlier leader that was paused. From 1 to 2^53 - 1.
     public let fencingToken: Int64
-    /// Counts the terms of this call of ``Redlock/lead(_:ttl:pause:_:)``, from 1.
+    /// Counts the terms of this call of ``Redlock/lead(_:ttl:pause:candidacy:isolation:_:)``, from 1.
     public let number: Int
 }
 
 extension Redlock {
-    /// Runs `body` in one process at a time, for as long as the calling task lives. It ends only by throwing.
+    /// Runs `body` in one process at a time, for as long as the calling task lives. It returns only if its candidacy is
+    /// withdrawn.
     ///
     /// The function waits for the lock, however long that takes, and runs `body` while it holds the lock. If the lock cannot be
-    /// kept, `body` is cancelled before the lock expires, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``. When `body` has
+    /// kept, `body` is cancelled before the lock expires, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``. When `body` has
     /// ended, the function pauses and then waits for the lock again.
     ///
     /// ```swift
@@ -33,42 +34,59 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: What the leader does, as the name of a lock.
-    ///   - ttl: How long nobody leads after the leader's machine dies: within ``Configuration/ttlLimits``.
+    ///   - ttl: How long nobody leads after the leader's machine dies: within ``Configuration/ttlLimits``. Default
+    ///     10 s.
     ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero or more; default 1 s. A
     ///     random time of up to half of it is added.
+    ///   - candidacy: Ends the wait for the next term when it is withdrawn, and lets a term that runs go on. Default: one that
+    ///     is never withdrawn.
+    ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: What the leader does. It must heed cancellation.
     /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled; or
     ///   ``RedlockError`` with the code `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func lead(
-        _ resource: Resource, ttl: Duration, pause: Duration = .seconds(1),
-        _ body: @escaping @Sendable (Term) async throws -> Void
+        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10), pause: Duration = .seconds(1),
+        candidacy: Candidacy = Candidacy(), isolation: isolated (any Actor)? = #isolation,
+        _ body: (Term) async throws -> Void
     ) async throws {
+        let resource = resource.lockResource
         guard pause >= .zero else {
             throw RedlockError(
                 .invalidArgument, "the pause is \(pause); it must be zero or more", resource: resource)
         }
         var number = 1
-        while true {
-            var wait = Wait(deadline: .distantFuture, attemptsLeft: nil)
-            let lease: Lease
-            do throws(RedlockError) {
-                lease = try await acquire(resource, .leader, ttl: ttl, &wait, extendingItself: true)
-            } catch {
-                throw error.code == .cancelled ? CancellationError() : error as any Error
-            }
+        var delay = Duration.zero
+        while let lease = try await candidacy.standBy({ [delay] in try await self.elect(resource, ttl, after: delay) })
+        {
             guard let token = lease.fencingToken else { preconditionFailure("a leader has no fencing token") }
             let term = Term(lease: lease, fencingToken: token, number: number)
             do {
-                guard try await run({ _ in try await body(term) }, under: lease, .leader) != nil else {
+                let ended: Void? = try await run(
+                    // The candidacy may have been withdrawn while the lock was granted.
+                    { _ in if !candidacy.isWithdrawn { try await body(term) } },
+                    under: lease, .leader, isolation: isolation)
+                guard ended != nil else {
                     // The lease was over before the body could begin.
                     await lease.release()
+                    delay = .zero
                     continue
                 }
             } catch let error as RedlockError where error.code == .lost && error.resource == resource {
                 // Another process leads now, or will.
             }
             number += 1
-            try await Task.sleep(for: pause + pause / 2 * Double.random(in: 0...1))
+            delay = pause + pause / 2 * Double.random(in: 0...1)
+        }
+    }
+
+    /// Pauses, and then waits for the leader's lock, however long that takes.
+    private func elect(_ resource: Resource, _ ttl: Duration, after delay: Duration) async throws -> Lease {
+        if delay > .zero { try await Task.sleep(for: delay) }
+        var wait = Wait(deadline: .distantFuture, attemptsLeft: nil)
+        do throws(RedlockError) {
+            return try await acquire(resource, .leader, ttl: ttl, &wait, extendingItself: true)
+        } catch {
+            throw error.code == .cancelled ? CancellationError() : error as any Error
         }
     }
 }

@@ -15,6 +15,10 @@ struct LeaseState: Sendable {
         /// How many nodes are known to keep what the release left; nil if it was to leave nothing.
         var remembered: (count: UInt8, isQuorum: Bool)?
         var hasMinimumHold = false
+        /// The body of `withLock` has ended, and so have all bodies that joined it.
+        var haveBodiesEnded = false
+        /// The tasks of reentrant calls that run under the lease.
+        var joinedBodies: Set<Task<Void, Never>> = []
         /// The first caller that waits for the end of the release. Usually it is the only one, and then the array
         /// below allocates no memory.
         var releasing: Suspension?

@@ -8,7 +8,7 @@ internal import RedlockCore
 /// ```
 ///
 /// An exclusive lock can have several names: see ``Resource``. For a lock that leaves a marker when its work is done, see
-/// ``Redlock/once(_:slot:ttl:waitingUpTo:rememberedFor:_:)``.
+/// ``Redlock/once(_:slot:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
 ///
 /// Shared locks, permits, several names and markers need a quorum of Redis or Valkey nodes. Without it, and for a number out of
 /// its range, a request fails at once with the code `invalidArgument`.

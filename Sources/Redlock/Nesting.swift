@@ -2,13 +2,16 @@ internal import RedlockCore
 
 /// The leases whose bodies run around the current code: the task that asks, and those that it was started from.
 ///
-/// Tasks inherit them. A task that outlives the body has them too, so a released lease does not count.
+/// Tasks inherit them. A task that outlives the body has them too, so a lease whose bodies have ended does not
+/// count.
 enum HeldLeases {
     @TaskLocal static var ofThisTask: [Lease] = []
 
     /// Returns the lease of the resource, or of one of several, if the current task holds it by this instance; otherwise nil.
     static func lease(of resource: Resource, by redlock: Redlock) -> Lease? {
-        ofThisTask.last { $0.redlock === redlock && $0.resource.overlaps(resource) && !$0.state.releaseBegun }
+        ofThisTask.last { lease in
+            lease.redlock === redlock && lease.resource.overlaps(resource) && lease.state.withLock { $0.canBeJoined }
+        }
     }
 }
 
@@ -18,31 +21,128 @@ extension Redlock {
         guard HeldLeases.lease(of: resource, by: self) != nil else { return }
         throw RedlockError(
             .alreadyHeld,
-            "this task holds it already: use the lease that the body got, or ask for it with `reentrant: true`",
+            "this task holds it already: use the lease that the body got, or call `withLock` or `withPermit` with "
+                + "`reentrant: true`",
             resource: resource)
     }
+}
 
-    /// Runs `body` under a lease that the current task holds already. The lease is not released.
-    func join<Value: Sendable>(
-        _ lease: Lease, for resource: Resource, _ kind: LockKind, _ body: @Sendable (Lease) async throws -> Value
+// MARK: - The outer body
+
+extension Lease {
+    /// Runs the body that the lease was acquired for. Returns when it has ended, and all bodies that joined the lease.
+    func holding<Value>(
+        isolation: isolated (any Actor)?, _ body: (Lease) async throws -> Value
     ) async throws -> Value {
-        try kind.check(resource)
-        guard kind.isCovered(by: lease.mode) else {
-            throw RedlockError(
-                .alreadyHeld,
-                "this task holds it as \(lease.mode.name), and has to release that before it can have this kind of lock",
-                resource: lease.resource)
+        let value: Value
+        do {
+            value = try await HeldLeases.$ofThisTask.withValue(HeldLeases.ofThisTask + [self]) {
+                // Without the capture, this closure leaves the actor, and so does `body`. The compiler does not notice.
+                _ = isolation
+                return try await body(self)
+            }
+        } catch {
+            await waitForJoinedBodies(cancelling: true)
+            throw error
         }
-        guard lease.resource.includes(resource) else {
+        await waitForJoinedBodies(cancelling: false)
+        return value
+    }
+
+    /// Waits until no joined body is left. After that, none can join.
+    private func waitForJoinedBodies(cancelling: Bool) async {
+        while let body = state.withLock({ $0.nextJoinedBody() }) {
+            if cancelling { cancelJoinedBodies() }
+            await withTaskCancellationHandler {
+                await body.value
+            } onCancel: {
+                cancelJoinedBodies()
+            }
+            state.withLock { _ = $0.joinedBodies.remove(body) }
+        }
+    }
+
+    private func cancelJoinedBodies() {
+        for body in state.withLock({ $0.joinedBodies }) { body.cancel() }
+    }
+}
+
+extension LeaseState.Values {
+    fileprivate var canBeJoined: Bool { !haveBodiesEnded && !releaseBegun }
+
+    /// Returns a joined body. If none is left, none can join any more.
+    fileprivate mutating func nextJoinedBody() -> Task<Void, Never>? {
+        haveBodiesEnded = joinedBodies.isEmpty
+        return joinedBodies.first
+    }
+}
+
+// MARK: - Inner bodies
+
+extension Lease {
+    /// Runs `body` under this lease, which the current task holds already. The lease is not released.
+    ///
+    /// The caller may be an unstructured task, which neither a loss nor the outer call cancels. So `body` gets a task that
+    /// the lease knows.
+    ///
+    /// - Returns: Nil if the outer call has ended meanwhile: `body` did not run.
+    func join<Value>(
+        for wanted: Resource, _ kind: LockKind, isolation: isolated (any Actor)?, _ body: (Lease) async throws -> Value
+    ) async throws -> Value? {
+        try checkCovers(wanted, kind)
+        return try await withoutActuallyEscaping(body) { body in
+            var outcome: Result<Value, any Error>?
+            let work = admit {
+                Task {
+                    // A task runs on the actor only if it captures it.
+                    _ = isolation
+                    if await self.reasonToStop() == nil {
+                        do { outcome = .success(try await body(self)) } catch { outcome = .failure(error) }
+                    }
+                    if let reason = await self.reasonToStop() { outcome = .failure(reason) }
+                }
+            }
+            guard let work else { return nil }
+            let handler = state.onLoss { _ in work.cancel() }
+            await withTaskCancellationHandler {
+                await work.value
+            } onCancel: {
+                work.cancel()
+            }
+            state.removeLossHandler(handler)
+            state.withLock { _ = $0.joinedBodies.remove(work) }
+            return try outcome?.get()
+        }
+    }
+
+    /// Starts the task of a body and records it in one step, so that the outer call cannot end in between. Returns nil, and
+    /// starts nothing, if the outer call has ended.
+    private func admit(_ start: () -> Task<Void, Never>) -> Task<Void, Never>? {
+        state.withLock { state in
+            guard state.canBeJoined else { return nil }
+            return state.joinedBodies.insert(start()).memberAfterInsert
+        }
+    }
+
+    private func reasonToStop() async -> RedlockError? {
+        if let loss = await lossOrLapse() { return loss }
+        guard state.releaseBegun else { return nil }
+        return RedlockError(.released, "the lease was released before a reentrant body ended", resource: resource)
+    }
+
+    private func checkCovers(_ wanted: Resource, _ kind: LockKind) throws(RedlockError) {
+        try kind.check(wanted)
+        guard kind.isCovered(by: mode) else {
             throw RedlockError(
                 .alreadyHeld,
-                "this task holds only '\(lease.resource)' of it, and has to release that before it can have all",
+                "this task holds it as \(mode.name), and has to release that before it can have this kind of lock",
                 resource: resource)
         }
-        if let loss = await lease.lossOrLapse() { throw loss }
-        let outcome: Result<Value, any Error>
-        do { outcome = .success(try await body(lease)) } catch { outcome = .failure(error) }
-        if let loss = await lease.lossOrLapse() { throw loss }
-        return try outcome.get()
+        guard resource.includes(wanted) else {
+            throw RedlockError(
+                .alreadyHeld,
+                "this task holds only '\(resource)' of it, and has to release that before it can have all",
+                resource: wanted)
+        }
     }
 }

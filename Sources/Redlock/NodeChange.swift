@@ -1,3 +1,4 @@
+internal import NodeLinks
 package import RedlockCore
 
 extension Redlock {
@@ -8,7 +9,7 @@ extension Redlock {
     /// between them:
     ///
     /// ```swift
-    /// let both = try await redlock.replacingNodes(with: old + ["|"] + new)
+    /// let both = try await redlock.replacingNodes(with: new, keeping: old)
     /// // … when every process has done that:
     /// let next = try await both.replacingNodes(with: new)
     /// ```
@@ -16,19 +17,24 @@ extension Redlock {
     /// Take all locks from the new instance from now on. This one keeps the leases that it has. It ends when nothing refers
     /// to it any more, neither the service nor a lease.
     ///
-    /// - Parameter nodes: The next list, or both lists, as in ``init(nodes:configuration:)``.
+    /// - Parameters:
+    ///   - nodes: The next list, as in ``init(nodes:replacing:configuration:)``.
+    ///   - old: In the first step, the present list. Every lock then needs a quorum of both lists. Default nil.
     /// - Returns: An instance with the same configuration and the same observers.
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if a lock on the present list and one on the next need
     ///   not share a node; with `alreadyHeld` if locks are still held or waited for on the list before the present one; or
-    ///   what ``init(nodes:configuration:)`` throws.
-    public func replacingNodes(with nodes: [String]) async throws(RedlockError) -> Redlock {
-        let next = try Redlock(nodes: nodes, configuration: configuration, defect: nil, after: self)
+    ///   what ``init(nodes:replacing:configuration:)`` throws.
+    public func replacingNodes(
+        with nodes: [String], keeping old: [String]? = nil
+    ) async throws(RedlockError) -> Redlock {
+        let entries = try Self.entries(of: nodes, after: old)
+        let next = try Redlock(nodes: entries, configuration: configuration, defect: nil, after: self)
         guard listsOfDatabases.contains(where: { list in next.listsOfDatabases.contains { Self.meet(list, $0) } })
         else {
             throw RedlockError(
                 .invalidArgument,
                 "a quorum of the present nodes and one of the next need not share a node, so two clients could hold a "
-                    + "lock at once; go through a step with both lists: the present one, '|', and the next one")
+                    + "lock at once; go through a step with both lists: pass the present one as `keeping:`")
         }
         if let previous {
             let health = await health(of: previous)
@@ -64,6 +70,18 @@ extension Redlock {
         guard !commands.isEmpty else { return before.map { ($0, $0) } }
         _ = await survey(.send(commands))
         return zip(before, await states()).map { ($0, $1) }
+    }
+
+    /// One list or two, in the form of ``nodes(inList:named:)``.
+    static func entries(of nodes: [String], after old: [String]?) throws(RedlockError) -> [String] {
+        guard let old else { return nodes }
+        // An empty old list does not count as none: a setting that is missing would skip the step with both lists.
+        guard !old.isEmpty, !nodes.isEmpty else {
+            throw RedlockError(
+                .invalidArgument,
+                "the \(old.isEmpty ? "old" : "new") list of nodes is empty; each of the two needs at least one node")
+        }
+        return old + [NodeLists.separator] + nodes
     }
 
     /// The databases of each list.

@@ -62,7 +62,7 @@ extension Redlock {
     /// Adds an observer of events from now on. Observers of the ``Configuration`` come first, and get all events from the start.
     ///
     /// The rules of ``Configuration/observe(_:)`` apply. The observer stays if the returned value is dropped. Instances that
-    /// ``replacingNodes(with:)`` connects share their observers, and two of them may call one at the same time.
+    /// ``replacingNodes(with:keeping:)`` connects share their observers, and two of them may call one at the same time.
     @discardableResult
     public func observe(_ observer: @escaping @Sendable (Event) -> Void) -> Observation {
         Observation(id: driver.observers.add(observer), observers: driver.observers)

@@ -27,21 +27,24 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: The name of the job.
     ///   - slot: Which run of the job it is.
-    ///   - ttl: How long the lock outlives a process that dies: within ``Configuration/ttlLimits``.
+    ///   - ttl: How long the lock outlives a process that dies: within ``Configuration/ttlLimits``. Default 10 s.
     ///   - wait: How long to wait while another process runs the slot, to take over if it fails; zero or more. Default zero.
     ///   - memory: For how long the nodes remember that the slot is done: 1 s to 366 days. Default: one day. It must be
     ///     longer than the time between the first and the last process that ask for the slot. The slot of a schedule is
     ///     remembered at least until the next one is due.
-    ///   - body: The work. It must heed cancellation, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``.
+    ///   - isolation: The actor that `body` runs on. Default: the caller's.
+    ///   - body: The work. It must heed cancellation, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     /// - Returns: The value that `body` returned; nil if the slot was done already.
-    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``, and ``RedlockError`` with the code `notRemembered`
+    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``, and ``RedlockError`` with the code `notRemembered`
     ///   if `body` returned but no quorum took the marker. `CancellationError` if `body` returned after the caller was
     ///   cancelled.
     @discardableResult
-    public func once<Value: Sendable>(
-        _ resource: Resource, slot: Slot, ttl: Duration, waitingUpTo wait: Duration = .zero,
-        rememberedFor memory: Duration = .seconds(86_400), _ body: @escaping @Sendable (Lease) async throws -> Value
+    public func once<Value>(
+        _ resource: some ResourceConvertible, slot: Slot, ttl: Duration = .seconds(10),
+        waitingUpTo wait: Duration = .zero, rememberedFor memory: Duration = .seconds(86_400),
+        isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Value
     ) async throws -> Value? {
+        let resource = resource.lockResource
         guard (.seconds(1)...LockKind.longest).contains(memory) else {
             throw RedlockError(
                 .invalidArgument, "the slot is to be remembered for \(memory); it must be from 1 second to 366 days",

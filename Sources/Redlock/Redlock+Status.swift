@@ -20,6 +20,11 @@ extension Redlock {
         try await status(of: [resource])[0]
     }
 
+    /// Asks all nodes who holds the lock with this name, as ``status(of:)-(Resource)`` does.
+    public func status(of name: String) async throws(RedlockError) -> LockStatus {
+        try await status(of: Resource(name))
+    }
+
     /// Asks all nodes who holds each of these locks, in one round trip.
     ///
     /// - Parameter resources: At most 1,000.
@@ -89,8 +94,9 @@ extension Redlock {
     /// - Throws: ``RedlockError`` with the code `heldByAnother` if the holder has another name, or with `invalidArgument` if the
     ///   resource, the token or the holder is invalid, or if several tokens on the nodes begin with these digits.
     public func breakLock(
-        _ resource: Resource, token digits: String, ifHolder holder: String? = nil
+        _ resource: some ResourceConvertible, token digits: String, ifHolder holder: String? = nil
     ) async throws(RedlockError) -> Int {
+        let resource = resource.lockResource
         guard Self.tokenDigits.contains(digits.utf8.count),
             digits.utf8.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x66).contains($0) })
         else {

@@ -51,15 +51,18 @@ public final class Redlock: Sendable {
     ///     `unix://[[user]:password@]/path[?db=database]`. With the package trait `PostgreSQL`, nodes may
     ///     also be `postgres://[user[:password]@]host[:port]/database`, with the trait `MySQL` the same with `mysql://`, and
     ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. One lock may have nodes of all stores.
-    ///
-    ///     To change the list while clients run, give the old list and the new one, with `|` between them:
-    ///     `old + ["|"] + new`. Then every lock needs more than half of the nodes of each list. The project's
-    ///     docs/operations.md has the steps.
+    ///     `valkey://` and `valkeys://` mean the same as `redis://` and `rediss://`.
+    ///   - old: The list that `nodes` replaces, while clients change from one to the other. Then every lock needs more
+    ///     than half of the nodes of each list, and both have at most 15 nodes together. Default nil: the list does not
+    ///     change. The project's docs/operations.md has the steps. A result of ``nodes(inList:named:)`` that has both
+    ///     lists needs no `old`.
     ///   - configuration: Times, limits and observers. A value out of its range is an error.
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, or with `system` if the process may not open another
     ///   file descriptor.
-    public convenience init(nodes: [String], configuration: Configuration = Configuration()) throws(RedlockError) {
-        try self.init(nodes: nodes, configuration: configuration, defect: nil)
+    public convenience init(
+        nodes: [String], replacing old: [String]? = nil, configuration: Configuration = Configuration()
+    ) throws(RedlockError) {
+        try self.init(nodes: Self.entries(of: nodes, after: old), configuration: configuration, defect: nil)
     }
 
     /// - Parameters:
@@ -135,7 +138,7 @@ public final class Redlock: Sendable {
     ///
     /// Such a task sends its commands and gets its answers without waking another thread. So a cycle takes less time
     /// and less CPU (docs/performance.md has figures). **The task must neither block nor compute for long**: meanwhile
-    /// the coordinator receives no answers and extends no leases. The body of ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` is a
+    /// the coordinator receives no answers and extends no leases. The body of ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` is a
     /// task of its own, and runs elsewhere. After ``shutdown()`` the tasks run on the global executor.
     public var taskExecutor: any TaskExecutor { driver.loop }
 }
@@ -154,10 +157,13 @@ extension Redlock {
     /// whatever `body` returned or threw. So `body` must heed cancellation. It runs in a task of its own, with the
     /// task-local values and the priority of the caller. If the caller is cancelled, that task is cancelled too.
     ///
+    /// `body` runs on the caller's actor. So it may change the actor's properties, and use and return values that are not
+    /// `Sendable`.
+    ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: What the lock excludes. Default: every other holder.
-    ///   - ttl: How long the lock outlives a client that dies: within ``Configuration/ttlLimits``.
+    ///   - ttl: How long the lock outlives a client that dies: within ``Configuration/ttlLimits``. Default 10 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
     ///     The default, zero, makes one attempt and does not wait. No attempt starts after this time; the last one may
     ///     end a node timeout later.
@@ -165,18 +171,25 @@ extension Redlock {
     ///     true, `body` runs at once under that lease, which the outer call releases. That lease must be of the same kind, or
     ///     exclusive for a reader; the inner call can have no minimum hold. If false, the default, the function throws
     ///     `alreadyHeld` at once, because the task would wait for itself.
+    ///
+    ///     A task that was started in the outer body counts as running in it. The outer call keeps the lock until the inner
+    ///     `body` has ended too. It cancels the inner `body` if the lock is lost, or if it fails or is cancelled itself.
+    ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled while it waited for the lock;
     ///   or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `lost`, `shutDown` or
-    ///   `invalidArgument`.
-    public func withLock<Value: Sendable>(
-        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, waitingUpTo wait: Duration = .zero,
-        reentrant: Bool = false,
-        _ body: @escaping @Sendable (Lease) async throws -> Value
+    ///   `invalidArgument`. A reentrant call throws `released` if the lease was released by hand while `body` ran.
+    public func withLock<Value>(
+        _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration = .seconds(10),
+        waitingUpTo wait: Duration = .zero, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
+        _ body: (Lease) async throws -> Value
     ) async throws -> Value {
-        if reentrant, let lease = HeldLeases.lease(of: resource, by: self) {
-            return try await join(lease, for: resource, kind, body)
+        let resource = resource.lockResource
+        if reentrant, let lease = HeldLeases.lease(of: resource, by: self),
+            let value = try await lease.join(for: resource, kind, isolation: isolation, body)
+        {
+            return value
         }
         var wait = try self.wait(upTo: wait, for: resource)
         while true {
@@ -187,20 +200,21 @@ extension Redlock {
                 // Throw what `body` would have thrown, so that callers have one error to catch for one cancellation.
                 throw error.code == .cancelled ? CancellationError() : error as any Error
             }
-            if let value = try await run(body, under: lease, kind) { return value }
+            if let value = try await run(body, under: lease, kind, isolation: isolation) { return value }
             try await giveUp(lease, &wait)
         }
     }
 
-    /// Runs `body` under the lock if no other client holds it, as ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` does, and does not wait
+    /// Runs `body` under the lock if no other client holds it, as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` does, and does not wait
     /// for it.
     ///
     /// - Returns: What `body` returned; nil if another client holds the lock, or others split the votes.
-    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)``, except `heldByAnother`.
-    public func withLockIfAvailable<Value: Sendable>(
-        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration,
-        _ body: @escaping @Sendable (Lease) async throws -> Value
+    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``, except `heldByAnother`.
+    public func withLockIfAvailable<Value>(
+        _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration = .seconds(10),
+        isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Value
     ) async throws -> Value? {
+        let resource = resource.lockResource
         var wait = try self.wait(upTo: .zero, for: resource)
         let lease: Lease
         do throws(RedlockError) {
@@ -210,44 +224,9 @@ extension Redlock {
             if error.code == .heldByAnother { return nil }
             throw error.code == .cancelled ? CancellationError() : error as any Error
         }
-        if let value = try await run(body, under: lease, kind) { return value }
+        if let value = try await run(body, under: lease, kind, isolation: isolation) { return value }
         try await giveUp(lease, &wait)
         return nil
-    }
-
-    /// Runs `body` in a task of its own, which is cancelled if the lease is lost or the caller is cancelled, and releases the
-    /// lease.
-    ///
-    /// - Returns: Nil if the lease was over before `body` began: it did not run, and the lease is not released.
-    func run<Value: Sendable>(
-        _ body: @escaping @Sendable (Lease) async throws -> Value, under lease: Lease, _ kind: LockKind
-    ) async throws -> Value? {
-        let work = Task { () async throws -> (value: Value, end: WorkEnd)? in
-            guard await lease.isValidAfterCheck() else { return nil }
-            if kind.hasMinimumHold { try Task.checkCancellation() }
-            lease.beginWork(kind)
-            let value = try await HeldLeases.$ofThisTask.withValue(HeldLeases.ofThisTask + [lease]) {
-                try await body(lease)
-            }
-            // A body that checks its lease may stop before the loss has cancelled it.
-            return (value, Task.isCancelled || kind.memory != nil && !lease.isValid ? .interrupted : .succeeded)
-        }
-        lease.state.onLoss { loss in if loss != nil { work.cancel() } }
-        let outcome = await withTaskCancellationHandler {
-            await work.result
-        } onCancel: {
-            work.cancel()
-        }
-        if case .success(nil) = outcome { return nil }
-        let end = (try? outcome.get())?.end ?? .failed
-        try await lease.finish(end, kind)
-        if kind.memory != nil, end == .interrupted {
-            try Task.checkCancellation()
-            throw RedlockError(
-                .notRemembered, "the lease was not valid when the work ended, so the work does not count as done",
-                resource: lease.resource)
-        }
-        return try outcome.get()?.value
     }
 
     /// Acquires the lock, for callers that cannot put their work into a closure. The caller releases the lease.
@@ -269,9 +248,10 @@ extension Redlock {
     /// - Throws: ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `cancelled`, `shutDown`
     ///   or `invalidArgument`.
     public func acquire(
-        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, waitingUpTo wait: Duration = .zero,
-        extendingItself: Bool = false
+        _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration,
+        waitingUpTo wait: Duration = .zero, extendingItself: Bool = false
     ) async throws(RedlockError) -> Lease {
+        let resource = resource.lockResource
         var wait = try self.wait(upTo: wait, for: resource)
         let lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: extendingItself)
         lease.beginWork(kind)
@@ -288,7 +268,8 @@ extension Redlock {
     /// - Returns: Nil if another client holds the lock, or others split the votes.
     /// - Throws: The same as ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``, except `heldByAnother`.
     public func tryLock(
-        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, extendingItself: Bool = false
+        _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration,
+        extendingItself: Bool = false
     ) async throws(RedlockError) -> Lease? {
         do throws(RedlockError) {
             return try await acquire(resource, kind, ttl: ttl, extendingItself: extendingItself)
@@ -374,7 +355,7 @@ extension Redlock {
     /// closed.
     ///
     /// A lease keeps its keys until its holder releases it or its validity is over: the bodies of
-    /// ``withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` are cancelled, and finish under the lock. The function returns when all
+    /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` are cancelled, and finish under the lock. The function returns when all
     /// leases have ended, and the nodes have confirmed the releases or the node timeout has passed. So release the
     /// leases that you got from ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``; otherwise the function waits until
     /// they expire. A marker or a minimum hold that the nodes do not confirm can add one ttl.

@@ -15,7 +15,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         /// The resource was held until the wait was over, by another process or by this one. If it was this process,
         /// the message says so.
         public static let heldByAnother = Code(rawValue: "heldByAnother")
-        /// The calling task holds the lock already: it runs in the body of ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:_:)``
+        /// The calling task holds the lock already: it runs in the body of ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``
         /// for the same resource. It would wait for itself.
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
         /// Until the wait was over, fewer nodes than a quorum could be asked.
@@ -27,14 +27,14 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let lost = Code(rawValue: "lost")
         /// No quorum extended the lease. The lease stays valid until its previous end.
         public static let notExtended = Code(rawValue: "notExtended")
-        /// The task was cancelled while it waited for the lock. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` throws
+        /// The task was cancelled while it waited for the lock. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` throws
         /// `CancellationError` instead.
         public static let cancelled = Code(rawValue: "cancelled")
         /// The work of a slot is done, but fewer nodes than a quorum are known to remember it, so it may be done again. Only
-        /// for ``Redlock/once(_:slot:ttl:waitingUpTo:rememberedFor:_:)``.
+        /// for ``Redlock/once(_:slot:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
         public static let notRemembered = Code(rawValue: "notRemembered")
-        /// Another client has done the work of the slot.
-        package static let alreadyDone = Code(rawValue: "alreadyDone")
+        /// Another client has done the work of the slot. Only in ``Redlock/Event/code``: the caller of `once` gets nil.
+        public static let alreadyDone = Code(rawValue: "alreadyDone")
         /// The lease had been released.
         public static let released = Code(rawValue: "released")
         /// `shutdown()` was called.

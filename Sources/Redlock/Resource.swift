@@ -5,7 +5,8 @@ internal import RedlockCore
 /// locked together.
 ///
 /// The name is the Redis key, unchanged. So a lock excludes clients of other libraries that use the same key. Write a
-/// resource as a literal, `"invoice:\(id)"`, or create it from a string or from bytes.
+/// resource as a literal, `"invoice:\(id)"`, or create it from a string or from bytes. The functions that lock also take a
+/// `String` (``ResourceConvertible``).
 ///
 /// An array literal is several resources: a lock has all of them or none. Their order does not matter.
 ///
@@ -44,7 +45,7 @@ public struct Resource: Hashable, Sendable {
 
     /// Creates several resources that are locked together, all of them or none.
     ///
-    /// - Parameter resources: 1 to 32 different resources. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:_:)`` and the other functions
+    /// - Parameter resources: 1 to 32 different resources. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` and the other functions
     ///   that lock check this.
     public init(all resources: some Sequence<Resource>) {
         let names = resources.flatMap(\.names)

@@ -54,13 +54,3 @@ enum ClientOptions {
         return arguments.has("nonblock") ? .zero : try arguments.time("wait", withoutUnit: .seconds) ?? .seconds(30)
     }
 }
-
-extension Redlock {
-    /// Runs the body, and shuts down after it, so that releases reach the nodes before the program ends.
-    func shuttingDown(after body: () async throws -> Int32) async throws -> Int32 {
-        let outcome: Result<Int32, any Error>
-        do { outcome = .success(try await body()) } catch { outcome = .failure(error) }
-        await shutdown()
-        return try outcome.get()
-    }
-}

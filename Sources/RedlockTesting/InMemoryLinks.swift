@@ -287,4 +287,15 @@ extension Redlock {
             InMemoryLinks(to: nodes, loop: $0, label: configuration.holder.identity.label)
         }
     }
+
+    /// Creates an instance on nodes in memory, runs `body` with it, and shuts it down, also if `body` throws.
+    ///
+    /// - Returns: The value that `body` returned.
+    /// - Throws: The error that `body` threw, or what the initializer throws.
+    public static func withClient<Value>(
+        nodes: InMemoryNodes, configuration: Configuration = Configuration(), _ body: (Redlock) async throws -> Value
+    ) async throws -> Value {
+        let redlock = try Redlock(nodes: nodes, configuration: configuration)
+        return try await redlock.shuttingDown { try await body(redlock) }
+    }
 }

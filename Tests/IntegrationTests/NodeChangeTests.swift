@@ -126,7 +126,7 @@ struct NodeChangeTests {
         let direct = await #expect(throws: RedlockError.self) { try await first.replacingNodes(with: new) }
         #expect(direct?.code == .invalidArgument)
         #expect(direct?.message.contains("go through a step with both lists") == true)
-        let both = try await first.replacingNodes(with: old + ["|"] + new)
+        let both = try await first.replacingNodes(with: new, keeping: old)
         #expect(try await both.tryLock("r", ttl: .seconds(60)) == nil)
 
         // A client that knows only the new nodes could get the lock of the lease.

@@ -101,6 +101,22 @@ struct RecipeTests {
         await shutDown(redlocks)
     }
 
+    @Test("A scheduled job runs on one instance, and another takes over if it fails")
+    func scheduledJob() async throws {
+        struct Broken: Error {}
+        let nodes = try await startNodes(3, on: .memory)
+        let redlocks = try redlocks(3, nodes)
+        var runs = 0
+        for redlock in redlocks {
+            try? await runOnOneInstance("mail", schedule: "@yearly", redlock) {
+                runs += 1
+                if runs == 1 { throw Broken() }
+            }
+        }
+        #expect(runs == 2)
+        await shutDown(redlocks)
+    }
+
     private final class Ledger: RunLog {
         private let days = Locked<Set<String>>([])
 

@@ -32,6 +32,26 @@ struct SnippetTests {
         #expect(Self.blocks(of: "Sources/Redlock/Redlock.docc/WhatToRelyOn.md").count >= 2)
     }
 
+    @Test("has each public name in docs/api.md")
+    func wholeAPI() {
+        func words(_ line: String) -> [Substring] { line.split { !$0.isLetter && !$0.isNumber } }
+        let keywords: Set<Substring> = [
+            "func", "var", "let", "struct", "class", "enum", "protocol", "typealias", "case",
+        ]
+        let names = Self.pages.filter { $0.hasSuffix(".swift") }.flatMap { TextFile.lines(of: $0) }.map(words)
+            .filter { $0.first == "public" && $0.dropFirst().first != "import" }
+            .compactMap { $0.drop { !keywords.contains($0) }.dropFirst().first }
+        #expect(names.count > 200)
+        // The requirements of standard protocols need no example. `==` is no word, so its first parameter is found.
+        let standard: Set<Substring> = ["rawValue", "hash", "one", "encode", "startIndex", "endIndex"]
+        let shown = Self.blocks(of: "docs/api.md").joined().map {
+            $0.split(separator: "//", omittingEmptySubsequences: false).first ?? ""
+        }
+        .flatMap { words(String($0)) }
+        let missing = Set(names).subtracting(standard).subtracting(shown)
+        #expect(missing.isEmpty, "add them to docs/api.md")
+    }
+
     @Test("is compared line by line, regardless of indentation")
     func comparison() {
         let source = ["func f() {", "    a()", "    if b {", "        c()", "    }", "}"]

@@ -20,6 +20,7 @@ import Testing
         Valid(url: "redis://10.0.0.1:1/3", endpoint: .tcp(host: "10.0.0.1", port: 1), database: 3),
         Valid(url: "redis://h:65535/65535", endpoint: .tcp(host: "h", port: 65_535), database: 65_535),
         Valid(url: "REDIS://Node-1.Example.ORG", endpoint: .tcp(host: "node-1.example.org", port: 6379)),
+        Valid(url: "valkey://:secret@h/2", endpoint: .tcp(host: "h", port: 6379), password: "secret", database: 2),
         Valid(url: "redis://[::1]", endpoint: .tcp(host: "::1", port: 6379)),
         Valid(url: "redis://[2001:DB8::1]:7001/2", endpoint: .tcp(host: "2001:db8::1", port: 7001), database: 2),
         Valid(url: "redis://[fe80::1%eth0]:7001", endpoint: .tcp(host: "fe80::1%eth0", port: 7001)),
@@ -43,6 +44,16 @@ import Testing
             url: "unix:///" + String(repeating: "x", count: 106),
             endpoint: .unix(path: "/" + String(repeating: "x", count: 106))),
     ]
+
+    @Test("valkeys:// is rediss://, and never a connection without TLS")
+    func valkeyWithTLS() {
+        let address = try? NodeAddress("valkeys://h:1?name=n")
+        #expect(address == (try? NodeAddress("rediss://h:1?name=n")))
+        #expect((address?.tls != nil) == TLSSettings.isSupported)
+        guard !TLSSettings.isSupported else { return }
+        let error = #expect(throws: NodeAddress.ParseError.self) { try NodeAddress("valkeys://h") }
+        #expect(error?.description.hasSuffix(TLSSettings.missing) == true)
+    }
 
     @Test("Valid URLs are understood", arguments: valid)
     func validURLs(_ valid: Valid) throws {

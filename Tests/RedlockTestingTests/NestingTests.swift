@@ -83,6 +83,19 @@ struct NestingTests {
         await redlock.shutdown()
     }
 
+    @Test("a nested permit is refused with advice that works")
+    func permits() async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
+            try await redlock.withPermit("p", of: 2) { outer in
+                let error = await #expect(throws: RedlockError.self) {
+                    try await redlock.withPermit("p", of: 2) { _ in }
+                }
+                #expect(error?.message.hasSuffix("`withPermit` with `reentrant: true`") == true)
+                try await redlock.withPermit("p", of: 2, reentrant: true) { #expect($0 === outer) }
+            }
+        }
+    }
+
     @Test("another instance on the same nodes is another process")
     func otherInstance() async throws {
         let nodes = InMemoryNodes(3)

@@ -146,7 +146,7 @@ struct SeveralTests {
             await message { _ = try await redlock.acquire(Resource(all: names), ttl: .seconds(10)) }
                 == "33 resources are to be locked together; it must be 1 to 32")
         #expect(
-            await message { _ = try await redlock.acquire([], ttl: .seconds(10)) }
+            await message { _ = try await redlock.acquire([String](), ttl: .seconds(10)) }
                 == "0 resources are to be locked together; it must be 1 to 32")
         #expect(
             await message { _ = try await redlock.acquire(["a", "b", "a"], ttl: .seconds(10)) }

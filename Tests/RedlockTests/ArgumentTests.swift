@@ -56,10 +56,31 @@ func absentNodes(_ count: Int) -> [String] {
     @Test("An old and a new list of nodes make a quorum together; a node of both is there once")
     func twoLists() async throws {
         let nodes = absentNodes(4)
-        let redlock = try Redlock(nodes: nodes[0...2] + ["|", nodes[3], nodes[1], nodes[0]])
+        let redlock = try Redlock(nodes: [nodes[3], nodes[1], nodes[0]], replacing: Array(nodes[0...2]))
         #expect(redlock.nodes == nodes.map { String($0.dropFirst("unix://".count)) })
         #expect(redlock.quorum == 2, "the first two nodes are more than half of each list")
         await redlock.shutdown()
+    }
+
+    @Test("An empty old or new list is refused", arguments: ["old", "new"])
+    func emptyList(_ name: String) {
+        let (old, new) = name == "old" ? ([], ["redis://a"]) : (["redis://a"], [])
+        let error = #expect(throws: RedlockError.self) { try Redlock(nodes: new, replacing: old) }
+        #expect(error?.code == .invalidArgument)
+        #expect(error?.message == "the \(name) list of nodes is empty; each of the two needs at least one node")
+    }
+
+    @Test("withClient passes both lists and the configuration on, and shuts down at its end")
+    func scope() async throws {
+        let nodes = absentNodes(2)
+        var configuration = Redlock.Configuration()
+        configuration.keyPrefix = "p:"
+        let redlock = try await Redlock.withClient(
+            nodes: [nodes[1]], replacing: [nodes[0]], configuration: configuration
+        ) { $0 }
+        #expect(redlock.quorum == 2 && redlock.configuration.keyPrefix == "p:")
+        let error = await #expect(throws: RedlockError.self) { try await redlock.withLock("r") { _ in } }
+        #expect(error?.code == .shutDown)
     }
 
     @Test(

@@ -3,7 +3,7 @@ import Redlock
 /// Runs the report of a day on one of the machines that call this at three o'clock.
 ///
 /// - Returns: Whether it was this machine.
-func runNightly(_ redlock: Redlock, report: @escaping @Sendable () async throws -> Void) async throws -> Bool {
+func runNightly(_ redlock: Redlock, report: () async throws -> Void) async throws -> Bool {
     let slot = try Slot.due(every: .seconds(86_400), offset: .seconds(3 * 3_600))
     return try await redlock.once("nightly", slot: slot, ttl: .seconds(30), waitingUpTo: .seconds(7_200)) { _ in
         try await report()
@@ -24,7 +24,7 @@ protocol RunLog: Sendable {
 /// - Returns: Whether it was this call that ran it.
 func runOnce(
     _ job: String, on day: String, _ redlock: Redlock, log: some RunLog,
-    work: @escaping @Sendable () async throws -> Void
+    work: () async throws -> Void
 ) async throws -> Bool {
     do {
         return try await redlock.withLock("cron/\(job)", ttl: .seconds(30)) { _ in

@@ -11,6 +11,7 @@ enum Snippets {
     static func read() async throws {}
     static func transfer() async throws {}
     static func simulate(licence: Int?) async throws {}
+    static func plan(_ token: Int64) async throws {}
     static func store(_ page: Int) async throws {}
 
     static func overview() async throws {
@@ -26,16 +27,51 @@ enum Snippets {
         print(receipt)
     }
 
-    static func busy(_ redlock: Redlock) async {
-        do {
-            try await redlock.withLock("invoice:42", ttl: .seconds(10)) { lease in
-                print(lease.remaining)
+    static func scope() async throws {
+        try await Redlock.withClient(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]) { redlock in
+            // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait: it makes one attempt.
+            try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { lease in
+                // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
+                print(try await charge())
             }
-        } catch let error as RedlockError where error.code == .heldByAnother {
-            print("somebody else is working on it")
-        } catch {
-            print(error)  // One line: what happened to which lock, and what each node answered.
         }
+        try await Redlock.withClient(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]) { redlock in
+            try await redlock.withLock("invoice:42") { _ in try await write() }
+        }
+    }
+
+    final class Connection {
+        func charge(_ invoice: String) throws {}
+    }
+
+    actor Billing {
+        let redlock: Redlock
+        let connection = Connection()  // It need not be Sendable: the body runs on this actor.
+
+        init(redlock: Redlock) { self.redlock = redlock }
+
+        func charge(_ invoice: String) async throws {
+            do {
+                try await redlock.withLock(invoice) { _ in try connection.charge(invoice) }
+            } catch let error as RedlockError where error.code == .heldByAnother {
+                print(error)  // One line: what happened to which lock, and what each node answered.
+            }
+        }
+    }
+
+    struct InvoiceID: ResourceConvertible {
+        let number: Int
+        var lockResource: Resource { "invoice:\(number)" }
+    }
+
+    static func withdrawal(_ redlock: Redlock) async throws {
+        let candidacy = Candidacy()
+        async let leading: Void = redlock.lead("scheduler", candidacy: candidacy) { term in
+            while !candidacy.isWithdrawn, !Task.isCancelled { try await plan(term.fencingToken) }
+        }
+        // At the shutdown:
+        candidacy.withdraw()
+        try await leading
     }
 
     static func look(_ redlock: Redlock) async throws {
@@ -45,24 +81,28 @@ enum Snippets {
 
     static func first() async {
         let nodes = ["redis://127.0.0.1:7101", "redis://127.0.0.1:7102", "redis://127.0.0.1:7103"]
+        var configuration = Redlock.Configuration()
+        configuration.trustsDurableNodes = true  // These servers always kept every write.
         do {
-            var configuration = Redlock.Configuration()
-            configuration.trustsDurableNodes = true  // These servers always kept every write.
-            let redlock = try Redlock(nodes: nodes, configuration: configuration)
-            do {
+            try await Redlock.withClient(nodes: nodes, configuration: configuration) { redlock in
                 try await redlock.withLock("first", ttl: .seconds(5), waitingUpTo: .seconds(90)) { lease in
                     for second in 1...60 {
                         print(second, lease.remaining)
                         try await Task.sleep(for: .seconds(1))
                     }
                 }
-            } catch {
-                print(error)  // Held by another client for too long, lost, or no quorum; with what each node answered.
             }
-            await redlock.shutdown()
         } catch {
-            print(error)  // An invalid URL.
+            print(error)  // An invalid URL, held for too long, lost, or no quorum; with what each node answered.
         }
+    }
+
+    static func oneServer() async throws {
+        var configuration = Redlock.Configuration()
+        configuration.keyPrefix = "lock:"  // Keeps the locks apart from the other keys of the server.
+        configuration.ttlLimits = .seconds(1) ... .seconds(10)  // After a restart, no lock for 10 s in place of 60 s.
+        let redlock = try Redlock(nodes: ["redis://:password@10.0.0.1"], configuration: configuration)
+        try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { _ in try await write() }
     }
 
     static func byHand(_ redlock: Redlock) async throws {
@@ -119,7 +159,7 @@ enum Snippets {
     }
 
     static func nodeChange(_ redlock: Redlock, old: [String], new: [String]) async throws -> Redlock {
-        let both = try await redlock.replacingNodes(with: old + ["|"] + new)
+        let both = try await redlock.replacingNodes(with: new, keeping: old)
         // … when every process has done that:
         let next = try await both.replacingNodes(with: new)
         return next

@@ -1,3 +1,4 @@
+import LocalCluster
 import Redlock
 import RedlockTesting
 import Testing
@@ -12,13 +13,11 @@ actor Payments {
     }
 
     /// False if another process works on the invoice.
-    func pay(_ invoice: String, work: @escaping @Sendable () async throws -> Void = {}) async throws -> Bool {
-        let isDone = try await redlock.withLockIfAvailable("invoice:\(invoice)", ttl: .seconds(10)) { _ in
+    func pay(_ invoice: String, work: @Sendable () async throws -> Void = {}) async throws -> Bool {
+        try await redlock.withLockIfAvailable("invoice:\(invoice)") { _ in
             try await work()
-            return true
-        }
-        if isDone == true { paid.append(invoice) }
-        return isDone == true
+            paid.append(invoice)
+        } != nil
     }
 }
 
@@ -27,14 +26,9 @@ actor Payments {
 struct UnitTests {
     @Test("a first try, as README.md has it")
     func firstTry() async throws {
-        let redlock = try Redlock(nodes: InMemoryNodes(5))
-        let answer = try await redlock.withLock("invoice:42", ttl: .seconds(10)) { lease in
-            print(lease)  // lease of 'invoice:42', valid for 9897 ms
-            return 42
+        try await Redlock.withClient(nodes: InMemoryNodes(5)) { redlock in
+            try await redlock.withLock("invoice:42") { print($0) }  // lease of 'invoice:42', valid for 9897 ms
         }
-        print(answer)
-        await redlock.shutdown()
-        #expect(answer == 42)
     }
 
     @Test("an invoice is paid under the lock")
@@ -144,6 +138,18 @@ struct UnitTests {
         #expect(lease.isValid)
         await lease.release()
         await redlock.shutdown()
+    }
+
+    @Test("without the quarantine, servers that were just started and keep nothing grant a lock")
+    func realServers() async throws {
+        let cluster = try await startCluster(nodes: 1, persistence: .none)
+        defer { withExtendedLifetime(cluster) {} }
+        let urls = cluster.urls
+        var configuration = Redlock.Configuration()
+        configuration.quarantine = .off  // Only in tests.
+        try await Redlock.withClient(nodes: urls, configuration: configuration) { redlock in
+            try await redlock.withLock("invoice:42", waitingUpTo: .seconds(10)) { lease in #expect(lease.isValid) }
+        }
     }
 
     @Test("a shutdown releases nothing that is held, and reports the loss")

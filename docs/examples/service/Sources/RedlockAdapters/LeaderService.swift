@@ -1,7 +1,6 @@
 public import Logging
 public import Redlock
 public import ServiceLifecycle
-import Synchronization
 
 /// Runs a service in one process at a time. If that process ends or loses the lock, another one takes over.
 ///
@@ -39,73 +38,18 @@ public struct LeaderService: Service {
     public func run() async throws {
         metrics.leads(false, role)
         let candidacy = Candidacy()
-        // The task sees the graceful shutdown of the group, and so does the service in it.
-        let leading = Task {
-            try await redlock.lead(role, ttl: ttl) { term in
-                guard candidacy.beginTerm() else { throw CancellationError() }
-                defer { candidacy.endTerm() }
+        try await withGracefulShutdownHandler {
+            try await redlock.lead(role, ttl: ttl, candidacy: candidacy) { term in
                 logger.info("leading", metadata: ["role": "\(role)", "term": "\(term.number)"])
                 metrics.leads(true, role)
                 defer { metrics.leads(false, role) }
+                // The service sees the graceful shutdown of the group, and ends by itself.
                 try await makeService(term).run()
-                // Otherwise the next term would begin.
-                throw ServiceEnded()
+                // If the service returned because the lock is lost, this process stands for election again.
+                if term.lease.loss == nil { candidacy.withdraw() }
             }
+        } onGracefulShutdown: {
+            candidacy.withdraw()
         }
-        candidacy.onWithdrawal { leading.cancel() }
-        do {
-            try await withTaskCancellationHandler {
-                try await withGracefulShutdownHandler {
-                    try await leading.value
-                } onGracefulShutdown: {
-                    candidacy.withdraw()
-                }
-            } onCancel: {
-                leading.cancel()
-            }
-        } catch is ServiceEnded {
-        } catch is CancellationError where candidacy.isWithdrawn {}
-    }
-}
-
-/// The service returned by itself.
-private struct ServiceEnded: Error {}
-
-/// Whether this process still wants to lead. A graceful shutdown withdraws it: at once while it waits, and otherwise at
-/// the end of the term, because the service shuts down by itself.
-private final class Candidacy: Sendable {
-    private struct State {
-        var isLeading = false
-        var isWithdrawn = false
-        var stopWaiting: @Sendable () -> Void = {}
-    }
-
-    private let state = Mutex(State())
-
-    var isWithdrawn: Bool { state.withLock { $0.isWithdrawn } }
-
-    /// Sets what ends the wait for the next term.
-    func onWithdrawal(_ stopWaiting: @escaping @Sendable () -> Void) {
-        change { $0.stopWaiting = stopWaiting }
-    }
-
-    func withdraw() { change { $0.isWithdrawn = true } }
-
-    /// Returns false if the candidacy was withdrawn while the lock was granted.
-    func beginTerm() -> Bool {
-        state.withLock { state in
-            state.isLeading = !state.isWithdrawn
-            return state.isLeading
-        }
-    }
-
-    func endTerm() { change { $0.isLeading = false } }
-
-    private func change(_ change: (inout State) -> Void) {
-        let state = state.withLock { state in
-            change(&state)
-            return state
-        }
-        if state.isWithdrawn, !state.isLeading { state.stopWaiting() }
     }
 }

@@ -42,6 +42,8 @@ extension Redlock.Event {
     var level: Logger.Level {
         switch kind {
         case .lost, .noProgress: .error
+        // Contention, work that is done and callers that leave are what a lock is for. Nobody has to act.
+        case .refused where [.heldByAnother, .alreadyDone, .cancelled, .shutDown].contains(code): .debug
         case .refused, .notExtended, .atRisk, .nodeDisconnected, .nodeStalled, .nodeQuarantined, .nodeUnverified,
             .sameServer:
             .warning
@@ -60,6 +62,7 @@ extension Redlock.Event {
         metadata["fencing_token"] = fencingToken.map { "\($0)" }
         metadata["remaining"] = remaining.map { "\($0)" }
         metadata["pause"] = pause.map { "\($0)" }
+        metadata["code"] = code.map { "\($0.rawValue)" }
         metadata["reason"] = reason.isEmpty ? nil : "\(reason)"
         metadata["votes"] = votes.isEmpty ? nil : .array(votes.map { "\($0)" })
         return metadata

@@ -10,21 +10,26 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: The name to lock.
-    ///   - ttl: How long the lock outlives a client that dies.
+    ///   - ttl: How long the lock outlives a client that dies. Default 10 s.
     ///   - wait: How long to wait for the lock. Default zero: one attempt.
     ///   - metrics: Where the durations go.
+    ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: The work that needs the lock.
     /// - Returns: The value that `body` returned.
     /// - Throws: The same as `withLock`.
-    public func withTracedLock<Value: Sendable>(
-        _ resource: Resource, ttl: Duration, waitingUpTo wait: Duration = .zero, metrics: LockMetrics,
-        _ body: @escaping @Sendable (Lease) async throws -> Value
+    public func withTracedLock<Value>(
+        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10), waitingUpTo wait: Duration = .zero,
+        metrics: LockMetrics, isolation: isolated (any Actor)? = #isolation,
+        _ body: nonisolated(nonsending) (Lease) async throws -> Value
     ) async throws -> Value {
+        let resource = resource.lockResource
         let waiting = WaitingSpan(for: resource, metrics)
         do {
             return try await withLock(resource, ttl: ttl, waitingUpTo: wait) { lease in
                 waiting.end(nil)
                 return try await withSpan("redlock.hold") { span in
+                    // Without the capture, this closure leaves the caller's actor, and so does `body`.
+                    _ = isolation
                     span.attributes["redlock.resource"] = "\(resource)"
                     if let token = lease.fencingToken { span.attributes["redlock.fencing_token"] = token }
                     let start = ContinuousClock.now

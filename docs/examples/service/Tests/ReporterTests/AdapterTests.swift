@@ -43,6 +43,18 @@ struct AdapterTests {
         await redlock.shutdown()
     }
 
+    @Test("the body of a traced lock runs on the caller's actor")
+    @MainActor
+    func isolation() async throws {
+        nonisolated(nonsending) func lock(_ redlock: Redlock) async throws {
+            try await redlock.withTracedLock("isolated", metrics: LockMetrics(factory: TestMetrics())) { _ in
+                await Task.yield()
+                MainActor.preconditionIsolated()
+            }
+        }
+        try await Redlock.withClient(nodes: InMemoryNodes(1)) { try await lock($0) }
+    }
+
     @Test("a lock that is refused has a span with the error, and none for the hold")
     func refusal() async throws {
         _ = Self.tracer
@@ -75,6 +87,15 @@ struct AdapterTests {
         #expect(try metrics.expectCounter("redlock.events.total", [("kind", "lost")]).totalValue == 0)
         let vote = [("node", "memory-1"), ("vote", "granted")]
         #expect(try metrics.expectCounter("redlock.votes.total", vote).totalValue == 1)
+    }
+
+    @Test("a refusal is a warning if nodes are missing, and not if another client holds the lock")
+    func levels() {
+        var event = Redlock.Event(kind: .refused)
+        event.code = .heldByAnother
+        #expect(event.level == .debug && event.metadata["code"] == "heldByAnother")
+        event.code = .unavailable
+        #expect(event.level == .warning)
     }
 
     @Test("events are in the log, with the fields that they have")

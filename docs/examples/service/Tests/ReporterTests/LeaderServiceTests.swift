@@ -83,6 +83,18 @@ struct LeaderServiceTests {
         #expect(await journal.next() == ["the end"])
     }
 
+    @Test("a service that returns ends the LeaderService", .timeLimit(.minutes(1)))
+    func returns() async throws {
+        struct Brief: Service {
+            func run() {}
+        }
+        try await Redlock.withClient(nodes: InMemoryNodes(3)) { redlock in
+            try await LeaderService(
+                "role", on: redlock, metrics: LockMetrics(factory: metrics), logger: Logger(label: "test")
+            ) { _ in Brief() }.run()
+        }
+    }
+
     @Test("an error of the service ends the LeaderService, also an error about another lock", .timeLimit(.minutes(1)))
     func failure() async throws {
         struct Failing: Service {

@@ -1,0 +1,81 @@
+import PosixLock
+import Redlock
+import RedlockTesting
+import Testing
+
+@Suite("What a caller need not write", .timeLimit(.minutes(1)))
+struct ConvenienceTests {
+    private let nodes = InMemoryNodes(1, clock: ManualClock())
+
+    @Test("withClient shuts down if its body throws")
+    func scope() async throws {
+        struct Broken: Error {}
+        var kept: Redlock?
+        await #expect(throws: Broken.self) {
+            try await Redlock.withClient(nodes: nodes) { redlock in
+                kept = redlock
+                throw Broken()
+            }
+        }
+        let redlock = try #require(kept)
+        let error = await #expect(throws: RedlockError.self) { try await redlock.withLock("r") { _ in } }
+        #expect(error?.code == .shutDown)
+    }
+
+    @Test("a String, an array of them and a type of the caller name a lock")
+    func names() async throws {
+        struct Invoice: ResourceConvertible {
+            var lockResource: Resource { "invoice:42" }
+        }
+        let (name, names) = ("a", ["c", "b"])
+        try await Redlock.withClient(nodes: nodes) { redlock in
+            let state = try await redlock.withLock(name) { _ in try await redlock.status(of: name).state }
+            #expect(state == .held)
+            let several = try await redlock.withLock(names) { $0.resource.all }
+            #expect(several == ["b", "c"])
+            let own = try await redlock.withLock(Invoice()) { $0.resource }
+            #expect(own == "invoice:42")
+        }
+    }
+
+    @Test("the ttl of a lock with a body is 10 s")
+    func defaultTTL() async throws {
+        try await Redlock.withClient(nodes: nodes) { redlock in
+            var times: [Duration?] = []
+            func note(_ lease: Lease) { times.append(nodes.keys(of: lease.resource)[0]?.remaining) }
+            try await redlock.withLock("a") { note($0) }
+            try await redlock.withLockIfAvailable("b") { note($0) }
+            try await redlock.withPermit("c", of: 2) { note($0) }
+            try await redlock.once("d", slot: Slot("1")) { note($0) }
+            let candidacy = Candidacy()
+            try await redlock.lead("e", candidacy: candidacy) { term in
+                note(term.lease)
+                candidacy.withdraw()
+            }
+            #expect(times == Array(repeating: .seconds(10), count: 5))
+        }
+    }
+
+    @Test("an event about an error has its code")
+    func codes() async throws {
+        let events = Locked<[String]>([])
+        var configuration = Redlock.Configuration()
+        configuration.observe { event in
+            if let code = event.code { events.withLock { $0.append("\(event.kind.rawValue) \(code.rawValue)") } }
+        }
+        try await Redlock.withClient(nodes: nodes, configuration: configuration) { redlock in
+            nodes.occupy("taken", for: .seconds(60))
+            _ = try await redlock.tryLock("taken", ttl: .seconds(10))
+            let lease = try await redlock.acquire("r", ttl: .seconds(10))
+            nodes[0].refuse(with: "MISCONF")
+            _ = try? await lease.extend()
+            _ = try? await redlock.tryLock("other", ttl: .seconds(10))
+            nodes[0].accept()
+            nodes.takeAway("r")
+            _ = try? await lease.extend()
+            await lease.release()
+        }
+        let expected = ["refused heldByAnother", "notExtended notExtended", "refused unavailable", "lost lost"]
+        #expect(Set(events.withLock { $0 }).isSuperset(of: expected))
+    }
+}
