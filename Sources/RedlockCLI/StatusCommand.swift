@@ -26,6 +26,9 @@ enum StatusCommand {
     private static let intervalLimits: ClosedRange<Duration> = .milliseconds(100) ... .seconds(3_600)
     /// The time for a search of all nodes, in multiples of `--timeout`.
     private static let timeoutsPerSearch = 10
+    /// The most slots of a job that are searched for the last ones: more than a day of one slot a second.
+    private static let slotsPerSearch = 100_000
+    private static let shownSlots = 3
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
@@ -41,7 +44,13 @@ enum StatusCommand {
                 guard let prefix else { return View(statuses: try await onlooker.redlock.status(of: named)) }
                 return try await search(prefix, onlooker)
             }
-            guard arguments.has("watch") else { return print(try await look(), asJSON: asJSON) }
+            guard arguments.has("watch") else {
+                var view = try await look()
+                if !asJSON, named.count == 1, view.statuses[0].state == .free {
+                    view.remarks = await lastSlots(of: named[0], onlooker)
+                }
+                return print(view, asJSON: asJSON)
+            }
             try await watch(onlooker.redlock, every: interval ?? .seconds(1), asJSON: asJSON, look)
             return 0
         }
@@ -76,6 +85,18 @@ enum StatusCommand {
             view.remarks.append("the list is cut: more than \(limit) keys have this prefix; give a longer one")
         }
         return view
+    }
+
+    /// Lines about the last slots of a job. The name of a job is free even while it runs, because each slot is a lock of its own.
+    ///
+    /// Nobody asked for this search. So it is short, and its failure is not reported.
+    private static func lastSlots(of job: Resource, _ onlooker: Onlooker) async -> [String] {
+        let redlock = onlooker.redlock
+        let found = try? await onlooker.search(
+            job.bytes + "@".utf8, limit: slotsPerSearch, within: redlock.configuration.nodeTimeout)
+        let names = found?.names.suffix(shownSlots).map { Resource(bytes: $0) } ?? []
+        let slots = (try? await redlock.status(of: names)) ?? []
+        return slots.filter { $0.state != .free }.map { "a slot of this job: \($0)" }
     }
 
     private static func print(_ view: View, asJSON: Bool) -> Int32 {

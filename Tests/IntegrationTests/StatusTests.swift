@@ -230,6 +230,17 @@ struct StatusCommandTests {
         #expect(none.status == .exited(1) && none.lines == ["no key has this prefix"])
     }
 
+    @Test("the name of a job shows its last three slots, and the exit code stays that of the name")
+    func slots() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        for day in 1...4 { set(cluster, "nightly@2026-12-0\(day)", ["x"]) }
+        set(cluster, "nightly-2@2026-12-05", ["x"])
+        let lines = try await cluster.expect("$R status $LOOK nightly", exits: 1, saying: "'nightly' is free")
+        let slots = lines.filter { $0.contains("a slot of this job") }.map { $0.split(separator: "'")[1] }
+        #expect(slots == ["nightly@2026-12-02", "nightly@2026-12-03", "nightly@2026-12-04"])
+        #expect(try await cluster.expect("$R status $LOOK --json nightly", exits: 1).count == 1)
+    }
+
     @Test("--watch prints a line for each change")
     func watch() async throws {
         let cluster = try await startCluster(nodes: 1)
