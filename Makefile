@@ -1,14 +1,16 @@
 # Each target is one command. `make` alone lists the targets.
 SWIFT_FLAGS ?=
 BENCH_FLAGS ?=
-# The package traits of the command: those whose libraries are installed. `make redlock TRAITS=` builds without any.
-TRAITS ?= $(if $(wildcard /usr/include/openssl/ssl.h),TLS) $(if $(wildcard /usr/include/postgresql/libpq-fe.h),PostgreSQL) \
-	$(if $(wildcard /usr/include/mariadb/mysql.h),MySQL) $(if $(wildcard /usr/include/curl/curl.h /usr/include/*/curl/curl.h),Etcd)
+# The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. Each adds a library that the command needs
+# wherever it runs. `make redlock TRAITS=` builds without any.
+TRAITS ?= TLS
 comma := ,
 empty :=
 space := $(empty) $(empty)
 traits = $(subst $(space),$(comma),$(strip $(TRAITS)))
-trait_flags = $(if $(traits),--traits $(traits) --scratch-path .build-traits)
+# One folder for all traits, so that `make install` finds the last build.
+trait_flags = $(if $(traits),--traits $(traits)) --scratch-path .build-traits
+needs = $(if $(findstring TLS,$(traits)),NEEDS=tls) .ci/needs
 
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
 # compiles everything anew.
@@ -16,7 +18,7 @@ every_trait = --traits TLS,PostgreSQL,MySQL,Etcd
 TESTED = $(every_trait) --scratch-path .build-tested
 
 # The command as `make redlock` builds it.
-built = $(if $(traits),.build-traits,.build)/release/redlock
+built = .build-traits/release/redlock
 # Where `make install` installs. DESTDIR is a folder that takes the place of /, for packages.
 PREFIX ?= /usr/local
 DESTDIR ?=
@@ -29,9 +31,9 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: help agree bench check deb demo docs fuzz install test test-all test-rest test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
 help:
-	@echo "make redlock   build the command, with the package traits whose libraries are installed"
+	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make redlock-bench build the program that \`redlock bench\` runs; make install then installs it too"
-	@echo "make install   install the command, with manual pages and completions, below PREFIX (/usr/local)"
+	@echo "make install   install the built command, with manual pages and completions, below PREFIX (/usr/local)"
 	@echo "make uninstall remove them"
 	@echo "make deb       make a package for this release of Debian or Ubuntu (installs debhelper if it is missing)"
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
@@ -78,18 +80,18 @@ test-rest:
 	@ONLY=NodeContract SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock:
-	@.ci/needs
+	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
 	@# A bench of an earlier build must not be installed with it.
 	@rm -f $(built)-bench
-	@echo "built: $(built)"
+	@echo "built: $(built), with the traits: $(or $(traits),none)"
+	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p')
 
 redlock-bench: redlock
 	swift build -c release --static-swift-stdlib --product redlock-bench $(trait_flags)
 
-# `sudo make install` often has no Swift. It installs what `make redlock` built.
+# Compiles nothing: `sudo make install` often has no Swift, and would not know the traits of the last build.
 install:
-	@if command -v swift >/dev/null; then $(MAKE) $(if $(wildcard $(built)-bench),redlock-bench,redlock); fi
 	@.ci/packaging/install $(built)
 
 uninstall:
@@ -120,7 +122,7 @@ lint:
 		$(addprefix docs/examples/service/,Package.swift Sources Tests)
 
 sim:
-	@.ci/needs
+	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	@sim=$(dir $(built))redlock-sim; set -e; \
 	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds 10000; \

@@ -63,6 +63,22 @@ struct InstallationTests {
         }
     }
 
+    private static let hasMake = unsafe access("/usr/bin/make", X_OK) == 0
+
+    @Test("make builds the traits that are asked for, and make install builds nothing", .enabled(if: hasMake))
+    func traits() async throws {
+        func steps(_ words: String...) async throws -> String {
+            let make = [
+                "env", "-i", "PATH=/usr/bin:/bin", "make", "--dry-run", "--silent", "-C", TextFile.path(of: ""),
+            ]
+            return try await Programs.run(make + words).lines.joined(separator: "\n")
+        }
+        #expect(try await steps("redlock").contains("--traits TLS --"))
+        #expect(try await steps("redlock", "TRAITS=TLS Etcd").contains("--traits TLS,Etcd --"))
+        #expect(try await steps("redlock", "TRAITS=").contains("--product redlock  --scratch-path .build-traits"))
+        #expect(try await steps("install") == ".ci/packaging/install .build-traits/release/redlock")
+    }
+
     @Test("The command is installed with manual pages and completions, and all of it is removed")
     func install() async throws {
         let folder = try TemporaryFolder()

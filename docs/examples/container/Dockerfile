@@ -7,6 +7,7 @@
 # For a job of your own, begin your Dockerfile with `FROM redlock`, and add the job.
 
 FROM swift:6.2-bookworm AS build
+RUN apt-get update && apt-get install --yes --no-install-recommends make
 COPY . /redlock
 # Installs what is missing for the build. The Debian release is that of the image below, as the package's libraries.
 RUN make -C /redlock deb
