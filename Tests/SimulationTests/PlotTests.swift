@@ -49,6 +49,14 @@ struct PlotTests {
         #expect(Self.plot.svg.contains(">100</text>"), "the end that was given")
     }
 
+    @Test("keep the error bars low if all values are zero")
+    func zeros() {
+        let line = Plot.Line(name: "plain", values: [Plot.Value(0, 0...0.38)])
+        let plot = Plot(
+            axis: "pause", labels: ["1 s"], panels: [Plot.Panel(title: "Overlap", unit: "%", lines: [line])])
+        #expect(plot.svg.contains(">4</text>"))
+    }
+
     @Test("can be drawn for every experiment", arguments: Experiment.all.map(\.name))
     func ofExperiments(name: String) throws {
         let experiment = try #require(Experiment.named(name))

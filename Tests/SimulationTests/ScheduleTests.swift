@@ -174,6 +174,16 @@ struct ScheduleTests {
         }
     }
 
+    @Test(
+        "a report names causes only if a promise was broken",
+        arguments: [("quarantine-off", true), ("happy-path", false)])
+    func causes(name: String, isBroken: Bool) throws {
+        let schedule = try #require(Scenario.named(name)).schedule
+        var world = World(schedule, tracing: true)
+        let outcome = world.run()
+        #expect(HTMLReport.page(schedule, outcome, world.trace).contains("What led to it") == isBroken)
+    }
+
     @Test("a report explains outcomes in plain words, not with names from the source")
     func words() throws {
         var seen: Set<String> = []

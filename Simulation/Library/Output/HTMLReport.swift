@@ -30,7 +30,7 @@ package enum HTMLReport {
             <p class="world">Seed \(schedule.seed): \(Markup.escaped(Explanation.world(schedule.options))).</p>
             </header>
             <main>
-            <h2>What led to it</h2>
+            <h2>\(outcome.worst == nil ? "The last events of the run" : "What led to it")</h2>
             <ol>\(picture.story.map { "<li>\(Markup.escaped($0))</li>" }.joined(separator: "\n"))</ol>
             <h2 id="caption">The picture</h2>
             <p class="help">Each client's lane shows when it <b>believed</b> that it held the lock; each node's lane shows whose
