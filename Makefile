@@ -40,6 +40,7 @@ help:
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
 	@echo "make test      test the lock, the command and the simulator, on real servers (installs what is missing)"
 	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
+	@echo "make test-portable the tests of make test, with the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside the bare wire, in one run"
@@ -69,6 +70,10 @@ test:
 test-all:
 	@.ci/step test $(MAKE) test
 	@$(MAKE) test-rest
+
+test-portable:
+	@.ci/needs
+	@.ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
 
 # What `make test-all` adds to `make test`.
 test-rest:

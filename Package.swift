@@ -12,8 +12,15 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ImmutableWeakCaptures"),
 ]
 
+#if os(Linux)
+let isLinux = true
+#else
+let isLinux = false
+#endif
+
 let package = Package(
     name: "redlock",
+    platforms: [.macOS(.v15)],
     products: [
         .library(name: "Redlock", targets: ["Redlock"]),
         // Nodes in memory, for the tests of code that locks.
@@ -41,19 +48,25 @@ let package = Package(
         .target(name: "RedlockCore", swiftSettings: strict),
         // epoll and other declarations that the Glibc module lacks.
         .systemLibrary(name: "CLinux"),
+        // The C library, and all that differs between operating systems: waiting, sockets, clocks, threads and mutexes.
+        .target(
+            name: "Platform", dependencies: [.target(name: "CLinux", condition: .when(platforms: [.linux]))],
+            swiftSettings: strict),
         // What the links of all stores share: the event loop, addresses, clocks and the seam.
         .target(
-            name: "NodeLinks", dependencies: ["CLinux", "PosixLock", "PrintableText", "RedlockCore"],
+            name: "NodeLinks", dependencies: ["Platform", "PrintableText", "RedlockCore"],
             swiftSettings: strict),
-        // hiredis.
-        .systemLibrary(name: "CHiredis", providers: [.apt(["libhiredis-dev"])]),
+        // hiredis. On Linux, the compiler finds it without help.
+        .systemLibrary(
+            name: "CHiredis", pkgConfig: isLinux ? nil : "hiredis",
+            providers: [.apt(["libhiredis-dev"]), .brew(["hiredis"])]),
         // OpenSSL, where TLS is built in.
         .systemLibrary(name: "COpenSSL", providers: [.apt(["libssl-dev"])]),
         // Nodes that are Redis servers: connections, the wire format, scripts and their answers.
         .target(
             name: "RedlockRedis",
             dependencies: [
-                "CHiredis", "NodeLinks", "PrintableText", "RedlockCore",
+                "CHiredis", "NodeLinks", "Platform", "PrintableText", "RedlockCore",
                 .target(name: "COpenSSL", condition: .when(traits: ["TLS"])),
             ],
             swiftSettings: strict),
@@ -65,7 +78,7 @@ let package = Package(
         .target(
             name: "RedlockSQL",
             dependencies: [
-                "NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis",
+                "NodeLinks", "Platform", "PrintableText", "RedlockCore", "RedlockRedis",
                 .target(name: "CPostgreSQL", condition: .when(traits: ["PostgreSQL"])),
                 .target(name: "CMariaDB", condition: .when(traits: ["MySQL"])),
             ],
@@ -76,19 +89,17 @@ let package = Package(
         .target(
             name: "RedlockEtcd",
             dependencies: [
-                "JSONText", "NodeLinks", "PosixLock", "PrintableText", "RedlockCore",
+                "JSONText", "NodeLinks", "Platform", "PrintableText", "RedlockCore",
                 .target(name: "CCurl", condition: .when(traits: ["Etcd"])),
             ],
             swiftSettings: strict),
-        // A mutex that the thread sanitizer understands.
-        .target(name: "PosixLock", swiftSettings: strict),
         // Text from outside, fit for a terminal.
         .target(name: "PrintableText", swiftSettings: strict),
         // The public API.
         .target(
             name: "Redlock",
             dependencies: [
-                "NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis",
+                "NodeLinks", "Platform", "PrintableText", "RedlockCore", "RedlockRedis",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
                 .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
             ],
@@ -97,7 +108,7 @@ let package = Package(
         .target(name: "NodeModel", dependencies: ["RedlockCore"], swiftSettings: strict),
         // Nodes in memory and a clock that tests move.
         .target(
-            name: "RedlockTesting", dependencies: ["NodeLinks", "NodeModel", "PosixLock", "Redlock", "RedlockCore"],
+            name: "RedlockTesting", dependencies: ["NodeLinks", "NodeModel", "Platform", "Redlock", "RedlockCore"],
             swiftSettings: strict),
         // JSON, written and read without Foundation.
         .target(name: "JSONText", dependencies: ["PrintableText"], swiftSettings: strict),
@@ -107,24 +118,24 @@ let package = Package(
         .target(
             name: "TCPProxy",
             dependencies: [
-                "CLinux", "NodeLinks", "PosixLock", "SeededRandom",
+                "CLinux", "NodeLinks", "Platform", "SeededRandom",
                 .target(name: "COpenSSL", condition: .when(traits: ["TLS"])),
             ],
             swiftSettings: strict),
         // What happens between fork and exec, and the words of the command line.
         .target(name: "CProcess"),
         // Child processes and folders, without Foundation.
-        .target(name: "HostSystem", dependencies: ["CProcess", "PrintableText"], swiftSettings: strict),
+        .target(name: "HostSystem", dependencies: ["CProcess", "Platform", "PrintableText"], swiftSettings: strict),
         // What both commands share: arguments, help, completion, the console.
         .target(
-            name: "CommandSupport", dependencies: ["CProcess", "JSONText", "PosixLock", "PrintableText"],
+            name: "CommandSupport", dependencies: ["CProcess", "JSONText", "Platform", "PrintableText"],
             swiftSettings: strict),
         .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"], swiftSettings: strict),
         // The command. It is a library, because the benchmarks share its options and its handling of signals.
         .target(
             name: "RedlockCLI",
             dependencies: [
-                "CProcess", "CommandSupport", "HostSystem", "NodeLinks", "PosixLock", "PrintableText", "Redlock",
+                "CProcess", "CommandSupport", "HostSystem", "NodeLinks", "Platform", "PrintableText", "Redlock",
                 "RedlockCore", "RedlockDoctor", "RedlockRedis",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
                 .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
@@ -134,18 +145,18 @@ let package = Package(
         .target(
             name: "LocalCluster",
             dependencies: [
-                "HostSystem", "JSONText", "NodeLinks", "PosixLock", "RedlockCore", "RedlockRedis",
+                "HostSystem", "JSONText", "NodeLinks", "Platform", "RedlockCore", "RedlockRedis",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
             ],
             swiftSettings: strict),
         .executableTarget(
-            name: "RedlockDemo", dependencies: ["CommandSupport", "LocalCluster", "PosixLock", "Redlock"],
+            name: "RedlockDemo", dependencies: ["CommandSupport", "LocalCluster", "Platform", "Redlock"],
             swiftSettings: strict),
         // The library beside the bare wire, in one run: what `redlock bench` does.
         .executableTarget(
             name: "Benchmarks",
             dependencies: [
-                "CHiredis", "CLinux", "CommandSupport", "HostSystem", "LocalCluster", "NodeLinks", "PosixLock",
+                "CHiredis", "CLinux", "CommandSupport", "HostSystem", "LocalCluster", "NodeLinks", "Platform",
                 "PrintableText", "Redlock", "RedlockCLI", "RedlockCore", "RedlockRedis", "RedlockTesting", "TCPProxy",
             ],
             swiftSettings: strict),
@@ -153,7 +164,7 @@ let package = Package(
         // What `redlock doctor` asks nodes, and what it finds.
         .target(
             name: "RedlockDoctor",
-            dependencies: ["NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis"],
+            dependencies: ["NodeLinks", "Platform", "PrintableText", "RedlockCore", "RedlockRedis"],
             swiftSettings: strict),
 
         // The core's decisions in a hostile world, judged and replayable.
@@ -167,22 +178,24 @@ let package = Package(
         .target(
             name: "RedlockLive",
             dependencies: [
-                "CLivePage", "HostSystem", "JSONText", "LocalCluster", "NodeLinks", "PosixLock", "Redlock",
+                "CLivePage", "HostSystem", "JSONText", "LocalCluster", "NodeLinks", "Platform", "Redlock",
                 "RedlockCore", "RedlockRedis", "RedlockSimulation", "SeededRandom", "TCPProxy",
             ],
             path: "Simulation/Live", swiftSettings: strict),
         .executableTarget(
             name: "redlock-sim",
             dependencies: [
-                "CommandSupport", "HostSystem", "JSONText", "PosixLock", "RedlockLive", "RedlockSimulation",
+                "CommandSupport", "HostSystem", "JSONText", "Platform", "RedlockLive", "RedlockSimulation",
             ],
             path: "Simulation/Command",
             swiftSettings: strict),
 
         // What tests of several modules need.
-        .target(name: "TestSupport", path: "Tests/Support", swiftSettings: strict),
+        .target(name: "TestSupport", dependencies: ["Platform"], path: "Tests/Support", swiftSettings: strict),
+        .testTarget(
+            name: "PlatformTests", dependencies: ["HostSystem", "Platform", "TestSupport"], swiftSettings: strict),
         .testTarget(name: "PrintableTextTests", dependencies: ["PrintableText"], swiftSettings: strict),
-        .testTarget(name: "CommandSupportTests", dependencies: ["CommandSupport"], swiftSettings: strict),
+        .testTarget(name: "CommandSupportTests", dependencies: ["CommandSupport", "Platform"], swiftSettings: strict),
         .testTarget(
             name: "RedlockCoreTests",
             dependencies: ["HostSystem", "NodeModel", "RedlockCore", "SeededRandom", "TestSupport"],
@@ -190,7 +203,7 @@ let package = Package(
         .testTarget(
             name: "RedlockRedisTests",
             dependencies: [
-                "HostSystem", "LocalCluster", "NodeLinks", "PosixLock", "PrintableText", "RedlockCore", "RedlockRedis",
+                "HostSystem", "LocalCluster", "NodeLinks", "Platform", "PrintableText", "RedlockCore", "RedlockRedis",
                 "TestSupport",
             ],
             swiftSettings: strict),
@@ -203,14 +216,14 @@ let package = Package(
         .testTarget(
             name: "SimulationTests",
             dependencies: [
-                "HostSystem", "JSONText", "LocalCluster", "NodeModel", "RedlockCore", "RedlockSimulation",
+                "HostSystem", "JSONText", "LocalCluster", "NodeModel", "Platform", "RedlockCore", "RedlockSimulation",
                 "TestSupport", "redlock-sim",
             ],
             swiftSettings: strict),
         .testTarget(
             name: "LiveTests",
             dependencies: [
-                "HostSystem", "JSONText", "LocalCluster", "PosixLock", "Redlock", "RedlockLive", "RedlockSimulation",
+                "HostSystem", "JSONText", "LocalCluster", "Platform", "Redlock", "RedlockLive", "RedlockSimulation",
                 "TCPProxy", "TestSupport", "redlock-sim",
             ],
             swiftSettings: strict),
@@ -218,16 +231,17 @@ let package = Package(
         .testTarget(
             name: "NodeContract",
             dependencies: [
-                "HostSystem", "LocalCluster", "NodeLinks", "NodeModel", "Redlock", "RedlockCore", "RedlockLive",
+                "HostSystem", "LocalCluster", "NodeLinks", "NodeModel", "Platform", "Redlock", "RedlockCore",
+                "RedlockLive",
                 "RedlockTesting", "SeededRandom", "TestSupport",
             ], swiftSettings: strict),
         // On the containers of docker-compose.yml, when .ci/compose has brought them up.
         .testTarget(
             name: "ComposeTests",
-            dependencies: ["HostSystem", "LocalCluster", "PosixLock", "Redlock", "TestSupport"],
+            dependencies: ["HostSystem", "LocalCluster", "Platform", "Redlock", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
-            name: "RedlockTests", dependencies: ["NodeLinks", "PosixLock", "Redlock", "RedlockCore"],
+            name: "RedlockTests", dependencies: ["NodeLinks", "Platform", "Redlock", "RedlockCore"],
             swiftSettings: strict),
         .testTarget(
             name: "BenchmarksTests",
@@ -240,19 +254,19 @@ let package = Package(
             name: "RedlockDoctorTests", dependencies: ["NodeLinks", "RedlockCore", "RedlockDoctor", "RedlockRedis"],
             swiftSettings: strict),
         .testTarget(
-            name: "RedlockTestingTests", dependencies: ["PosixLock", "Redlock", "RedlockTesting", "TestSupport"],
+            name: "RedlockTestingTests", dependencies: ["Platform", "Redlock", "RedlockTesting", "TestSupport"],
             swiftSettings: strict
         ),
         .target(name: "StopShim", path: "Tests/StopShim"),
         // A process that takes locks: the integration tests start several of them.
         .executableTarget(
-            name: "LockWorker", dependencies: ["HostSystem", "LocalCluster", "PosixLock", "Redlock"],
+            name: "LockWorker", dependencies: ["HostSystem", "LocalCluster", "Platform", "Redlock"],
             path: "Tests/LockWorker",
             swiftSettings: strict),
         .testTarget(
             name: "IntegrationTests",
             dependencies: [
-                "HostSystem", "JSONText", "LocalCluster", "LockWorker", "NodeLinks", "PosixLock", "Redlock",
+                "HostSystem", "JSONText", "LocalCluster", "LockWorker", "NodeLinks", "Platform", "Redlock",
                 "RedlockCLI", "RedlockCore", "RedlockDemo", "RedlockDoctor", "RedlockMain", "RedlockTesting",
                 "TCPProxy", "TestSupport", "redlock-sim",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
@@ -261,6 +275,18 @@ let package = Package(
             swiftSettings: strict),
     ]
 )
+
+// The tools that need /proc, LD_PRELOAD or timers of Linux, and the tests that use them or Linux's own programs.
+if !isLinux {
+    let linuxOnly = [
+        "Benchmarks", "CLivePage", "ClockShim", "LockWorker", "RedlockLive", "StopShim", "TCPProxy", "redlock-bench",
+        "redlock-sim",
+        "BenchmarksTests", "ComposeTests", "IntegrationTests", "LiveTests", "NodeContract", "RedlockRedisTests",
+        "SimulationTests",
+    ]
+    package.products.removeAll { linuxOnly.contains($0.name) }
+    package.targets.removeAll { linuxOnly.contains($0.name) }
+}
 
 // SwiftPM builds all tests or none. These take a third of a build, and the code that they test does not depend on traits
 // or system libraries. So .ci/test leaves them out of the builds that differ only in those.

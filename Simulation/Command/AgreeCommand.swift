@@ -1,6 +1,6 @@
 import CommandSupport
 internal import JSONText
-import PosixLock
+import Platform
 import RedlockLive
 import RedlockSimulation
 

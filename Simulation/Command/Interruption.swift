@@ -1,4 +1,4 @@
-import Glibc
+import Platform
 import Synchronization
 
 /// Whether a signal asked the program to end (Ctrl-C, SIGTERM, SIGHUP). A second signal ends it at once.

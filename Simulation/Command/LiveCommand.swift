@@ -1,5 +1,6 @@
 import CommandSupport
 import HostSystem
+import Platform
 import RedlockLive
 import RedlockSimulation
 

@@ -1,5 +1,5 @@
 import CommandSupport
-import PosixLock
+import Platform
 import RedlockLive
 import RedlockSimulation
 

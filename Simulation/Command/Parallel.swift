@@ -1,4 +1,4 @@
-import Glibc
+import Platform
 import Synchronization
 
 /// Hands out numbers to threads, one thread for each job.

@@ -1,5 +1,5 @@
 import CommandSupport
-import Glibc
+import Platform
 import RedlockLive
 
 do {

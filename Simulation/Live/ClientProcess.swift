@@ -1,7 +1,6 @@
-internal import Glibc
 internal import HostSystem
 internal import JSONText
-internal import PosixLock
+internal import Platform
 internal import Redlock
 internal import RedlockSimulation
 
@@ -99,7 +98,7 @@ final class Output: Sendable {
         lock.withLock { _ in
             var rest = bytes[...]
             while !rest.isEmpty {
-                let count = unsafe rest.withUnsafeBytes { unsafe Glibc.write(1, $0.baseAddress, $0.count) }
+                let count = unsafe rest.withUnsafeBytes { unsafe Platform.write(1, $0.baseAddress, $0.count) }
                 // Nobody reads any more, so the process ends.
                 guard count > 0 else { exit(1) }
                 rest = rest.dropFirst(count)

@@ -1,5 +1,5 @@
 internal import CLivePage
-internal import Glibc
+internal import Platform
 
 /// Controls the wall clock and the disk of one process, as the preloaded shim presents them.
 ///

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import HostSystem
+internal import Platform
 internal import RedlockSimulation
 
 /// The preloaded library that changes the wall clock of servers and clients.

@@ -1,7 +1,6 @@
-internal import Glibc
 internal import HostSystem
 internal import LocalCluster
-internal import PosixLock
+internal import Platform
 package import RedlockSimulation
 
 /// The nodes of a compose file that is already up.

@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 internal import Redlock
 internal import RedlockSimulation
 

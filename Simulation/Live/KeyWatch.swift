@@ -1,5 +1,5 @@
 internal import LocalCluster
-internal import PosixLock
+internal import Platform
 internal import RedlockSimulation
 
 /// Reads the keys of one node periodically, outside the clients' network, and records every change.

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import LocalCluster
+internal import Platform
 internal import RedlockSimulation
 internal import TCPProxy
 

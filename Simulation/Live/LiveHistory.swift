@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 
 /// All records of a run, in the order of their arrival.
 final class LiveHistory: Sendable {

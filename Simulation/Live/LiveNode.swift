@@ -1,7 +1,6 @@
-internal import Glibc
 internal import HostSystem
 internal import LocalCluster
-internal import PosixLock
+internal import Platform
 internal import RedlockCore
 internal import RedlockRedis
 internal import RedlockSimulation

@@ -1,5 +1,5 @@
 internal import Dispatch
-internal import PosixLock
+internal import Platform
 internal import RedlockCore
 internal import RedlockSimulation
 internal import TCPProxy

@@ -1,6 +1,6 @@
-internal import Glibc
 internal import HostSystem
 internal import LocalCluster
+internal import Platform
 internal import RedlockSimulation
 internal import TCPProxy
 

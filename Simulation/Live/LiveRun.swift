@@ -2,7 +2,7 @@ internal import Dispatch
 internal import HostSystem
 internal import LocalCluster
 internal import NodeLinks
-internal import PosixLock
+internal import Platform
 package import RedlockSimulation
 
 /// An operation that a live run cannot do, and a remedy if there is one.

@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 internal import RedlockSimulation
 
 /// Counters of a live run in progress.

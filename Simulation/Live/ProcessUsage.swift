@@ -1,5 +1,5 @@
-internal import Glibc
 internal import HostSystem
+internal import Platform
 
 /// The machine's resources that a process uses.
 struct ProcessUsage: Sendable {

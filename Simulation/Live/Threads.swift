@@ -1,6 +1,5 @@
 internal import Dispatch
-internal import Glibc
-internal import PosixLock
+internal import Platform
 
 /// An event that happens once, and that any thread may wait for.
 final class Signal: Sendable {

@@ -1,8 +1,7 @@
 import Dispatch
-import Glibc
 import LocalCluster
 import NodeLinks
-import PosixLock
+import Platform
 import Redlock
 import RedlockTesting
 import TCPProxy

@@ -1,5 +1,5 @@
 import Dispatch
-import PosixLock
+import Platform
 
 /// The library and what it is compared with, on the same nodes, in one case of one round.
 struct ComparedLoads {

@@ -1,6 +1,6 @@
 import Dispatch
-import Glibc
 import HostSystem
+import Platform
 import Redlock
 
 // Contenders in processes of their own: this program again, as `redlock-bench bench-contender`. A contender reads its task
@@ -67,7 +67,7 @@ extension Contention {
     private static func put(_ line: String) {
         // Write without a buffer, because the other process waits for the line.
         _ = unsafe [UInt8]((line + "\n").utf8).withUnsafeBytes {
-            unsafe Glibc.write(STDOUT_FILENO, $0.baseAddress, $0.count)
+            unsafe Platform.write(STDOUT_FILENO, $0.baseAddress, $0.count)
         }
     }
 }

@@ -1,4 +1,4 @@
-import PosixLock
+import Platform
 import Redlock
 
 /// Measures the cost of fencing tokens: how many acquires need a second round trip, and how long an acquire with a

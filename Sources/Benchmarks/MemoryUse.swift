@@ -1,4 +1,4 @@
-import PosixLock
+import Platform
 import Redlock
 
 /// Measures the memory of a held lease and of a waiting caller: the growth of the process's resident memory, divided

@@ -1,6 +1,6 @@
 import CHiredis
-import Glibc
 import NodeLinks
+import Platform
 import PrintableText
 
 /// A node as the floors use it, signed in.

@@ -1,6 +1,6 @@
 import CHiredis
 import CLinux
-import Glibc
+import Platform
 
 /// The resources that this process has used, as the kernel counts them.
 enum ProcessUsage {

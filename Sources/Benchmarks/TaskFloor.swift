@@ -1,6 +1,5 @@
 import Dispatch
-import Glibc
-import PosixLock
+import Platform
 
 /// The floor with tasks as callers: the commands of the wire without a lock. A task requests each command and waits
 /// for its answers.

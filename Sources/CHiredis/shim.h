@@ -3,7 +3,7 @@
 #define REDLOCK_CHIREDIS_SHIM_H
 
 #if !__has_include(<hiredis/hiredis.h>)
-#error "hiredis is missing: install it with `apt-get install libhiredis-dev`"
+#error "hiredis is missing: install it with `apt-get install libhiredis-dev` or `brew install hiredis`"
 #endif
 
 #include <hiredis/hiredis.h>

@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "CProcess.h"
 
+#ifdef __linux__
 #include <fcntl.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -31,3 +32,17 @@ void cprocess_untether(struct cprocess_tether tether) {
     for (int end = 0; end < 2; end++) fcntl(tether.ends[end], F_SETFL, 0);
     for (int end = 0; end < 2; end++) close(tether.ends[end]);
 }
+#else
+void cprocess_adopt_orphans(void) {}
+
+void cprocess_hide_memory(void) {}
+
+struct cprocess_tether cprocess_tether(pid_t group) {
+    (void)group;
+    return (struct cprocess_tether){{-1, -1}};
+}
+
+void cprocess_untether(struct cprocess_tether tether) {
+    (void)tether;
+}
+#endif

@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "CProcess.h"
 
+#include <pthread.h>
 #include <stddef.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -43,7 +44,11 @@ void cprocess_end_on(int number) {
 }
 
 int cprocess_is_from_kernel(const siginfo_t *signal) {
+#if defined(__linux__) && !defined(PORTABLE)
     return signal->si_code == SI_KERNEL;
+#else
+    return signal->si_pid == 0 && signal->si_code != SI_USER && signal->si_code != SI_QUEUE;
+#endif
 }
 
 pid_t cprocess_child(const siginfo_t *report) {

@@ -1,5 +1,5 @@
 internal import CProcess
-internal import Glibc
+internal import Platform
 
 extension [[UInt8]] {
     /// The arguments of this program, as bytes.

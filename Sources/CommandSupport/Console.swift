@@ -1,5 +1,4 @@
-package import Glibc
-package import PosixLock
+package import Platform
 internal import PrintableText
 
 /// The output of a program on standard output and standard error.

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 internal import PrintableText
 
 /// Checks whether a path can be written. Work may take hours, so the check comes before it.

@@ -1,5 +1,4 @@
-internal import Glibc
-internal import PosixLock
+internal import Platform
 
 /// A queue of text for a descriptor that may block for ever, such as a pipe that nobody reads or a terminal after
 /// Ctrl-S.

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// The wall clock, for logs only.
 package enum Timestamp {

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 extension ChildProcess {
     /// The outcome of a program that ran to its end.

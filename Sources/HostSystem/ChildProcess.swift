@@ -1,5 +1,5 @@
 package import CProcess
-internal import Glibc
+internal import Platform
 
 /// A program that this process has started, by its process id.
 ///
@@ -204,7 +204,7 @@ private struct CStrings {
     }
 
     func free() {
-        for index in unsafe 0..<count { unsafe Glibc.free(pointers[index]) }
+        for index in unsafe 0..<count { unsafe Platform.free(pointers[index]) }
         unsafe pointers.deallocate()
     }
 }

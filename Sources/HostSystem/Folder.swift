@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// Functions for the content of folders and files.
 package enum Folder {

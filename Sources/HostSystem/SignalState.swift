@@ -1,5 +1,5 @@
 package import CProcess
-internal import Glibc
+internal import Platform
 
 /// The signals that a process blocks and ignores. A program that changes its own signal state starts others with the
 /// state that it inherited.

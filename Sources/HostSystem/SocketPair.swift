@@ -1,14 +1,12 @@
-internal import Glibc
+internal import Platform
 
 /// Creates two connected sockets, for the communication with a child.
 ///
 /// They are sockets and not a pipe, because a socket can be created with close-on-exec. So only the child that is
 /// given an end keeps it open.
 package func socketPair() throws(ChildProcess.SpawnError) -> (Int32, Int32) {
-    var ends: [Int32] = [-1, -1]
-    let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
-    guard unsafe socketpair(AF_UNIX, type, 0, &ends) == 0 else {
+    guard let ends = makeSocketPair() else {
         throw ChildProcess.SpawnError(program: [UInt8]("a socket".utf8), number: errno)
     }
-    return (ends[0], ends[1])
+    return ends
 }

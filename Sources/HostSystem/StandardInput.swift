@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// Standard input, read from its descriptor.
 ///

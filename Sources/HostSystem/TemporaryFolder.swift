@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// A temporary folder. It is deleted with its content when its owner is released.
 package final class TemporaryFolder: Sendable {

@@ -1,5 +1,4 @@
-internal import Glibc
-internal import PosixLock
+internal import Platform
 
 /// Free ports of the loopback interface, which stay free while their server is down.
 ///
@@ -23,7 +22,7 @@ package enum FreePorts {
                     state.ports += block
                 }
                 state.given += 1
-                guard let descriptor = bound(to: state.ports[index], SOCK_STREAM) else { continue }
+                guard let descriptor = bound(to: state.ports[index], .stream) else { continue }
                 close(descriptor)
                 return state.ports[index]
             }
@@ -33,13 +32,13 @@ package enum FreePorts {
 
     private static func claimBlock() -> Range<UInt16>? {
         stride(from: range.lowerBound, to: range.upperBound, by: portsPerBlock).shuffled()
-            .first { bound(to: $0, SOCK_DGRAM) != nil }
+            .first { bound(to: $0, .datagram) != nil }
             .map { $0..<$0.advanced(by: portsPerBlock) }
     }
 
     /// A socket that has the port; nil if the port is in use.
-    private static func bound(to port: UInt16, _ type: __socket_type) -> Int32? {
-        let descriptor = socket(AF_INET, Int32(type.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    private static func bound(to port: UInt16, _ kind: SocketKind) -> Int32? {
+        let descriptor = makeSocket(AF_INET, kind)
         guard descriptor >= 0 else { return nil }
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)

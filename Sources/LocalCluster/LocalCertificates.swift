@@ -1,5 +1,5 @@
-internal import Glibc
 internal import HostSystem
+internal import Platform
 
 /// Throw-away certificates for servers and clients on the loopback interface, made by the program `openssl`.
 package struct LocalCertificates: Sendable {

@@ -1,5 +1,5 @@
-internal import Glibc
 internal import HostSystem
+internal import Platform
 
 /// Independent redis-servers on free ports of the loopback interface, with their data in a temporary folder. They end
 /// and the folder is removed at the latest when this process ends.

@@ -1,6 +1,5 @@
-internal import Glibc
 internal import HostSystem
-internal import PosixLock
+internal import Platform
 
 /// A real redis-server process on this machine, with a folder of its own.
 ///

@@ -1,6 +1,5 @@
-internal import Glibc
 package import HostSystem
-internal import PosixLock
+internal import Platform
 
 /// Ensures that no server and no folder outlives this process, however it ends.
 ///

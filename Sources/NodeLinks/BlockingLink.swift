@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 package import RedlockCore
 
 /// One link to one node, on a loop of its own, for a thread that waits for each event.

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 internal import RedlockCore
 
 /// How a client names itself on the nodes, for people who look at them. No decision depends on it.

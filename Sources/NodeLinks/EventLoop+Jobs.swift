@@ -1,5 +1,4 @@
-internal import Glibc
-internal import PosixLock
+internal import Platform
 internal import RedlockCore
 
 /// Runs tasks on the loop's thread. No thread has to be woken to resume such a task, or to send its next command.
@@ -11,7 +10,7 @@ extension EventLoop: TaskExecutor {
     struct Jobs {
         var waiting: [UnownedJob] = []
         /// The loop's thread. It checks for jobs in each pass, so it need not wake itself.
-        var thread: pthread_t?
+        var thread: ThreadID?
         var isOver = false
     }
 
@@ -26,7 +25,7 @@ extension EventLoop: TaskExecutor {
         let destination: Destination = jobs.withLock { jobs in
             guard !jobs.isOver else { return .globalPool }
             jobs.waiting.append(job)
-            return jobs.thread == pthread_self() ? .runningLoop : .sleepingLoop
+            return jobs.thread == .current ? .runningLoop : .sleepingLoop
         }
         switch destination {
         case .runningLoop: break
@@ -38,7 +37,7 @@ extension EventLoop: TaskExecutor {
     // MARK: - On the loop's thread
 
     func beginJobs() {
-        jobs.withLock { $0.thread = pthread_self() }
+        jobs.withLock { $0.thread = .current }
     }
 
     var hasJobs: Bool { jobs.withLock { !$0.waiting.isEmpty } }

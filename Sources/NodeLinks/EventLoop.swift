@@ -1,6 +1,4 @@
-internal import CLinux
-internal import Glibc
-internal import PosixLock
+internal import Platform
 
 /// Watches the sockets and a timer, and runs turns. Only the thread that is in a turn touches the state of the loop.
 ///
@@ -9,8 +7,8 @@ internal import PosixLock
 /// thread wakes meanwhile, the caller serves the sockets for it. When the loop is busy, requests gather for the loop's
 /// thread instead: one turn for all of them, and one write to each node.
 ///
-/// epoll watches the sockets, not Dispatch: on Linux, a Dispatch source loses events or corrupts memory when the peer
-/// of its socket hangs up (swift-corelibs-libdispatch #949 and #833).
+/// A `Poller` watches the sockets, not Dispatch: on Linux, a Dispatch source loses events or corrupts memory when the
+/// peer of its socket hangs up (swift-corelibs-libdispatch #949 and #833).
 @safe package final class EventLoop: @unchecked Sendable {
     package enum Interest {
         case read
@@ -33,14 +31,9 @@ internal import PosixLock
     private static let eventsPerTurn = 64
     /// How often a caller's thread serves the sockets in one turn before it leaves them to the loop's thread.
     static let passesPerCaller = 8
-    /// Watch numbers of the two descriptors that are not sockets. The numbers of sockets begin above them.
-    private static let wakeUp: UInt64 = 0
-    private static let timerExpiry: UInt64 = 1
 
     package let time: TimeSource
-    private let epoll: Int32
-    private let timer: Int32
-    private let wakeUpEvent: Int32
+    private let poller: Poller
     let gate = TurnGate()
     /// Tasks that run on the loop's thread.
     let jobs = Locked(Jobs())
@@ -50,17 +43,17 @@ internal import PosixLock
 
     // All properties below are used in a turn only.
     /// Holds the bytes of one read, until the next read.
-    package let readBuffer = UnsafeMutableRawBufferPointer.allocate(byteCount: readBytes, alignment: 1)
+    package let readBuffer: UnsafeMutableRawBufferPointer
     /// Holds the plaintext of one TLS record, until the next is decrypted.
     private var plaintextBuffer: UnsafeMutableRawBufferPointer?
     private var watches: [UInt64: Watch] = [:]
-    private var lastWatch = timerExpiry
+    private var lastWatch = Poller.timerExpiry
     /// When the timer expires. Nil if it is not set or has expired.
     private var timerDeadline: Int64?
     private var onTurn: () -> Void = {}
     private var onTimer: () -> Void = {}
     private var isBusy = false
-    private var turnThread: pthread_t?
+    private var turnThread: ThreadID?
     /// The jobs that the loop's thread is running. Empty at other times, and kept for its capacity.
     var runningJobs: [UnownedJob] = []
 
@@ -70,25 +63,18 @@ internal import PosixLock
     }
 
     package init(time: TimeSource = .machine) throws(SystemError) {
-        self.time = time
-        epoll = epoll_create1(Int32(EPOLL_CLOEXEC))
-        timer = timerfd_create(CLOCK_BOOTTIME, Int32(TFD_CLOEXEC | TFD_NONBLOCK))
-        wakeUpEvent = eventfd(0, Int32(EFD_CLOEXEC | EFD_NONBLOCK))
-        guard epoll >= 0, timer >= 0, wakeUpEvent >= 0 else {
+        guard let poller = Poller() else {
             throw SystemError(description: "a descriptor for the event loop: \(describeError(errno))")
         }
-        guard control(EPOLL_CTL_ADD, wakeUpEvent, Self.wakeUp, .read),
-            control(EPOLL_CTL_ADD, timer, Self.timerExpiry, .read)
-        else {
-            throw SystemError(description: "epoll_ctl: \(describeError(errno))")
-        }
+        self.time = time
+        self.poller = poller
+        unsafe readBuffer = .allocate(byteCount: Self.readBytes, alignment: 1)
     }
 
-    /// Runs also if `init` throws, because all properties are set by then.
     deinit {
         unsafe readBuffer.deallocate()
         unsafe plaintextBuffer?.deallocate()
-        for descriptor in [epoll, timer, wakeUpEvent] where descriptor >= 0 { _ = close(descriptor) }
+        poller.destroy()
     }
 }
 
@@ -122,10 +108,10 @@ extension EventLoop {
     package func requestTurn(_ onTurn: () -> Void) {
         switch gate.requestEntry(onThisThread: true) {
         case .entered:
-            turnThread = pthread_self()
+            turnThread = .current
             runTurn(onTurn, isOwnThread: false)
         case .wake:
-            wakeLoopThread()
+            poller.wake()
         case .occupied, .alreadyWoken:
             break
         }
@@ -133,7 +119,7 @@ extension EventLoop {
 
     /// Requests a turn on another thread. Does nothing after ``stop()``.
     package func requestTurnOnAnotherThread() {
-        if gate.requestEntry(onThisThread: false) == .wake { wakeLoopThread() }
+        if gate.requestEntry(onThisThread: false) == .wake { poller.wake() }
     }
 
     /// Runs an action in a turn on another thread. May be called from any thread. Does nothing after ``stop()``.
@@ -149,7 +135,7 @@ extension EventLoop {
 
     package func preconditionInTurn() {
         // Reading this without a lock is safe: only a thread that is in a turn can find its own ID here.
-        precondition(turnThread == pthread_self(), "the event loop is used outside of a turn")
+        precondition(turnThread == .current, "the event loop is used outside of a turn")
     }
 
     /// Stops the loop at the end of this turn, and releases the handlers.
@@ -161,7 +147,7 @@ extension EventLoop {
         onTimer = {}
         onTurn = {}
         if case .manual(let time) = time { time.forget(self) }
-        wakeLoopThread()
+        poller.wake()
     }
 
     /// Runs a turn to its end.
@@ -182,8 +168,8 @@ extension EventLoop {
             }
             turnThread = nil
             switch gate.leave(isBusy: isBusy, mayStay: isOwnThread) {
-            case .again: turnThread = pthread_self()
-            case .wake: return wakeLoopThread()
+            case .again: turnThread = .current
+            case .wake: return poller.wake()
             case .left: return
             }
         }
@@ -197,22 +183,18 @@ extension EventLoop {
         }
     }
 
-    private func wakeLoopThread() {
-        _ = eventfd_write(wakeUpEvent, 1)
-    }
-
     private func run() {
         unsafe withEventBuffer { buffer in
             beginJobs()
             while true {
-                var events = unsafe wait(buffer, milliseconds: hasJobs ? 0 : -1)
+                var events = unsafe wait(buffer, blocks: !hasJobs)
                 switch gate.enter() {
                 case .entered: break
                 // The thread that was in the turn may have served these events.
-                case .enteredLate: unsafe events = wait(buffer, milliseconds: 0)
+                case .enteredLate: unsafe events = wait(buffer, blocks: false)
                 case .stopped: return endJobs()
                 }
-                turnThread = pthread_self()
+                turnThread = .current
                 unsafe serve(events, buffer)
                 // Run the jobs in this turn, so that their commands are sent together with those that follow from the
                 // events.
@@ -225,28 +207,27 @@ extension EventLoop {
     /// Serves the sockets on a caller's thread. Returns false if there was no event.
     private func serveReadyEvents() -> Bool {
         unsafe withEventBuffer { buffer in
-            let events = unsafe wait(buffer, milliseconds: 0)
+            let events = unsafe wait(buffer, blocks: false)
             unsafe serve(events, buffer)
             return !events.isEmpty
         }
     }
 
-    private typealias Events = UnsafeMutableBufferPointer<epoll_event>
+    private typealias Events = UnsafeMutableBufferPointer<Poller.Event>
 
     private func withEventBuffer<Result>(_ body: (Events) -> Result) -> Result {
-        unsafe withUnsafeTemporaryAllocation(of: epoll_event.self, capacity: Self.eventsPerTurn, body)
+        unsafe withUnsafeTemporaryAllocation(of: Poller.Event.self, capacity: Self.eventsPerTurn, body)
     }
 
-    private func wait(_ buffer: Events, milliseconds: Int32) -> Events {
-        let count = unsafe epoll_wait(epoll, buffer.baseAddress!, Int32(buffer.count), milliseconds)
-        return unsafe Events(rebasing: buffer[..<max(0, Int(count))])
+    private func wait(_ buffer: Events, blocks: Bool) -> Events {
+        unsafe Events(rebasing: buffer[..<poller.wait(buffer, blocks: blocks)])
     }
 
     /// - Parameter buffer: The buffer that holds the events. It is used again if the timer has expired.
     private func serve(_ events: Events, _ buffer: Events) {
         guard unsafe serveSockets(events) else { return }
         // Replies may have arrived while this process was paused. Read them before the timer counts them as timed out.
-        _ = unsafe serveSockets(wait(buffer, milliseconds: 0))
+        _ = unsafe serveSockets(wait(buffer, blocks: false))
         onTimer()
     }
 
@@ -254,20 +235,18 @@ extension EventLoop {
     private func serveSockets(_ events: Events) -> Bool {
         var hasExpired = false
         for index in events.indices {
-            let event = unsafe events[index]
-            switch unsafe event.data.u64 {
-            case Self.wakeUp:
-                var count: eventfd_t = 0
-                _ = unsafe eventfd_read(wakeUpEvent, &count)
-            case Self.timerExpiry:
-                var count: UInt64 = 0
-                _ = unsafe read(timer, &count, MemoryLayout<UInt64>.size)
+            let event = unsafe Poller.meaning(of: events[index])
+            switch event.number {
+            case Poller.wakeUp:
+                poller.takeWakeUp()
+            case Poller.timerExpiry:
+                poller.takeTimerExpiry()
                 timerDeadline = nil
                 hasExpired = true
             case let number:
                 guard let watch = watches[number] else { continue }
                 // A hang-up or an error counts as readable and writable: the next read or write reports it.
-                watch.handler(unsafe event.events & ~EPOLLIN.rawValue != 0)
+                watch.handler(event.isWritable)
             }
         }
         return hasExpired
@@ -294,8 +273,8 @@ extension EventLoop {
         preconditionInTurn()
         lastWatch += 1
         watches[lastWatch] = Watch(descriptor: descriptor, handler: handler)
-        guard control(EPOLL_CTL_ADD, descriptor, lastWatch, interest) else {
-            let error = SystemError(description: "epoll_ctl: \(describeError(errno))")
+        guard poller.add(descriptor, as: lastWatch, writes: interest == .readAndWrite) else {
+            let error = SystemError(description: "a watch of a socket: \(describeError(errno))")
             watches.removeValue(forKey: lastWatch)
             throw error
         }
@@ -304,22 +283,15 @@ extension EventLoop {
 
     package func change(_ watch: WatchID, to interest: Interest) {
         guard let descriptor = watches[watch.number]?.descriptor else { return }
-        let isChanged = control(EPOLL_CTL_MOD, descriptor, watch.number, interest)
-        precondition(isChanged, "epoll_ctl: \(describeError(errno))")
+        let isChanged = poller.change(descriptor, as: watch.number, writes: interest == .readAndWrite)
+        precondition(isChanged, "a watch of a socket: \(describeError(errno))")
     }
 
     /// Stops watching a socket. Call this before you close the socket.
     package func unwatch(_ watch: WatchID) {
         guard let descriptor = watches.removeValue(forKey: watch.number)?.descriptor else { return }
-        let isRemoved = control(EPOLL_CTL_DEL, descriptor, watch.number, .read)
-        precondition(isRemoved, "epoll_ctl: \(describeError(errno))")
-    }
-
-    private func control(_ operation: Int32, _ descriptor: Int32, _ number: UInt64, _ interest: Interest) -> Bool {
-        var event = unsafe epoll_event()
-        unsafe event.events = EPOLLIN.rawValue | (interest == .readAndWrite ? EPOLLOUT.rawValue : 0)
-        unsafe event.data.u64 = number
-        return unsafe epoll_ctl(epoll, operation, descriptor, &event) == 0
+        let isRemoved = poller.remove(descriptor)
+        precondition(isRemoved, "a watch of a socket: \(describeError(errno))")
     }
 }
 
@@ -338,12 +310,7 @@ extension EventLoop {
             if time <= source.nanoseconds { perform { [self] in timerIsDue() } }
             return source.wake(self, at: time)
         }
-        // Zero would switch the timer off.
-        let time = max(1, time)
-        var value = itimerspec()
-        value.it_value = timespec(tv_sec: Int(time / 1_000_000_000), tv_nsec: Int(time % 1_000_000_000))
-        let status = unsafe timerfd_settime(timer, Int32(TFD_TIMER_ABSTIME), &value, nil)
-        precondition(status == 0, "timerfd_settime: \(describeError(errno))")
+        poller.setTimer(at: time)
     }
 }
 

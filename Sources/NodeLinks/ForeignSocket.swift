@@ -1,5 +1,5 @@
 #if PostgreSQL || MySQL || Etcd
-internal import Glibc
+internal import Platform
 
 /// Watches a socket that belongs to a client library, which may close it at any time.
 ///
@@ -24,7 +24,7 @@ package final class ForeignSocket {
         do throws(EventLoop.SystemError) {
             watch = try loop.watch(descriptor, interest) { _ in handler() }
         } catch {
-            _ = Glibc.close(descriptor)
+            _ = Platform.close(descriptor)
             throw error
         }
     }
@@ -57,7 +57,7 @@ package final class ForeignSocket {
             // The library can send nothing more.
             _ = shutdown(descriptor, Int32(SHUT_RDWR))
         }
-        _ = Glibc.close(descriptor)
+        _ = Platform.close(descriptor)
     }
 }
 #endif

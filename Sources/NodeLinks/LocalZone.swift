@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 internal import PrintableText
 
 /// The time zone of this process: that of the variable `TZ`, or else the machine's.

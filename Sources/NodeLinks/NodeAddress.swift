@@ -1,3 +1,4 @@
+internal import Platform
 internal import PrintableText
 
 /// Address and credentials of a node, from a URL: `redis://[[user]:password@]host[:port][/database]`, the same with
@@ -20,7 +21,7 @@ package struct NodeAddress: Hashable, Sendable {
 
     package static let defaultPort: UInt16 = 6379
     /// Most bytes of the path of a Unix socket: the size of `sun_path` without the terminating zero.
-    package static let pathBytes = 107
+    package static let pathBytes = MemoryLayout.size(ofValue: sockaddr_un().sun_path) - 1
 }
 
 extension NodeAddress: CustomStringConvertible {

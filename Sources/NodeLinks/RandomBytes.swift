@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// Random numbers of the operating system, read in bulk: a token needs three, and the system call is its most expensive
 /// part.
@@ -27,9 +27,9 @@ package final class RandomBytes: RandomNumberGenerator {
     }
 
     private func fill() {
-        let status = unsafe getentropy(words.baseAddress!, Self.bulk)
+        let isFilled = unsafe fillRandomly(words.baseAddress!, count: Self.bulk)
         // This fails only on kernels that are too old for Swift.
-        precondition(status == 0, "getentropy: \(describeError(errno))")
+        precondition(isFilled, "random numbers: \(describeError(errno))")
         left = unsafe words.count
     }
 }

@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 
 /// Resolves one node's host name on another thread, because `getaddrinfo` may block for many seconds. There is one
 /// lookup at a time. A reconnect joins the lookup that is running.

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// An address that a socket can be connected to.
 package struct SocketAddress: Sendable {
@@ -27,7 +27,7 @@ package struct SocketAddress: Sendable {
     /// DNS takes.
     package static func resolve(host: String, port: UInt16, numeric: Bool) -> Result<[SocketAddress], ResolveError> {
         var hints = unsafe addrinfo()
-        unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+        unsafe hints.ai_socktype = SocketKind.stream.number
         unsafe hints.ai_flags = AI_NUMERICSERV | (numeric ? AI_NUMERICHOST : AI_ADDRCONFIG)
         var list: UnsafeMutablePointer<addrinfo>?
         let status = unsafe getaddrinfo(host, String(port), &hints, &list)
@@ -76,8 +76,7 @@ package struct SocketAddress: Sendable {
 
     /// Returns a new non-blocking socket that is connected or connecting to this address. It is closed on exec.
     package func connectedSocket() -> Result<Int32, SocketError> {
-        let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
-        let descriptor = socket(family, type, 0)
+        let descriptor = makeSocket(family, .stream, blocks: false)
         guard descriptor >= 0 else { return .failure(SocketError(number: errno)) }
         if family != AF_UNIX {
             var on: Int32 = 1

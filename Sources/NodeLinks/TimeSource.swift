@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 
 /// The clocks of the machine, or manual clocks for tests.
 package enum TimeSource: Sendable {

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// Lets one thread at a time into a turn: the loop's own thread or a caller's.
 ///
@@ -32,25 +32,21 @@ final class TurnGate: @unchecked Sendable {
     }
 
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
-    /// Posted when the gate becomes free for the loop's thread. A condition variable would cost a system call more: a
-    /// thread that wakes from one marks the mutex as contended, and then makes a futex call that wakes nobody.
-    private let becameFree: UnsafeMutablePointer<sem_t>
+    /// Posted when the gate becomes free for the loop's thread.
+    private let becameFree = ThreadSemaphore()
     private var state = State()
 
     init() {
         unsafe mutex = .allocate(capacity: 1)
         unsafe mutex.initialize(to: pthread_mutex_t())
-        unsafe becameFree = .allocate(capacity: 1)
-        unsafe becameFree.initialize(to: sem_t())
-        // Both fail only if there is no memory.
-        let status = unsafe pthread_mutex_init(mutex, nil) | sem_init(becameFree, 0, 0)
+        // It fails only if there is no memory.
+        let status = unsafe pthread_mutex_init(mutex, nil)
         precondition(status == 0, "a mutex cannot be made")
     }
 
     deinit {
-        unsafe sem_destroy(becameFree)
+        becameFree.destroy()
         unsafe pthread_mutex_destroy(mutex)
-        unsafe becameFree.deallocate()
         unsafe mutex.deallocate()
     }
 
@@ -102,7 +98,7 @@ final class TurnGate: @unchecked Sendable {
             if let entry { return entry }
             isLate = true
             // A signal may end the wait early, so the loop checks again.
-            unsafe sem_wait(becameFree)
+            becameFree.wait()
         }
     }
 
@@ -135,7 +131,7 @@ final class TurnGate: @unchecked Sendable {
             return (.wake, false)
         }
         // Post after the mutex is unlocked, or the woken thread would block on it at once.
-        if wakesThread { unsafe sem_post(becameFree) }
+        if wakesThread { becameFree.post() }
         return leave
     }
 

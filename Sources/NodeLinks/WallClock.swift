@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// The machine's wall clock, used only for the first proposals of fencing numbers.
 package enum WallClock {

@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 
 /// One answer, usually from a turn of the coordinator's loop, and the task that waits for it.
 ///

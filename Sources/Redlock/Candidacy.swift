@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 
 /// Whether a process still stands for election in ``Redlock/lead(_:ttl:pause:candidacy:isolation:_:)``.
 ///

@@ -1,6 +1,6 @@
 internal import Dispatch
 internal import NodeLinks
-internal import PosixLock
+internal import Platform
 internal import RedlockCore
 
 /// The production shell: it passes inputs to the engine and carries out the engine's directives.

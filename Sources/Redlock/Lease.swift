@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 internal import RedlockCore
 
 /// A lock that is held until it is released or its validity ends.

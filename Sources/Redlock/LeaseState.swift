@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 internal import RedlockCore
 
 /// The state of a lease that the lease and the coordinator share. The coordinator keeps it while the lock exists,

@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 internal import RedlockCore
 
 /// One call of `acquire`: it goes from the caller's task to a turn of the coordinator's loop and back.

@@ -1,4 +1,4 @@
-internal import PosixLock
+internal import Platform
 
 /// The observers of one ``Redlock``, and of those that follow it when the list of nodes changes. Any thread adds and removes
 /// them; events are delivered in turns of a loop.

@@ -1,5 +1,5 @@
 import CommandSupport
-import Glibc
+import Platform
 import Redlock
 
 /// The work of `redlock acquire`. It either prints a ticket and succeeds, or leaves no lock.
@@ -64,7 +64,7 @@ final class Acquisition {
                 await MainThread.sleep(until: .now + Self.interval)
                 continue
             }
-            let count = unsafe rest.withUnsafeBytes { unsafe Glibc.write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+            let count = unsafe rest.withUnsafeBytes { unsafe Platform.write(STDOUT_FILENO, $0.baseAddress, $0.count) }
             guard count > 0 || errno == EAGAIN else { return unsafe String(cString: strerror(errno)) }
             rest = rest.dropFirst(max(count, 0))
         }

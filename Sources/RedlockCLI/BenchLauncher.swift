@@ -1,6 +1,6 @@
 package import CommandSupport
-import Glibc
 import HostSystem
+import Platform
 
 /// `redlock bench`. The benchmarks are a program of their own, so that the installed command has no proxy and no test servers.
 package enum BenchLauncher {

@@ -1,5 +1,5 @@
 import CommandSupport
-import Glibc
+import Platform
 import Redlock
 
 /// `redlock break`: takes a lock away from a holder that does not release it.

@@ -1,4 +1,4 @@
-import Glibc
+import Platform
 
 /// The terminal from which this program was started.
 ///

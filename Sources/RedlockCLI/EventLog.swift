@@ -1,6 +1,6 @@
 import CommandSupport
 import HostSystem
-import PosixLock
+import Platform
 import PrintableText
 import Redlock
 

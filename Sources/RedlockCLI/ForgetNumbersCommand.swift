@@ -1,6 +1,6 @@
 import CommandSupport
-import Glibc
 import NodeLinks
+import Platform
 import Redlock
 import RedlockCore
 import RedlockDoctor

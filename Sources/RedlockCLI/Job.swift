@@ -1,6 +1,6 @@
 import CProcess
-import Glibc
 import HostSystem
+import Platform
 
 /// The command and its process group. It is started once, gets signals, and is waited for.
 @MainThread

@@ -1,4 +1,4 @@
-import Glibc
+import Platform
 import Redlock
 
 /// The command as it runs once, or with `--forever` again and again: a ``Job`` for each run.

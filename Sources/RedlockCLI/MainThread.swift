@@ -1,7 +1,6 @@
 import CProcess
 import CommandSupport
-import Glibc
-import PosixLock
+import Platform
 
 /// The global actor of the command's main thread.
 ///
@@ -67,19 +66,19 @@ final class MainLoop: SerialExecutor, TaskExecutor {
     private static let longestWait = Duration.seconds(1)
 
     private let state = Locked(State())
-    private let thread = pthread_self()
+    private let thread = ThreadID.current
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         state.withLock { $0.jobs.append(job) }
-        if !isCurrent { pthread_kill(thread, SIGCHLD) }
+        if !isCurrent { thread.signal(SIGCHLD) }
     }
 
     func checkIsolated() {
         precondition(isCurrent, "what belongs to the main thread is done by another")
     }
 
-    private var isCurrent: Bool { pthread_equal(thread, pthread_self()) != 0 }
+    private var isCurrent: Bool { thread == .current }
 
     fileprivate func wake(_ continuation: CheckedContinuation<Void, Never>, at time: ContinuousClock.Instant) {
         state.withLock { $0.sleepers.append((time, continuation)) }
@@ -156,9 +155,9 @@ final class MainLoop: SerialExecutor, TaskExecutor {
             limit.tv_sec = Int(wait.components.seconds)
             // Round up, or the loop would wait once more for the rest.
             limit.tv_nsec = min(Int(wait.components.attoseconds / 1_000_000_000) + 1, 999_999_999)
-            number = unsafe sigtimedwait(&signals, &info, &limit)
+            number = unsafe cprocess_take_signal(&signals, &info, &limit)
         } else {
-            number = unsafe sigwaitinfo(&signals, &info)
+            number = unsafe cprocess_take_signal(&signals, &info, nil)
         }
         guard number > 0 else { return nil }
         return unsafe ReceivedSignal(

@@ -1,5 +1,5 @@
 package import CommandSupport
-import Glibc
+import Platform
 import Redlock
 
 /// The nodes of a subcommand, from options or from the environment.

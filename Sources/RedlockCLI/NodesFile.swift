@@ -1,5 +1,5 @@
 import CommandSupport
-import Glibc
+import Platform
 import PrintableText
 
 /// The file of `--nodes-file`: what REDLOCK_NODES would hold, and comments in lines that begin with `#`.

@@ -1,6 +1,6 @@
 import CProcess
-import Glibc
 import HostSystem
+import Platform
 
 /// The state that the process inherited, saved and repaired before anything else happens. The process may have been
 /// started with any signal ignored or blocked, and without standard input, output or error.
@@ -27,7 +27,7 @@ struct ProcessStart: Sendable {
         // The end of the command must be noticed, whatever state was inherited.
         unsafe sigaddset(&awaited, SIGCHLD)
         self.awaited = awaited
-        signal(SIGCHLD, SIG_DFL)
+        cprocess_expect_children()
         // The reader of the output may leave, and a file may reach its limit.
         signal(SIGPIPE, SIG_IGN)
         signal(SIGXFSZ, SIG_IGN)
@@ -49,7 +49,7 @@ struct ProcessStart: Sendable {
             // `open` returns the lowest free descriptor. That is this one, because the lower ones are filled. Without
             // /dev, any descriptor will do.
             if unsafe open("/dev/null", O_RDWR | O_CLOEXEC) < 0 {
-                _ = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+                _ = makeSocket(AF_UNIX, .datagram)
             }
         }
     }
@@ -73,7 +73,8 @@ struct ProcessStart: Sendable {
         if withGroup { kill(0, number) } else { raise(number) }
         unsafe pthread_sigmask(SIG_UNBLOCK, &stop, nil)
         var now = timespec()
-        return unsafe sigtimedwait(&goOn, nil, &now) == SIGCONT
+        var info = unsafe siginfo_t()
+        return unsafe cprocess_take_signal(&goOn, &info, &now) == SIGCONT
     }
 
     private static func set(of numbers: [Int32]) -> sigset_t {

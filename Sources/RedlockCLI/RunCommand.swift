@@ -1,7 +1,6 @@
 import CProcess
 import CommandSupport
-import Glibc
-import PosixLock
+import Platform
 import Redlock
 import RedlockCore
 

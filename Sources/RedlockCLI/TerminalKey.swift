@@ -1,5 +1,5 @@
 import CProcess
-import Glibc
+import Platform
 
 /// Ctrl-C or Ctrl-\. The key is meant to end everything that the terminal started, such as a script in a loop.
 struct TerminalKey: Sendable {

@@ -1,5 +1,5 @@
 import CommandSupport
-import Glibc
+import Platform
 import PrintableText
 import Redlock
 
@@ -145,7 +145,7 @@ enum StandardLine {
     static func read() -> String {
         var byte: UInt8 = 0
         var line: [UInt8] = []
-        while unsafe Glibc.read(STDIN_FILENO, &byte, 1) == 1, byte != 0x0a { line.append(byte) }
+        while unsafe Platform.read(STDIN_FILENO, &byte, 1) == 1, byte != 0x0a { line.append(byte) }
         return String(decoding: line, as: UTF8.self)
     }
 }

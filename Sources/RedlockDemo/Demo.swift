@@ -1,6 +1,6 @@
 import CommandSupport
-import Glibc
 import LocalCluster
+import Platform
 import Redlock
 
 /// The demo: two contenders, five nodes, and nodes that die and come back.

@@ -1,7 +1,6 @@
 import CommandSupport
-import Glibc
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 
 /// The output of the demo, line by line: the time, the contender, the event, and the vote of each node.

@@ -1,5 +1,5 @@
 package import NodeLinks
-internal import PosixLock
+internal import Platform
 package import RedlockCore
 internal import RedlockRedis
 

@@ -1,5 +1,5 @@
 package import NodeLinks
-package import PosixLock
+package import Platform
 package import RedlockCore
 internal import RedlockRedis
 

@@ -1,8 +1,8 @@
 #if Etcd
 internal import JSONText
-internal import PosixLock
-package import RedlockCore
 package import NodeLinks
+internal import Platform
+package import RedlockCore
 
 /// Deletes old fencing numbers of an etcd cluster. It blocks.
 package enum EtcdNumbers {

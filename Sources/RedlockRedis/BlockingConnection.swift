@@ -1,5 +1,5 @@
-internal import Glibc
 package import NodeLinks
+internal import Platform
 internal import RedlockCore
 
 /// A connection to a node that blocks the calling thread, up to a deadline that covers all calls.
@@ -215,7 +215,7 @@ extension BlockingConnection {
         var rest = bytes[...]
         while !rest.isEmpty {
             let sent = unsafe rest.withUnsafeBytes {
-                unsafe Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+                unsafe Platform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
             }
             if sent >= 0 {
                 rest = rest.dropFirst(sent)

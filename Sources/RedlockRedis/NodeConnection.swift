@@ -1,5 +1,5 @@
-internal import Glibc
 internal import NodeLinks
+internal import Platform
 internal import PrintableText
 internal import RedlockCore
 
@@ -134,7 +134,7 @@ package final class NodeConnection {
     private func send(_ bytes: inout [UInt8]) -> Int32? {
         guard !bytes.isEmpty else { return nil }
         let sent = unsafe bytes.withUnsafeBytes {
-            unsafe Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+            unsafe Platform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
         }
         if sent == bytes.count {
             // Release the buffer instead of clearing it: other nodes may share it, and the ``Outbox`` uses it again.
@@ -362,7 +362,7 @@ extension NodeConnection {
     private func shut() {
         if let watch { loop.unwatch(watch) }
         watch = nil
-        _ = Glibc.close(descriptor)
+        _ = Platform.close(descriptor)
         descriptor = -1
         waitsToWrite = false
         output = []

@@ -1,7 +1,7 @@
 #if TLS
-internal import NodeLinks
 internal import COpenSSL
-internal import Glibc
+internal import NodeLinks
+internal import Platform
 internal import PrintableText
 
 /// OpenSSL's settings for connections: trusted authorities and this client's certificate.
@@ -25,8 +25,8 @@ final class TLSContext {
                 var entry = stat()
                 guard unsafe stat(path, &entry) == 0 else { return nil }
                 return Version(
-                    path: path, inode: UInt64(entry.st_ino), size: Int64(entry.st_size), seconds: entry.st_mtim.tv_sec,
-                    nanoseconds: entry.st_mtim.tv_nsec)
+                    path: path, inode: UInt64(entry.st_ino), size: Int64(entry.st_size), seconds: entry.modified.tv_sec,
+                    nanoseconds: entry.modified.tv_nsec)
             }
         }
     }

@@ -41,7 +41,7 @@ extension BlockingConnection {
 
 #if TLS
 internal import COpenSSL
-internal import Glibc
+internal import Platform
 internal import PrintableText
 
 extension TLSSession {

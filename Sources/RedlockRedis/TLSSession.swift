@@ -1,7 +1,7 @@
 #if TLS
-internal import NodeLinks
 internal import COpenSSL
-internal import Glibc
+internal import NodeLinks
+internal import Platform
 internal import PrintableText
 
 /// One TLS connection by OpenSSL. OpenSSL reads and writes memory instead of the socket, because its writes to sockets

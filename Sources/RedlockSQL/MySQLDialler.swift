@@ -1,7 +1,7 @@
 #if MySQL
 internal import CMariaDB
-internal import PosixLock
 internal import NodeLinks
+internal import Platform
 internal import RedlockRedis
 
 /// An open connection of the client library. It is closed with its last reference.

@@ -1,6 +1,6 @@
 internal import NodeLinks
 internal import NodeModel
-internal import PosixLock
+internal import Platform
 public import Redlock
 internal import RedlockCore
 

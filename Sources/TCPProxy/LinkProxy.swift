@@ -1,6 +1,5 @@
 internal import Dispatch
-internal import Glibc
-package import PosixLock
+package import Platform
 package import SeededRandom
 
 /// The network between one client and one server. Times are in nanoseconds.

@@ -1,6 +1,6 @@
 internal import CLinux
-internal import Glibc
 internal import NodeLinks
+internal import Platform
 internal import SeededRandom
 
 /// What happens once to the connections of some links.

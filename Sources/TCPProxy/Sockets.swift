@@ -1,5 +1,5 @@
-internal import Glibc
 internal import NodeLinks
+internal import Platform
 
 /// Sockets that never block.
 package enum Sockets {
@@ -7,12 +7,11 @@ package enum Sockets {
         package let description: String
     }
 
-    private static let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
     private static let backlog: Int32 = 64
 
     /// Listens on a port that the system chooses.
     static func listen() throws(Failure) -> (descriptor: Int32, port: UInt16) {
-        let descriptor = socket(AF_INET, type, 0)
+        let descriptor = makeSocket(AF_INET, .stream, blocks: false)
         guard descriptor >= 0 else { throw Failure(description: "no socket: \(lastError)") }
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
@@ -23,7 +22,7 @@ package enum Sockets {
             guard unsafe bind(descriptor, generic, length) == 0 else { return Int32(-1) }
             return unsafe getsockname(descriptor, generic, &length)
         }
-        guard status == 0, Glibc.listen(descriptor, backlog) == 0 else {
+        guard status == 0, Platform.listen(descriptor, backlog) == 0 else {
             let failure = Failure(description: "no port to listen on: \(lastError)")
             close(descriptor)
             throw failure
@@ -41,15 +40,14 @@ package enum Sockets {
 
     /// Two ends of one connection within this process.
     static func pair() throws(Failure) -> (Int32, Int32) {
-        var ends: [Int32] = [-1, -1]
-        guard unsafe socketpair(AF_UNIX, type, 0, &ends) == 0 else {
+        guard let ends = makeSocketPair(blocks: false) else {
             throw Failure(description: "no pair of sockets: \(lastError)")
         }
-        return (ends[0], ends[1])
+        return ends
     }
 
     static func accept(_ listener: Int32) -> Int32? {
-        let descriptor = Glibc.accept(listener, nil, nil)
+        let descriptor = Platform.accept(listener, nil, nil)
         guard descriptor >= 0 else { return nil }
         _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)

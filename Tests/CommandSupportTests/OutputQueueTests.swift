@@ -1,4 +1,4 @@
-import Glibc
+import Platform
 import Testing
 
 @testable import CommandSupport
@@ -8,7 +8,7 @@ struct OutputQueueTests {
     /// A descriptor whose buffer is full, and the other end, which reads what was written.
     private func blockedOutput() throws -> (writeEnd: Int32, readEnd: Int32) {
         var ends: [Int32] = [-1, -1]
-        let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
+        let type = SocketKind.stream.number
         try #require(unsafe socketpair(AF_UNIX, type, 0, &ends) == 0)
         let bytes = [UInt8](repeating: UInt8(ascii: "."), count: 4_096)
         for count in [bytes.count, 1] {
@@ -21,7 +21,7 @@ struct OutputQueueTests {
         var bytes: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while !String(decoding: bytes.suffix(end.utf8.count), as: UTF8.self).hasSuffix(end) {
-            let count = unsafe Glibc.read(descriptor, &buffer, buffer.count)
+            let count = unsafe Platform.read(descriptor, &buffer, buffer.count)
             guard count > 0 else { break }
             bytes += buffer[..<count]
         }

@@ -1,5 +1,5 @@
-import Glibc
 import LocalCluster
+import Platform
 import Redlock
 import Testing
 

@@ -1,6 +1,6 @@
-import Glibc
 import HostSystem
 import LocalCluster
+import Platform
 import TestSupport
 import Testing
 

@@ -1,5 +1,5 @@
-import Glibc
 import HostSystem
+import Platform
 import Testing
 
 /// The scripts of `redlock completion`, each run by its own shell.

@@ -1,7 +1,7 @@
 import FoundationEssentials
-import Glibc
 import HostSystem
 import LocalCluster
+import Platform
 import RedlockDoctor
 import TestSupport
 import Testing

@@ -2,7 +2,7 @@
 import HostSystem
 import JSONText
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 import TestSupport
 import Testing

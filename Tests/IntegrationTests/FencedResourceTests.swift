@@ -1,6 +1,6 @@
-import Glibc
 import HostSystem
 import LocalCluster
+import Platform
 import Testing
 
 /// Runs the examples of docs/fencing.md as printed: each refuses a token that is lower than one it has seen.

@@ -1,5 +1,5 @@
-import Glibc
 import HostSystem
+import Platform
 import Testing
 
 /// Manual pages, and what `make install` does with the built command.

@@ -1,5 +1,5 @@
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 import TestSupport
 import Testing

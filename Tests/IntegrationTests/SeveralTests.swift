@@ -1,6 +1,6 @@
 import HostSystem
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 import TestSupport
 import Testing

@@ -1,7 +1,6 @@
-import Glibc
 import HostSystem
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 import TestSupport
 import Testing

@@ -1,6 +1,6 @@
 #if PostgreSQL || MySQL || Etcd
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 import TestSupport
 import Testing

@@ -1,9 +1,9 @@
 #if PostgreSQL || MySQL || Etcd
 import HostSystem
 import LocalCluster
-import PosixLock
-import Redlock
 import NodeLinks
+import Platform
+import Redlock
 import TestSupport
 import Testing
 

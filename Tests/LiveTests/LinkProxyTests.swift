@@ -1,6 +1,5 @@
-import Glibc
 import LocalCluster
-import PosixLock
+import Platform
 import RedlockSimulation
 import TCPProxy
 import TestSupport

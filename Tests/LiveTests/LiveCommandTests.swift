@@ -1,6 +1,6 @@
-import Glibc
 import HostSystem
 import JSONText
+import Platform
 import TestSupport
 import Testing
 

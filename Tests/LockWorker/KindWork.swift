@@ -1,7 +1,6 @@
-import Glibc
 import HostSystem
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 
 /// Takes locks of all kinds at random, and checks them by files that the kernel locks.

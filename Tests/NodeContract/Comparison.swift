@@ -1,6 +1,6 @@
-import Glibc
 import NodeLinks
 import NodeModel
+import Platform
 import Redlock
 import RedlockCore
 import SeededRandom

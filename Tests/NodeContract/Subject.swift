@@ -1,7 +1,7 @@
-import Glibc
 import HostSystem
 import LocalCluster
 import NodeLinks
+import Platform
 import Redlock
 import RedlockCore
 import RedlockLive

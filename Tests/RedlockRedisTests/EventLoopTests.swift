@@ -1,7 +1,6 @@
 import Dispatch
-import Glibc
 import HostSystem
-import PosixLock
+import Platform
 import TestSupport
 import Testing
 
@@ -126,7 +125,7 @@ struct EventLoopTests {
 
         func write() {
             var byte: UInt8 = 1
-            let count = unsafe Glibc.write(peer, &byte, 1)
+            let count = unsafe Platform.write(peer, &byte, 1)
             #expect(count == 1)
         }
 

@@ -1,4 +1,4 @@
-import PosixLock
+import Platform
 import Redlock
 import RedlockTesting
 import TestSupport

@@ -1,5 +1,4 @@
-import Glibc
-import PosixLock
+import Platform
 import Redlock
 import RedlockTesting
 import Testing

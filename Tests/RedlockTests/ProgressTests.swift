@@ -1,5 +1,5 @@
 import NodeLinks
-import PosixLock
+import Platform
 import RedlockCore
 import Testing
 

@@ -1,5 +1,5 @@
-import Glibc
 import HostSystem
+import Platform
 import TestSupport
 import Testing
 

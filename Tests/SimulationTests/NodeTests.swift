@@ -1,6 +1,6 @@
-import Glibc
 import LocalCluster
 import NodeModel
+import Platform
 import RedlockCore
 import Testing
 

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 package import Testing
 
 /// Whether this run is one of `make test-all`.

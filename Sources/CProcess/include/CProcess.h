@@ -1,10 +1,15 @@
 // Functions for a program that runs another, which Swift cannot provide: the steps between fork and exec, and the
 // command line arguments where there is no /proc, from which Swift's runtime reads them.
+//
+// It is the C part of the module Platform, and apart from it so that the library does not link it. With PORTABLE, it
+// uses POSIX calls in place of those of Linux. What POSIX has no call for is marked "Linux only", and does nothing
+// elsewhere.
 #ifndef REDLOCK_CPROCESS_H
 #define REDLOCK_CPROCESS_H
 
 #include <signal.h>
 #include <sys/types.h>
+#include <time.h>
 
 // The arguments of this process, as `main` gets them. The count is 0 if the loader does not pass them to
 // constructors.
@@ -26,7 +31,7 @@ struct cprocess_start {
     sigset_t mask;             // signals that are blocked at its start
     sigset_t ignored;          // signals that are ignored at its start
     sigset_t defaults;         // signals with the default action at its start
-    int death_signal;          // its signal when the thread that started it ends; 0 for none
+    int death_signal;          // its signal when the thread that started it ends; 0 for none. Linux only
 };
 
 // Starts a program. Returns 0 and sets its process id, or returns an errno.
@@ -34,14 +39,15 @@ struct cprocess_start {
 // If the file is a script without `#!`, /bin/sh runs it, as shells do.
 int cprocess_start(const struct cprocess_start *how, pid_t *id);
 
-// Makes this process the parent of its descendants whose parents end, so that it learns of their end.
+// Makes this process the parent of its descendants whose parents end, so that it learns of their end. Linux only.
 void cprocess_adopt_orphans(void);
 
 // Keeps the memory and the environment of this process from other processes of its user, and out of core dumps.
+// Linux only.
 void cprocess_hide_memory(void);
 
 // Has the kernel kill a process group when this process ends, however it ends, unless it is untethered before. Without
-// two free descriptors it has no effect.
+// two free descriptors it has no effect. Linux only.
 struct cprocess_tether {
     int ends[2];
 };
@@ -50,6 +56,13 @@ void cprocess_untether(struct cprocess_tether tether);
 
 // The signals that this thread blocks, and those that this process ignores. All other signals are in `defaults`.
 void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults);
+
+// Lets SIGCHLD stay pending while it is blocked, whatever action this process inherited.
+void cprocess_expect_children(void);
+
+// Takes one of these blocked signals, as sigtimedwait does, and returns its number. Returns -1 if the limit comes first;
+// NULL is no limit. Only one thread of a process may call it.
+int cprocess_take_signal(const sigset_t *signals, siginfo_t *info, const struct timespec *limit);
 
 // Ends this process by a signal, without a core dump.
 __attribute__((noreturn)) void cprocess_die_of(int number);

@@ -1,8 +1,7 @@
 #if Etcd
 internal import Dispatch
-internal import Glibc
 package import JSONText
-internal import PosixLock
+internal import Platform
 
 /// A real member of an etcd cluster: the only one, or one of several.
 package final class EtcdServer: LocalServer {

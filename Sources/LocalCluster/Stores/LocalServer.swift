@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 /// A server of another store than Redis, on this machine. Only one thread at a time starts or ends it.
 package protocol LocalServer: AnyObject, Sendable {

@@ -1,7 +1,6 @@
 #if MySQL
-internal import Glibc
-internal import PosixLock
 internal import NodeLinks
+internal import Platform
 internal import RedlockSQL
 
 /// A real MariaDB or MySQL server with a table for locks.

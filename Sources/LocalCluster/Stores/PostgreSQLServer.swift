@@ -1,7 +1,7 @@
 #if PostgreSQL
 internal import HostSystem
-internal import Glibc
 internal import NodeLinks
+internal import Platform
 internal import RedlockSQL
 
 /// A real PostgreSQL server with a table for locks.

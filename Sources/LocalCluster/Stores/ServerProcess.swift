@@ -1,6 +1,5 @@
-internal import Glibc
 internal import HostSystem
-internal import PosixLock
+internal import Platform
 
 /// A server of another store than Redis, on a free port of the loopback interface, with its data in a temporary folder. It
 /// runs as a user without rights, and ends with this process.

@@ -1,5 +1,5 @@
 #if PostgreSQL || MySQL
-internal import Glibc
+internal import Platform
 
 /// The data of a stopped server with the table, which other servers copy.
 struct Template: Sendable {

@@ -1,7 +1,7 @@
 #if Etcd
-import Glibc
 import JSONText
 import LocalCluster
+import Platform
 import RedlockCore
 import TestSupport
 

@@ -1,8 +1,7 @@
 import Dispatch
-import Glibc
 import HostSystem
 import LocalCluster
-import PosixLock
+import Platform
 import TCPProxy
 import TestSupport
 import Testing
@@ -123,7 +122,7 @@ final class HostileServer: Sendable {
                 unsafe bind(
                     listener, bytes.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t(bytes.count))
             }
-            if status == 0, Glibc.listen(listener, 16) == 0 { return (port, listener) }
+            if status == 0, Platform.listen(listener, 16) == 0 { return (port, listener) }
             close(listener)
             attempts += 1
             guard attempts < 5 else {
@@ -211,7 +210,7 @@ final class HostileServer: Sendable {
         var rest = [UInt8](text.utf8)[...]
         while !rest.isEmpty {
             let sent = unsafe rest.withUnsafeBytes {
-                unsafe Glibc.send(connection, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+                unsafe Platform.send(connection, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
             }
             guard sent > 0 else { return false }
             rest = rest.dropFirst(sent)

@@ -1,4 +1,4 @@
-import Glibc
+import Platform
 
 /// Whether the loopback interface has its IPv6 address; containers often lack it.
 enum IPv6 {

@@ -1,6 +1,5 @@
-import Glibc
 import HostSystem
-import PosixLock
+import Platform
 import TestSupport
 import Testing
 

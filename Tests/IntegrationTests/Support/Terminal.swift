@@ -1,6 +1,5 @@
-import Glibc
 import HostSystem
-import PosixLock
+import Platform
 import TestSupport
 
 /// A terminal with a shell in its own session, as for a user who types.
@@ -13,7 +12,7 @@ final class Terminal: Sendable {
     static let isAvailable: Bool = {
         guard let (main, path) = open() else { return false }
         defer { close(main) }
-        let other = unsafe Glibc.open(path, O_RDWR | O_NOCTTY | O_CLOEXEC)
+        let other = unsafe Platform.open(path, O_RDWR | O_NOCTTY | O_CLOEXEC)
         if other >= 0 { close(other) }
         return other >= 0
     }()
@@ -22,7 +21,7 @@ final class Terminal: Sendable {
     /// the Glibc module lacks those of POSIX.
     private static func open() -> (main: Int32, path: String)? {
         let (unlock, number): (UInt, UInt) = (0x4004_5431, 0x8004_5430)
-        let main = unsafe Glibc.open("/dev/ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC)
+        let main = unsafe Platform.open("/dev/ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC)
         var (isLocked, name): (Int32, UInt32) = (0, 0)
         guard main >= 0, unsafe ioctl(main, unlock, &isLocked) == 0, unsafe ioctl(main, number, &name) == 0 else {
             close(main)
@@ -63,7 +62,7 @@ final class Terminal: Sendable {
             var bytes: [UInt8] = []
             var buffer = [UInt8](repeating: 0, count: 4_096)
             while !isEnd(String(decoding: bytes, as: UTF8.self)) {
-                let count = unsafe Glibc.read(main, &buffer, buffer.count)
+                let count = unsafe Platform.read(main, &buffer, buffer.count)
                 guard count > 0 else { break }
                 bytes += buffer[..<count]
             }

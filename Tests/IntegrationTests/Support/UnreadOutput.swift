@@ -1,6 +1,5 @@
-import Glibc
 import HostSystem
-import PosixLock
+import Platform
 
 /// An output for a program, which nobody reads until the test does.
 ///

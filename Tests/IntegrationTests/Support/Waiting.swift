@@ -1,6 +1,5 @@
-import Glibc
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 import TestSupport
 import Testing

@@ -3,6 +3,7 @@ import PackageDescription
 
 let package = Package(
     name: "reporter",
+    platforms: [.macOS(.v15)],
     products: [
         .library(name: "RedlockAdapters", targets: ["RedlockAdapters"]),
         .executable(name: "reporter", targets: ["Reporter"]),

@@ -1,5 +1,3 @@
-internal import Glibc
-
 /// The system refused a thread, usually because of too many processes for this user or container.
 package struct ThreadError: Error, Hashable, CustomStringConvertible {
     /// The `errno`.
@@ -24,10 +22,16 @@ package func startThread(_ body: @escaping @Sendable () -> Void) throws(ThreadEr
     unsafe pthread_sigmask(SIG_SETMASK, &all, &before)
     defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
     let context = unsafe Unmanaged.passRetained(Body(body))
+    #if canImport(Glibc)
     var thread = pthread_t()
+    #else
+    var thread: pthread_t! = nil
+    #endif
     let status = unsafe pthread_create(
         &thread, nil,
         { context in
+            // Not all systems declare it as optional.
+            let context: UnsafeMutableRawPointer? = unsafe context
             unsafe Unmanaged<Body>.fromOpaque(context!).takeRetainedValue().run()
             return nil
         }, context.toOpaque())

@@ -1,5 +1,3 @@
-internal import Glibc
-
 /// A value that only one thread at a time can access. Threads can wait for a change of it.
 ///
 /// It is for threads that may block. Tasks must not wait here.
@@ -16,8 +14,10 @@ package final class Monitor<Value>: @unchecked Sendable {
         unsafe pthread_mutex_init(mutex, nil)
         var attributes = pthread_condattr_t()
         unsafe pthread_condattr_init(&attributes)
+        #if !canImport(Darwin)
         // Use the monotonic clock, because the wall clock may be set during a wait.
         unsafe pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
+        #endif
         unsafe pthread_cond_init(condition, &attributes)
         unsafe pthread_condattr_destroy(&attributes)
     }
@@ -46,20 +46,26 @@ package final class Monitor<Value>: @unchecked Sendable {
     package func wait<Result>(atMost limit: Int64? = nil, for body: (inout Value) -> Result?) -> Result? {
         unsafe pthread_mutex_lock(mutex)
         defer { unsafe pthread_mutex_unlock(mutex) }
-        var deadline = timespec()
-        if let limit {
-            unsafe clock_gettime(CLOCK_MONOTONIC, &deadline)
-            let nanoseconds = Int64(deadline.tv_nsec) + limit % 1_000_000_000
-            deadline.tv_sec += Int(limit / 1_000_000_000 + nanoseconds / 1_000_000_000)
-            deadline.tv_nsec = Int(nanoseconds % 1_000_000_000)
-        }
+        let now = readClock(CLOCK_MONOTONIC)
+        let deadline = limit.map { now + min($0, .max - now) }
         while true {
             if let result = body(&value) { return result }
-            if limit == nil {
-                unsafe pthread_cond_wait(condition, mutex)
-            } else if unsafe pthread_cond_timedwait(condition, mutex, &deadline) == ETIMEDOUT {
-                return body(&value)
-            }
+            guard waitForChange(until: deadline) else { return body(&value) }
         }
+    }
+
+    /// Returns false if the deadline came first, in nanoseconds of the monotonic clock.
+    private func waitForChange(until deadline: Int64?) -> Bool {
+        guard let deadline else {
+            unsafe pthread_cond_wait(condition, mutex)
+            return true
+        }
+        #if canImport(Darwin)
+        var rest = timespec(nanoseconds: max(0, deadline - readClock(CLOCK_MONOTONIC)))
+        return unsafe pthread_cond_timedwait_relative_np(condition, mutex, &rest) != ETIMEDOUT
+        #else
+        var time = timespec(nanoseconds: deadline)
+        return unsafe pthread_cond_timedwait(condition, mutex, &time) != ETIMEDOUT
+        #endif
     }
 }

@@ -1,5 +1,3 @@
-public import Glibc
-
 /// A value that only one thread at a time can access. Copies share one value.
 ///
 /// It uses a POSIX mutex and not the standard library's `Mutex`. On Linux, the thread sanitizer understands the

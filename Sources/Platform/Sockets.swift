@@ -1,0 +1,52 @@
+/// The type of a socket.
+package enum SocketKind {
+    case stream
+    case datagram
+
+    /// `SOCK_STREAM` or `SOCK_DGRAM`. Only Glibc declares them as an enumeration.
+    package var number: Int32 {
+        #if canImport(Glibc)
+        Int32((self == .stream ? SOCK_STREAM : SOCK_DGRAM).rawValue)
+        #else
+        self == .stream ? SOCK_STREAM : SOCK_DGRAM
+        #endif
+    }
+}
+
+/// Creates a socket that is closed on exec. Returns -1 if that fails, with the reason in `errno`.
+package func makeSocket(_ family: Int32, _ kind: SocketKind, blocks: Bool = true) -> Int32 {
+    let descriptor = socket(family, kind.number | typeFlags(blocks: blocks), 0)
+    if descriptor >= 0 { finishSocket(descriptor, blocks: blocks) }
+    return descriptor
+}
+
+/// Creates two connected stream sockets that are closed on exec. Returns nil if that fails, with the reason in `errno`.
+package func makeSocketPair(blocks: Bool = true) -> (Int32, Int32)? {
+    var ends: [Int32] = [-1, -1]
+    let type = SocketKind.stream.number | typeFlags(blocks: blocks)
+    guard unsafe socketpair(AF_UNIX, type, 0, &ends) == 0 else { return nil }
+    for end in ends { finishSocket(end, blocks: blocks) }
+    return (ends[0], ends[1])
+}
+
+#if canImport(Glibc) && !PORTABLE
+private func typeFlags(blocks: Bool) -> Int32 { Int32(SOCK_CLOEXEC.rawValue | (blocks ? 0 : SOCK_NONBLOCK.rawValue)) }
+
+private func finishSocket(_: Int32, blocks _: Bool) {}
+#else
+private func typeFlags(blocks _: Bool) -> Int32 { 0 }
+
+private func finishSocket(_ descriptor: Int32, blocks: Bool) {
+    setFlags(of: descriptor, blocks: blocks)
+    #if canImport(Darwin)
+    var on: Int32 = 1
+    _ = unsafe setsockopt(descriptor, SOL_SOCKET, SO_NOSIGPIPE, &on, socklen_t(MemoryLayout<Int32>.size))
+    #endif
+}
+
+/// Closes a new descriptor on exec. A program that another thread has started since it was made inherits it.
+func setFlags(of descriptor: Int32, blocks: Bool) {
+    _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+    if !blocks { _ = fcntl(descriptor, F_SETFL, O_NONBLOCK) }
+}
+#endif
