@@ -47,7 +47,8 @@ extension HTMLReport {
           return Math.max(0, exact >= 0 ? exact : d.events.findIndex(e => e[0] >= d.focus));
         }
         if (d.focus !== undefined) at = broken();
-        const left = 150, right = 20, laneHeight = 30;
+        // A lane has three strips: the labels of faults, the bars, and the labels of clocks.
+        const left = 150, right = 20, laneHeight = 48;
         function draw() {
           const width = Math.max(700, box.clientWidth || 1300), x = t => left + (t - from) / (to - from) * (width - left - right);
           const seen = (a, b) => b >= from && a <= to, clip = t => Math.min(Math.max(x(t), left), width - right);
@@ -62,35 +63,40 @@ extension HTMLReport {
           for (let t = Math.ceil(from / step) * step; t <= to; t += step)
             s += `<line class="lane" x1="${x(t)}" x2="${x(t)}" y1="${top - 8}" y2="${height - 20}"/><text class="small" x="${x(t)}" y="${height - 6}" text-anchor="middle">${(t / 1e6).toFixed(step < 1e4 ? 4 : step < 1e6 ? 1 : 0)} s</text>`;
           rows.forEach((row, k) => {
-            s += `<line class="lane" x1="${left}" x2="${width - right}" y1="${y(k) + laneHeight - 2}" y2="${y(k) + laneHeight - 2}"/><text x="8" y="${y(k) + 16}">${row.label}</text>`;
-            if (row.rate) s += `<text class="small" x="8" y="${y(k) + 27}">clock ${row.rate > 0 ? "+" : ""}${row.rate} ppm</text>`;
+            s += `<line class="lane" x1="${left}" x2="${width - right}" y1="${y(k) + laneHeight - 2}" y2="${y(k) + laneHeight - 2}"/><text x="8" y="${y(k) + 26}">${row.label}</text>`;
+            if (row.rate) s += `<text class="small" x="8" y="${y(k) + 38}">clock ${row.rate > 0 ? "+" : ""}${row.rate} ppm</text>`;
           });
           s += `<g clip-path="url(#plot)">`;
           d.beliefs.filter(b => seen(b.from, b.to)).forEach(b => {
             const k = rows.findIndex(r => r.kind === "client" && r.i === b.client), w = Math.max(2, x(b.to) - x(b.from));
-            s += `<rect class="bar" x="${x(b.from)}" y="${y(k) + 4}" width="${w}" height="20" rx="3" fill="${colour(b.client, b.attempt)}"><title>client ${b.client}, attempt #${b.attempt}: ${sec(b.from)} s to ${sec(b.to)} s, ${esc(b.ending)}</title></rect>`;
-            if (clip(b.to) - clip(b.from) > 44) s += `<text class="bartext" x="${clip(b.from) + 4}" y="${y(k) + 18}">c${b.client} #${b.attempt}${clip(b.to) - clip(b.from) > 130 ? ": " + esc(b.ending) : ""}</text>`;
+            s += `<rect class="bar" x="${x(b.from)}" y="${y(k) + 12}" width="${w}" height="20" rx="3" fill="${colour(b.client, b.attempt)}"><title>client ${b.client}, attempt #${b.attempt}: ${sec(b.from)} s to ${sec(b.to)} s, ${esc(b.ending)}</title></rect>`;
+            if (clip(b.to) - clip(b.from) > 44) s += `<text class="bartext" x="${clip(b.from) + 4}" y="${y(k) + 26}">c${b.client} #${b.attempt}${clip(b.to) - clip(b.from) > 130 ? ": " + esc(b.ending) : ""}</text>`;
           });
           d.bars.filter(b => seen(b.from, b.to)).forEach(b => {
             const k = rows.findIndex(r => r.kind === "node" && r.i === b.node && r.r === b.resource), w = Math.max(1.5, x(b.to) - x(b.from));
-            s += `<rect class="bar" x="${x(b.from)}" y="${y(k) + 7}" width="${w}" height="16" rx="2" fill="${colour(b.client, b.attempt)}"><title>node ${b.node} has the key of client ${b.client}, attempt #${b.attempt}: ${sec(b.from)} s to ${sec(b.to)} s</title></rect>`;
-            if (clip(b.to) - clip(b.from) > 40) s += `<text class="bartext" x="${clip(b.from) + 4}" y="${y(k) + 19}">c${b.client} #${b.attempt}</text>`;
+            s += `<rect class="bar" x="${x(b.from)}" y="${y(k) + 14}" width="${w}" height="16" rx="2" fill="${colour(b.client, b.attempt)}"><title>node ${b.node} has the key of client ${b.client}, attempt #${b.attempt}: ${sec(b.from)} s to ${sec(b.to)} s</title></rect>`;
+            if (clip(b.to) - clip(b.from) > 40) s += `<text class="bartext" x="${clip(b.from) + 4}" y="${y(k) + 26}">c${b.client} #${b.attempt}</text>`;
           });
-          const used = {};
+          const labels = [];
           d.faults.filter(f => seen(f.at, f.end)).forEach(f => {
             const lanes = []; rows.forEach((r, k) => { if ((r.kind === "client" ? f.clients : f.nodes).includes(r.i)) lanes.push(k); });
             lanes.forEach((k, n) => {
               const a = x(f.at), w = Math.max(0, x(f.end) - a);
               if (w > 1) s += `<rect class="fault" x="${a}" y="${y(k) + 1}" width="${w}" height="${laneHeight - 4}"/><rect x="${a}" y="${y(k) + 1}" width="${w}" height="${laneHeight - 4}" fill="url(#hatch)" opacity=".5"><title>${esc(f.text)}</title></rect>`;
               s += `<line class="faultline" x1="${a}" x2="${a}" y1="${y(k)}" y2="${y(k) + laneHeight - 3}"/>`;
-              // Once a fault and lane; labels of one lane do not run into each other.
-              const start = clip(f.at) + 3, room = used[k] || 0;
-              if (start >= room && (n === 0 || lanes.length < 4)) { s += `<text class="small" x="${start}" y="${y(k) + 6}" style="paint-order:stroke;stroke:var(--back);stroke-width:3px">⚡ ${esc(f.kind)}</text>`; used[k] = start + 7 * f.kind.length + 14; }
+              if (n === 0 || lanes.length < 4) labels.push({x: clip(f.at) + 3, y: y(k) + 10, text: `⚡ ${f.kind}`});
             });
           });
           d.events.filter(e => e[1] === "node" && e[5].startsWith("clock") && seen(e[0], e[0])).forEach(e => {
             const k = rows.findIndex(r => r.kind === "node" && r.i === e[3]);
-            s += `<text class="small" x="${clip(e[0]) + 3}" y="${y(k) + 28}" style="paint-order:stroke;stroke:var(--back);stroke-width:3px">${esc(e[5])}</text>`;
+            labels.push({x: clip(e[0]) + 3, y: y(k) + 43, text: e[5]});
+          });
+          // They come last, so that no hatching covers them. A label without room is left out until the reader zooms in.
+          const ends = {};
+          labels.sort((a, b) => a.x - b.x).forEach(label => {
+            if (label.x < (ends[label.y] || 0)) return;
+            ends[label.y] = label.x + 6.5 * label.text.length + 8;
+            s += `<text class="small" x="${label.x}" y="${label.y}" style="paint-order:stroke;stroke:var(--back);stroke-width:3px">${esc(label.text)}</text>`;
           });
           d.overlaps.filter(o => seen(o.from, o.to)).forEach(o => {
             s += `<rect class="overlap" x="${x(o.from)}" y="${top - 4}" width="${Math.max(2, x(o.to) - x(o.from))}" height="${d.clients * laneHeight + 4}"/><text class="overlaptext" x="${Math.min(clip(o.from), width - 190)}" y="${top - 10}">two believe: overlap</text>`;
