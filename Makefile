@@ -29,13 +29,15 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help agree bench check deb demo docs fuzz install test test-all test-rest test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
+.PHONY: help agree api bench check deb demo docs fuzz install release test test-all test-portable test-rest test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
 help:
 	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make redlock-bench build the program that \`redlock bench\` runs; make install then installs it too"
 	@echo "make install   install the built command, with manual pages and completions, below PREFIX (/usr/local)"
 	@echo "make uninstall remove them"
 	@echo "make deb       make a package for this release of Debian or Ubuntu (installs debhelper if it is missing)"
+	@echo "make release   check a release, and make its tar, package and check sums; TRIAL=yes tries it before a release"
+	@echo "make api       name the changes of the public API that break callers of the last release, or of SINCE=commit"
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
 	@echo "make test      test the lock, the command and the simulator, on real servers (installs what is missing)"
@@ -104,6 +106,12 @@ uninstall:
 
 deb: redlock
 	@.ci/packaging/deb $(built)
+
+release:
+	@.ci/packaging/release
+
+api:
+	@.ci/api $(SINCE)
 
 test-compose:
 	@.ci/needs

@@ -1,0 +1,44 @@
+# This workflow has not run yet. Its job `macos` will be the first build on a Mac: see docs/platforms.md.
+name: Test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  linux:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, test-portable, lint, api]
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    container:
+      image: swift:6.3-bookworm
+      # Tests leave orphans on purpose, and process 1 must reap them.
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # `make api` needs the tags.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$PWD"
+      - run: apt-get update && apt-get install --yes --no-install-recommends make procps
+      - run: make ${{ matrix.target }} SWIFT_FLAGS="-Xswiftc -warnings-as-errors"
+
+  macos:
+    runs-on: macos-26
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - run: brew install hiredis redis
+      - run: swift build
+      - run: swift test --no-parallel
+      - name: The lock on a real server
+        run: |
+          redis-server --port 7101 --dir "$RUNNER_TEMP" --appendonly yes --appendfsync always --daemonize yes
+          swift run redlock run --node redis://127.0.0.1:7101 --trust-durable --wait 30s first -- echo locked
