@@ -1,14 +1,16 @@
 # Each target is one command. `make` alone lists the targets.
 SWIFT_FLAGS ?=
 BENCH_FLAGS ?=
-# The package traits of the command: those whose libraries are installed. `make redlock TRAITS=` builds without any.
-TRAITS ?= $(if $(wildcard /usr/include/openssl/ssl.h),TLS) $(if $(wildcard /usr/include/postgresql/libpq-fe.h),PostgreSQL) \
-	$(if $(wildcard /usr/include/mariadb/mysql.h),MySQL) $(if $(wildcard /usr/include/curl/curl.h /usr/include/*/curl/curl.h),Etcd)
+# The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. Each adds a library that the command needs
+# wherever it runs. `make redlock TRAITS=` builds without any.
+TRAITS ?= TLS
 comma := ,
 empty :=
 space := $(empty) $(empty)
 traits = $(subst $(space),$(comma),$(strip $(TRAITS)))
-trait_flags = $(if $(traits),--traits $(traits) --scratch-path .build-traits)
+# One folder for all traits, so that `make install` finds the last build.
+trait_flags = $(if $(traits),--traits $(traits)) --scratch-path .build-traits
+needs = $(if $(findstring TLS,$(traits)),NEEDS=tls) .ci/needs
 
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
 # compiles everything anew.
@@ -16,7 +18,7 @@ every_trait = --traits TLS,PostgreSQL,MySQL,Etcd
 TESTED = $(every_trait) --scratch-path .build-tested
 
 # The command as `make redlock` builds it.
-built = $(if $(traits),.build-traits,.build)/release/redlock
+built = .build-traits/release/redlock
 # Where `make install` installs. DESTDIR is a folder that takes the place of /, for packages.
 PREFIX ?= /usr/local
 DESTDIR ?=
@@ -27,17 +29,20 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help agree bench check deb demo docs fuzz install test test-all test-rest test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
+.PHONY: help agree api bench check deb demo docs fuzz install release test test-all test-portable test-rest test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
 help:
-	@echo "make redlock   build the command, with the package traits whose libraries are installed"
+	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make redlock-bench build the program that \`redlock bench\` runs; make install then installs it too"
-	@echo "make install   install the command, with manual pages and completions, below PREFIX (/usr/local)"
+	@echo "make install   install the built command, with manual pages and completions, below PREFIX (/usr/local)"
 	@echo "make uninstall remove them"
 	@echo "make deb       make a package for this release of Debian or Ubuntu (installs debhelper if it is missing)"
+	@echo "make release   check a release, and make its tar, package and check sums; TRIAL=yes tries it before a release"
+	@echo "make api       name the changes of the public API that break callers of the last release, or of SINCE=commit"
 	@echo "make demo      watch two contenders, and nodes that die and come back (installs what is missing)"
 	@echo "make check     check the format and run the tests that a change of the core needs (a minute)"
 	@echo "make test      test the lock, the command and the simulator, on real servers (installs what is missing)"
 	@echo "make test-all  also test other stores, TLS, live faults, all seeds, and Debian 13 where it can"
+	@echo "make test-portable the tests of make test, with the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside the bare wire, in one run"
@@ -68,6 +73,10 @@ test-all:
 	@.ci/step test $(MAKE) test
 	@$(MAKE) test-rest
 
+test-portable:
+	@.ci/needs
+	@.ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
+
 # What `make test-all` adds to `make test`.
 test-rest:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
@@ -78,18 +87,18 @@ test-rest:
 	@ONLY=NodeContract SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock:
-	@.ci/needs
+	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
 	@# A bench of an earlier build must not be installed with it.
 	@rm -f $(built)-bench
-	@echo "built: $(built)"
+	@echo "built: $(built), with the traits: $(or $(traits),none)"
+	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p')
 
 redlock-bench: redlock
 	swift build -c release --static-swift-stdlib --product redlock-bench $(trait_flags)
 
-# `sudo make install` often has no Swift. It installs what `make redlock` built.
+# Compiles nothing: `sudo make install` often has no Swift, and would not know the traits of the last build.
 install:
-	@if command -v swift >/dev/null; then $(MAKE) $(if $(wildcard $(built)-bench),redlock-bench,redlock); fi
 	@.ci/packaging/install $(built)
 
 uninstall:
@@ -97,6 +106,12 @@ uninstall:
 
 deb: redlock
 	@.ci/packaging/deb $(built)
+
+release:
+	@.ci/packaging/release
+
+api:
+	@.ci/api $(SINCE)
 
 test-compose:
 	@.ci/needs
@@ -117,10 +132,10 @@ fuzz:
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Simulation Tests \
-		$(addprefix docs/examples/service/,Package.swift Sources Tests)
+		$(addprefix docs/examples/service/,Package.swift Sources Tests) $(addprefix docs/examples/web/,Package.swift Sources)
 
 sim:
-	@.ci/needs
+	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	@sim=$(dir $(built))redlock-sim; set -e; \
 	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds 10000; \

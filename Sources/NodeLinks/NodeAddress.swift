@@ -1,3 +1,4 @@
+internal import Platform
 internal import PrintableText
 
 /// Address and credentials of a node, from a URL: `redis://[[user]:password@]host[:port][/database]`, the same with
@@ -25,7 +26,7 @@ package struct NodeAddress: Hashable, Sendable {
 
     package static let defaultPort: UInt16 = 6379
     /// Most bytes of the path of a Unix socket: the size of `sun_path` without the terminating zero.
-    package static let pathBytes = 107
+    package static let pathBytes = MemoryLayout.size(ofValue: sockaddr_un().sun_path) - 1
 }
 
 extension NodeAddress: CustomStringConvertible {
@@ -72,9 +73,9 @@ extension NodeAddress {
         let secret = try Self.withoutPasswordFile(url[separator.upperBound...], url: url)
         let rest = secret?.rest ?? url[separator.upperBound...]
         switch scheme {
-        case "redis": self = try Self.parseTCP(rest, url: url)
+        case "redis", "valkey": self = try Self.parseTCP(rest, url: url)
         case "unix", "redis+unix": self = try Self.parseUnix(rest, url: url)
-        case "rediss": self = try Self.parseTLS(rest, url: url)
+        case "rediss", "valkeys": self = try Self.parseTLS(rest, url: url)
         default:
             guard let store = Store(scheme: scheme) else {
                 throw Self.error(
@@ -297,7 +298,9 @@ extension NodeAddress {
     package static func withoutSecrets(_ url: String) -> String {
         guard let separator = url.firstRange(of: "://") else {
             // The scheme may have lost a slash.
-            let scheme = ["redis:/", "unix:/"].first { url.hasPrefix($0) && !url.dropFirst($0.count).contains("/") }
+            let scheme = ["redis:/", "valkey:/", "unix:/"].first {
+                url.hasPrefix($0) && !url.dropFirst($0.count).contains("/")
+            }
             let rest = scheme.map { url.dropFirst($0.count) } ?? url[...]
             let shown = (rest.contains("@") ? "" : scheme ?? "") + hidden(rest)
             let isAddress = shown.allSatisfy { $0.isLetter || $0.isNumber || ".:/[]?=&…@-_%".contains($0) }

@@ -1,5 +1,5 @@
-import Glibc
 import HostSystem
+import Platform
 import Testing
 
 /// Manual pages, and what `make install` does with the built command.
@@ -61,6 +61,22 @@ struct InstallationTests {
             let script = "\"$@\" | LC_ALL=C.UTF-8 MANWIDTH=80 man --warnings --local-file - >/dev/null"
             #expect(try await Programs.run(["sh", "-c", script, "sh"] + words).lines == [], "\(page)")
         }
+    }
+
+    private static let hasMake = unsafe access("/usr/bin/make", X_OK) == 0
+
+    @Test("make builds the traits that are asked for, and make install builds nothing", .enabled(if: hasMake))
+    func traits() async throws {
+        func steps(_ words: String...) async throws -> String {
+            let make = [
+                "env", "-i", "PATH=/usr/bin:/bin", "make", "--dry-run", "--silent", "-C", TextFile.path(of: ""),
+            ]
+            return try await Programs.run(make + words).lines.joined(separator: "\n")
+        }
+        #expect(try await steps("redlock").contains("--traits TLS --"))
+        #expect(try await steps("redlock", "TRAITS=TLS Etcd").contains("--traits TLS,Etcd --"))
+        #expect(try await steps("redlock", "TRAITS=").contains("--product redlock  --scratch-path .build-traits"))
+        #expect(try await steps("install") == ".ci/packaging/install .build-traits/release/redlock")
     }
 
     @Test("The command is installed with manual pages and completions, and all of it is removed")

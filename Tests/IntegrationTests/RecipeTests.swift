@@ -1,5 +1,5 @@
 import LocalCluster
-import PosixLock
+import Platform
 import Redlock
 import TestSupport
 import Testing
@@ -98,6 +98,22 @@ struct RecipeTests {
         waiting.cancel()
         _ = await (first.result, second.result)
         #expect(room.inside.isEmpty)
+        await shutDown(redlocks)
+    }
+
+    @Test("A scheduled job runs on one instance, and another takes over if it fails")
+    func scheduledJob() async throws {
+        struct Broken: Error {}
+        let nodes = try await startNodes(3, on: .memory)
+        let redlocks = try redlocks(3, nodes)
+        var runs = 0
+        for redlock in redlocks {
+            try? await runOnOneInstance("mail", schedule: "@yearly", redlock) {
+                runs += 1
+                if runs == 1 { throw Broken() }
+            }
+        }
+        #expect(runs == 2)
         await shutDown(redlocks)
     }
 

@@ -1,4 +1,4 @@
-internal import Glibc
+internal import Platform
 
 #if PostgreSQL || MySQL
 internal import NodeLinks
