@@ -96,7 +96,13 @@ struct Bench: Sendable {
                     memory.append(
                         try await MemoryUse(nodes: site.urls, keyPrefix: site.keyPrefix, count: options.memoryCount)
                             .run())
-                case .fencing, .memory:
+                case .leases where round == 1:
+                    progress("leases: \(crowd.count) that extend themselves")
+                    report.leases = try await crowd.hold(for: options.time * Crowd.holdFactor)
+                case .burst:
+                    progress("\(prefix): \(crowd.count) locks at once")
+                    report.bursts.append(try await crowd.burst())
+                case .fencing, .memory, .leases:
                     // These figures vary less than times, and take long.
                     break
                 }
@@ -130,6 +136,8 @@ struct Bench: Sendable {
         report.memory = memory.isEmpty ? nil : MemoryFigures(medianOf: memory)
         return report
     }
+
+    private var crowd: Crowd { Crowd(nodes: site.urls, keyPrefix: site.keyPrefix, count: options.memoryCount) }
 
     private struct Single: Hashable {
         var node: Int

@@ -23,6 +23,10 @@ struct BenchOptions: Sendable {
         case modes
         /// The memory of a held lease and of a waiting caller.
         case memory
+        /// Very many leases that extend themselves, and how many of them are lost.
+        case leases
+        /// Very many different locks that are asked for at once.
+        case burst
         /// The lock on each node alone. It is the only case for nodes of other stores than Redis.
         case single
 
@@ -30,7 +34,7 @@ struct BenchOptions: Sendable {
         /// their passwords to a proxy.
         var needsOwnNodes: Bool {
             switch self {
-            case .healthy, .contended, .inMemory, .memory, .single: false
+            case .healthy, .contended, .inMemory, .memory, .leases, .burst, .single: false
             case .refused, .hung, .twoHung, .delay: true
             // Nodes keep fencing numbers for weeks.
             case .fencing: true
@@ -53,7 +57,7 @@ struct BenchOptions: Sendable {
     /// The numbers of tasks that lock at the same time, each with a resource of its own.
     var callers = [1, 16, 64, 256]
     var contenders = 8
-    /// The number of held leases, and of waiting callers, in the measurement of memory.
+    /// The number of leases, or of callers, in the cases memory, leases and burst.
     var memoryCount = 100_000
 
     init() {}
@@ -101,6 +105,6 @@ struct BenchOptions: Sendable {
             ?? outside("the time", time, Self.timeLimits)
             ?? callers.lazy.compactMap { outside("the number of callers", $0, Self.callerLimits) }.first
             ?? outside("the number of contenders", contenders, Self.contenderLimits)
-            ?? outside("the number of leases for the memory", memoryCount, Self.memoryLimits)
+            ?? outside("the number of leases", memoryCount, Self.memoryLimits)
     }
 }

@@ -39,7 +39,22 @@ extension BenchReport {
                     + "cancelled in \(Self.text(memory.cancelMicroseconds)) µs each",
             ]
         }
-        return lines.joined(separator: "\n")
+        return (lines + crowdLines).joined(separator: "\n")
+    }
+
+    private var crowdLines: [String] {
+        var lines: [String] = []
+        if let leases {
+            lines += [
+                "",
+                "leases: \(leases.lost) of \(leases.count) lost in \(Self.text(leases.seconds)) s, "
+                    + "with \(Self.text(leases.processorShare * 100)) % of a processor",
+            ]
+        }
+        if let burst {
+            lines += ["", "burst: \(burst.count) locks in \(Self.text(burst.seconds)) s, \(burst.refused) refused"]
+        }
+        return lines
     }
 
     private static let loadColumns = [
@@ -196,7 +211,30 @@ extension BenchReport {
             figures.add("cancel_us", memory.cancelMicroseconds)
             object.add("memory", figures)
         }
+        if let leases { object.add("leases", leases.json) }
+        if let burst { object.add("burst", burst.json) }
         return object.text
+    }
+}
+
+extension Crowd.Leases {
+    fileprivate var json: JSONObject {
+        var object = JSONObject()
+        object.add("count", count)
+        object.add("seconds", seconds)
+        object.add("lost", lost)
+        object.add("processor_share", processorShare)
+        return object
+    }
+}
+
+extension Crowd.Burst {
+    fileprivate var json: JSONObject {
+        var object = JSONObject()
+        object.add("count", count)
+        object.add("seconds", seconds)
+        object.add("refused", refused)
+        return object
     }
 }
 

@@ -68,6 +68,15 @@ struct BenchReport: Sendable {
     var kinds: [Kind] = []
     var fencing: FencingFigures?
     var memory: MemoryFigures?
+    var leases: Crowd.Leases?
+    /// One for each round.
+    var bursts: [Crowd.Burst] = []
+
+    /// The median time of the rounds, and the most refusals of any round.
+    var burst: Crowd.Burst? {
+        guard let worst = bursts.max(by: { $0.refused < $1.refused }) else { return nil }
+        return Crowd.Burst(count: worst.count, seconds: bursts.map(\.seconds).median, refused: worst.refused)
+    }
 }
 
 /// The measurements of one round.

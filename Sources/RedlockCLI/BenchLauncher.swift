@@ -8,7 +8,7 @@ package enum BenchLauncher {
 
     package static let cases = [
         "healthy", "refused", "hung", "two-hung", "delay", "contended", "fencing", "in-memory", "modes", "memory",
-        "single",
+        "leases", "burst", "single",
     ]
 
     private static let options: [Option] =
@@ -22,7 +22,7 @@ package enum BenchLauncher {
             .init("time", .text("TIME"), "length of each measurement (1s)"),
             .init("callers", .text("LIST"), "numbers of concurrent tasks (1,16,64,256)"),
             .init("contenders", .text("N"), "clients of one lock, in the case contended (8)"),
-            .init("leases", .text("N"), "number of leases, in the case memory (100000)"),
+            .init("leases", .text("N"), "locks in the cases memory, leases and burst (100000)"),
             .init("quick", "one short round, to check that it works"),
             .init("json", "print the report as JSON"),
         ]
