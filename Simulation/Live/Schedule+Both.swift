@@ -22,6 +22,8 @@ extension WorldOptions {
     private static let longestDelay = milliseconds(2)
 
     fileprivate mutating func fitRealMachines() {
+        // The library has no setting for it.
+        window = 0
         nodes = min(nodes, 5)
         clients = min(clients, 3)
         fencedClients = min(fencedClients, clients)

@@ -57,6 +57,8 @@ internal import PosixLock
     private var lastWatch = timerExpiry
     /// When the timer expires. Nil if it is not set or has expired.
     private var timerDeadline: Int64?
+    /// For `onTimer`: what arrived at the sockets by this time has been served. In nanoseconds of the time source.
+    package private(set) var servedAt: Int64 = 0
     private var onTurn: () -> Void = {}
     private var onTimer: () -> Void = {}
     private var isBusy = false
@@ -245,6 +247,7 @@ extension EventLoop {
     /// - Parameter buffer: The buffer that holds the events. It is used again if the timer has expired.
     private func serve(_ events: Events, _ buffer: Events) {
         guard unsafe serveSockets(events) else { return }
+        servedAt = time.nanoseconds
         // Replies may have arrived while this process was paused. Read them before the timer counts them as timed out.
         _ = unsafe serveSockets(wait(buffer, milliseconds: 0))
         onTimer()
@@ -351,6 +354,7 @@ extension EventLoop {
     /// Called by a manual clock at the time that ``wake(at:)`` set.
     func timerIsDue() {
         timerDeadline = nil
+        servedAt = time.nanoseconds
         onTimer()
     }
 }

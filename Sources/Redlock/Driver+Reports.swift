@@ -118,6 +118,9 @@ extension Driver {
             event?.reason = reason
         case .releaseDropped(let node):
             event = about(.releaseDropped, node: node)
+        case .overloaded:
+            event = Redlock.Event(kind: .overloaded)
+            event?.reason = "this process asks for more than the nodes answer in time"
         case .notificationsDenied(let node, let reason):
             event = about(.notificationsDenied, node: node)
             event?.reason = reason

@@ -96,7 +96,7 @@ final class Driver: @unchecked Sendable {
     /// Starts the loop and dials the nodes. The loop keeps the driver alive until it is shut down.
     func start() throws(EventLoop.SystemError) {
         try loop.start(
-            onTimer: { self.timerFired() },
+            onTimer: { self.timerFired(heardUntil: Instant(nanoseconds: self.loop.servedAt)) },
             onTurn: { self.takeTurn() })
         observers.attach(self)
         loop.perform {
@@ -205,11 +205,11 @@ extension Driver {
         return nil
     }
 
-    private func timerFired() {
+    private func timerFired(heardUntil: Instant) {
         timers += 1
-        timerTime = clock.now()
+        timerTime = heardUntil
         links.timer()
-        handle(.timer)
+        handle(.timer(heardUntil: heardUntil))
     }
 
     private func handle(_ input: Input) {
@@ -237,6 +237,7 @@ extension Driver {
     private func endTurn() {
         guard !isClosed else { return }
         links.flush()
+        core.wrote(clock, mayHaveSent: openVotes > 0 || timerTime != nil)
         let deadline = core.engine.nextDeadline
         if let time = timerTime.take(), progress.countTimer(at: time, nextDeadline: deadline) {
             observe(noProgress(core.engine.dueParts(at: time)))

@@ -12,6 +12,8 @@ struct DriverCore {
     /// Inputs that the engine has not handled yet, in order.
     private(set) var waiting: [Input] = []
     private var isHandling = false
+    /// The time of the first batch since the last write; the distant future if there was none.
+    private var unwrittenSince = Instant.distantFuture
     /// Empty, and kept for its capacity.
     private var spareDirectives: [Directive] = []
 
@@ -53,8 +55,20 @@ struct DriverCore {
         return true
     }
 
+    /// Notes that the commands of all batches so far are written.
+    ///
+    /// - Parameter mayHaveSent: False saves a reading of the clock.
+    mutating func wrote(_ clock: MonotonicClock, mayHaveSent: Bool) {
+        defer { unwrittenSince = .distantFuture }
+        guard mayHaveSent, unwrittenSince < .distantFuture, !clock.isManual, case let now = clock.now(),
+            now - unwrittenSince >= Limits.lateWrite
+        else { return }
+        engine.wroteLate(batchesSince: unwrittenSince, at: now)
+    }
+
     private mutating func handle(_ clock: MonotonicClock, into directives: inout [Directive]) {
         let now = clock.now()
+        unwrittenSince = min(unwrittenSince, now)
         engine.handle(&waiting, at: now, wall: wallClock.reading(at: now), using: &generator, into: &directives)
         if waiting.capacity > Limits.keptElements { waiting = [] }
     }

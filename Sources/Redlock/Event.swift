@@ -74,6 +74,9 @@ extension Redlock {
             public static let nodeUnverified = Kind(rawValue: "nodeUnverified")
             /// A release that a node had not confirmed was given up. The key on that node expires after its ttl.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
+            /// This process asks for more than the nodes answer in time: a request was refused, or a lease was lost, while
+            /// it waited to be sent. Reported once, until nothing waits any more.
+            public static let overloaded = Kind(rawValue: "overloaded")
             /// The node's user may not publish or subscribe to the channels `redlock:*`. So this node does not wake
             /// waiting callers at a release. Reported once for each node.
             public static let notificationsDenied = Kind(rawValue: "notificationsDenied")

@@ -37,6 +37,8 @@ extension Refusal {
 
     private var messageWithoutPause: String {
         switch (reason, ahead, changedHands) {
+        case (.unavailable, nil, _) where votes.allSatisfy { $0 == .failed(.overloaded) }:
+            "this process asks for more than the nodes answer in time, so they were not asked"
         case (.heldByAnother, .holder, false):
             "this process itself holds the lock: this task or another of its tasks acquired it earlier"
         case (.heldByAnother, .holder, true):

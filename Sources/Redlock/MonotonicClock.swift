@@ -18,6 +18,9 @@ struct MonotonicClock: Sendable {
 
     func now() -> Instant { Instant(nanoseconds: source.nanoseconds) }
 
+    /// Whether a test moves the clock. Then a turn takes no time, even if the clock moves meanwhile.
+    var isManual: Bool { if case .manual = source { true } else { false } }
+
     /// Microseconds since 1970, by the wall clock.
     var wall: Int64 { source.wallMicroseconds }
 

@@ -43,7 +43,7 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
         /// The node is the same server as another node of the list. That other node has the server's one vote; the
         /// detail names it. This node was not asked.
         public static let sameServer = Kind(rawValue: "sameServer")
-        /// Too many commands are already waiting for the node.
+        /// Too many commands are already waiting for the nodes. This node was not asked.
         public static let overloaded = Kind(rawValue: "overloaded")
     }
 

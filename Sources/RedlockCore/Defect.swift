@@ -36,6 +36,11 @@ package enum Defect: String, Sendable, CaseIterable {
     case staleDeadline = "stale-deadline"
     case retryInThePast = "retry-in-the-past"
 
+    // Load
+    case noWindow = "no-window"
+    case noSpreading = "no-spreading"
+    case acquiresFirst = "acquires-first"
+
     // Fencing numbers
     case maximumOfCounters = "fencing-max-of-counters"
     case numberEqualIsAcceptance = "number-equal-is-acceptance"

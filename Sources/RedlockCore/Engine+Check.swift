@@ -10,6 +10,8 @@ package enum Invariant: String, CaseIterable, Sendable {
     case heldCount = "the count of leases is that of the held requests"
     case lostList = "the list of lost leases is that of the lost requests"
     case lostCount = "the contentions count every lost lease"
+    case backlog = "every request in the backlog has something to send"
+    case room = "nothing waits in the backlog while the nodes have room"
     case rivals = "the count of contentions with rivals is right"
     case demand = "the nodes listen if and only if a resource is watched"
     case subscriptions = "every subscription has a connection"
@@ -43,6 +45,7 @@ extension Engine {
         guard census.rivalled == waiting.counts.rivalled else { return .rivals }
         guard nodes.wantsSubscriptions == waiting.isWatching else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
+        guard requests.backlog.isEmpty || !nodes.hasRoom(policy, waitsForStalled: true) else { return .room }
         return checkRequests(against: census)
     }
 
@@ -54,9 +57,12 @@ extension Engine {
             guard requests.deadlines[place] == (isUsed ? machine.deadline(policy) : .distantFuture) else {
                 return .deadline
             }
+            let waitsForRoom = requests.backlog.hasAttempt(place)
+            if waitsForRoom || requests.backlog.hasExtension(place), !requests.needsRoom(place) { return .backlog }
             guard isUsed else { continue }
             let contends = machine.readAttempt { $0.adoption == nil } ?? true
-            let standing = contends ? machine.standing : nil
+            // The contention has given its turn, and does not know that the attempt waits.
+            let standing = waitsForRoom ? .acquiring : contends ? machine.standing : nil
             guard standing == waiting.standing(of: place) else { return .standing }
             if standing != nil { contenders += 1 }
             if machine.isHeld { held += 1 }

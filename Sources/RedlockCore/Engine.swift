@@ -32,7 +32,7 @@ package struct Engine: Sendable {
             (1...Limits.nodes).contains(parameters.nodes), "1 to \(Limits.nodes) nodes, not \(parameters.nodes)")
         policy = Policy(parameters, defect: defect)
         reports = parameters.reports
-        nodes = Nodes(count: parameters.nodes)
+        nodes = Nodes(count: parameters.nodes, window: parameters.window)
         requests = Requests(policy: policy)
     }
 
@@ -52,6 +52,12 @@ package struct Engine: Sendable {
             requests.pauses.expectCall(at: next)
             return next
         }
+    }
+
+    /// Notes that the shell has only now written the commands of the batches since this instant. Their node timeout counts
+    /// from now, because a process that is late is not a node that is slow. Validity does not change.
+    package mutating func wroteLate(batchesSince start: Instant, at now: Instant) {
+        nodes.wroteLate(since: start, at: now, policy)
     }
 
     /// Handles a batch: inputs that came together, in order. The effect is the same as one by one. It takes the inputs
@@ -121,7 +127,7 @@ extension Engine {
             }
             return
         case .pushed(let node, let connection, let push): nodes.pushed(node, connection, push, &batch)
-        case .timer: timer(&batch)
+        case .timer(let heardUntil): timer(heardUntil: heardUntil, &batch)
         case .shutdown: beginShutdown(&batch)
         }
         finishInput(&batch)
@@ -165,16 +171,16 @@ extension Engine {
     private mutating func finishInput(_ batch: inout Batch) {
         if nodes.hasNews { routeNews(&batch) }
         requests.applyChanges(&waiting, &batch)
-        while waiting.advance(&batch) {
+        while waiting.advance(&batch) || !requests.backlog.isEmpty && requests.admitNext(&nodes, &waiting, &batch) {
             requests.takeTurns(&nodes, &waiting, &batch)
             requests.applyChanges(&waiting, &batch)
         }
         if shutdown == .draining { finishShutdownWhenDrained(&batch) }
     }
 
-    private mutating func timer(_ batch: inout Batch) {
+    private mutating func timer(heardUntil: Instant, _ batch: inout Batch) {
         for node in nodes.all {
-            var timer = nodes.timer(of: node)
+            var timer = nodes.timer(of: node, heardUntil: heardUntil)
             while nodes.step(&timer, isHolding: requests.isHolding, &batch) { routeNews(&batch) }
             requests.applyChanges(&waiting, &batch)
         }

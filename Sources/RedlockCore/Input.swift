@@ -29,8 +29,9 @@ package enum Input: Sendable {
     case answers(node: Int, ConnectionID, [Answer])
     /// A message or an answer on a subscription connection.
     case pushed(node: Int, ConnectionID, Push)
-    /// ``Engine/nextDeadline`` has come.
-    case timer
+    /// ``Engine/nextDeadline`` has come. `heardUntil`: the shell has passed in the answers that arrived by this instant.
+    /// It may have been delayed since, so no command times out whose deadline is later.
+    case timer(heardUntil: Instant = .distantFuture)
     /// Refuse requests that wait, inform holders, and close once every lease is released or over.
     case shutdown
 }
@@ -121,6 +122,8 @@ package enum Report: Sendable {
     case unverified(node: Int, String)
     /// ``Limits/owedReleasesPerNode`` was reached, so a key is left to its ttl.
     case releaseDropped(node: Int)
+    /// A request was refused, or a lease was lost, while it waited for room at the nodes. Once, until nothing waits.
+    case overloaded
     /// The node's user may not subscribe, or may not publish. Once.
     case notificationsDenied(node: Int, reason: String)
 }

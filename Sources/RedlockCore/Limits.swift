@@ -27,6 +27,19 @@ package enum Limits {
     /// Commands that wait for one node: unanswered, or queued until it is connected. Beyond this, votes fail at once.
     package static let commandsPerNode = 65_536
 
+    /// The least and the greatest ``Window`` of a node, in commands. At a round trip of 50 ms, the greatest allows 40,000
+    /// commands a second.
+    package static let window = 64...2_048
+
+    /// How long an attempt may wait for room at the nodes although its request has less time to wait, in node timeouts.
+    package static let timeoutsInBacklog: Int64 = 4
+
+    /// Instants in a third of the ttl over which first extensions are spread. Leases that share an instant share a write.
+    package static let extensionInstants: Int64 = 64
+
+    /// How long after its batch a command may be written before its node gets that time back.
+    package static let lateWrite = Nanoseconds.milliseconds(1)
+
     /// Releases kept for one node that cannot be reached. Beyond this the oldest release is dropped, and its key is
     /// left to its ttl.
     package static let owedReleasesPerNode = 65_536

@@ -220,6 +220,28 @@ package struct Rules: Sendable {
         return reported < risk
     }
 
+    // MARK: Load
+
+    /// Whether attempts and extensions wait in this process while the nodes have no room.
+    var keepsToWindows: Bool { defect != .noWindow }
+
+    /// Whether extensions that wait for room come before attempts.
+    var extendsFirst: Bool { defect != .acquiresFirst }
+
+    /// When one of many leases extends itself first: at a random instant up to the regular one, and never later. Otherwise
+    /// leases that were acquired together would extend together for as long as they are held.
+    func firstExtension(regular: Instant, ttl: Nanoseconds, random: UInt64) -> Instant {
+        guard defect != .noSpreading else { return regular }
+        let step = max((ttl / 3).count / Limits.extensionInstants, 1)
+        let earlier = Int64(random % UInt64(Limits.extensionInstants - 1))
+        return min(Instant(nanoseconds: (regular.nanoseconds / step - earlier) * step), regular)
+    }
+
+    /// Whether an extension may not be decided any more in the time that is left until the loss.
+    func isTooLate(left: Nanoseconds, ttl: Nanoseconds, _ nodeTimeout: Nanoseconds) -> Bool {
+        left < min(nodeTimeout, ttl / 10)
+    }
+
     // MARK: Fencing numbers
 
     /// The number that an attempt proposes first. With a number from the clock, the first proposal usually succeeds,

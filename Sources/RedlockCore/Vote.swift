@@ -39,7 +39,7 @@ package enum Vote: Hashable, Sendable {
         case protocolViolation(String)
         /// The node reported a fencing number that clocks and raises do not explain. The number is not adopted.
         case implausibleNumber(Int64)
-        /// Not asked, because ``Limits/commandsPerNode`` commands already wait for it.
+        /// Not asked, because too many commands wait for the nodes already.
         case overloaded
         /// Not asked or not counted, because locks that the node granted may be gone without its knowledge. The vote
         /// was given at this instant.

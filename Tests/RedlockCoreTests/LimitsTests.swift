@@ -80,7 +80,10 @@ import Testing
 
     @Test("The vote of an overloaded node fails at once")
     func overload() {
-        play(nodes: 1) { script in
+        play(nodes: 1) {
+            // Otherwise the attempt would wait for room.
+            $0.window = Int.max...Int.max
+        } script: { script in
             script.fill(0, with: .verb(.take(milliseconds: 1_000)), times: Limits.commandsPerNode)
             let lock = script.acquire()
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])

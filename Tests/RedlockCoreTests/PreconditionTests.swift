@@ -29,6 +29,18 @@ import Testing
         all["one extension is under way at a time"] = {
             for _ in 1...2 { _ = $0.hold.beginExtension(ttl: .seconds(1), callers: [], at: $0.batch.moment) }
         }
+        all["an extension that waits for room has no votes"] = {
+            $0.hold.extending = $0.round($0.hold.attempt.tally)
+            _ = $0.hold.admitExtension(at: $0.batch.now)
+        }
+        all["a request waits for room for one thing"] = {
+            $0.requests.backlog.addAttempt(0, .init(isContended: false), requestedAt: $0.batch.now)
+            $0.requests.backlog.addExtension(0, rank: $0.batch.now)
+        }
+        all["a window has room for a command"] = { _ in _ = Window(0...1) }
+        all["a command is written after its batch"] = {
+            $0.session.wroteLate(since: .distantFuture, at: $0.batch.now, $0.policy)
+        }
         all["failures belong to an extension"] = { $0.hold.recordFailures([]) }
         all["a vote follows its extension"] = {
             _ = $0.hold.countExtension(.granted, of: 0, round: 1, at: &$0.batch.moment)

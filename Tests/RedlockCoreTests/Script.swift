@@ -514,8 +514,11 @@ extension Script {
         now = instant
     }
 
+    /// The commands of the inputs since this instant are written only now.
+    func wroteLate(since start: Instant) { engine.wroteLate(batchesSince: start, at: now) }
+
     func timer() {
-        handle(.timer)
+        handle(.timer())
         if !mayStayDue, engine.nextDeadline <= now { complain("the timer never comes to rest") }
     }
 }

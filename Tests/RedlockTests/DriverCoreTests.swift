@@ -17,10 +17,25 @@ import Testing
     /// The capacity of the directives array that an event gets.
     private func room(_ core: inout DriverCore, _ clock: MonotonicClock) -> Int {
         var directives: [Directive] = []
-        core.add(.timer)
+        core.add(.timer())
         #expect(core.begin(clock, into: &directives))
         defer { #expect(!core.goOn(clock, into: &directives)) }
         return directives.capacity
+    }
+
+    @Test("A late write moves the deadline of its commands")
+    func lateWrite() {
+        let clock = MonotonicClock()
+        var core = DriverCore(Parameters(nodes: 1))
+        var directives: [Directive] = []
+        core.add(.start)
+        core.add(.connected(node: 0, ConnectionID(number: 1), .unknown("nobody asks")))
+        addAcquires(1, to: &core, clock)
+        #expect(core.begin(clock, into: &directives))
+        let (deadline, decided) = (core.engine.nextDeadline, clock.now())
+        while clock.now() - decided < Limits.lateWrite {}
+        core.wrote(clock, mayHaveSent: true)
+        #expect(core.engine.nextDeadline >= deadline + Limits.lateWrite)
     }
 
     @Test("Small buffers are kept, and large ones are released")

@@ -202,6 +202,15 @@ struct JudgeTests {
                 story.add(.released(caller: 0), at: 210)
                 story.hold(1, at: isBroken ? 4_000 : 5_300, until: isBroken ? 6_000 : 7_000)
             }
+        case .load:
+            pair { story, isBroken in
+                story.schedule.options.hasCapacity = true
+                let attempt = story.hold(0, at: 100, until: 2_080)
+                if isBroken {
+                    story.add(.lost(caller: 0, byMaximumHold: false, validUntil: HistoryStory.instant(2_080)), at: 140)
+                }
+                story.giveBack(0, attempt, at: 150)
+            }
         case .progress: pair { if $1 { $0.add(.noProgress("client 0 is due again and again"), at: 100) } }
         case .canary: pair { if $1 { $0.add(.canary, at: 100) } }
         }

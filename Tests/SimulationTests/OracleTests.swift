@@ -9,7 +9,7 @@ struct OracleTests {
     private static let quick = [
         "quorum-half", "one-token", "no-release-on-failure", "quarantine-off", "delete-without-check",
         "list-switched-at-once", "list-step-too-short", "majority-of-union", "last-come-first-served", "stale-deadline",
-        "maximum-hold-ignored", "fencing-from-clock",
+        "maximum-hold-ignored", "fencing-from-clock", "no-window", "no-spreading", "acquires-first",
     ]
 
     /// Slow in a debug build: up to 20 worlds for each mutant.

@@ -103,7 +103,7 @@ extension Clients {
         processes[client].timerAt = Clock.never
         let time = clientTime(client, at: timeline.now)
         guard processes[client].engine.nextDeadline <= time else { return setTimer(client, &timeline) }
-        feed(.timer, to: client, &network, &timeline)
+        feed(.timer(), to: client, &network, &timeline)
         checkProgress(of: client, at: time, &timeline)
     }
 

@@ -84,6 +84,9 @@ struct Clients {
         parameters.quarantine = Nanoseconds(options.quarantineLength(of: client))
         parameters.longestTTL = Nanoseconds(options.longestTTL(of: client))
         parameters.trustsDurableNodes = options.trustsDurableNodes(client)
+        if options.window > 0 {
+            parameters.window = options.window...options.window * Limits.window.upperBound / Limits.window.lowerBound
+        }
         parameters.looksAgain = true
         // Reports cost time. Every eighth seed has them, for the judge of their durations.
         parameters.reports = isTracing || schedule.seed.isMultiple(of: 8)

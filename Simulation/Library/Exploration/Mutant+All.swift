@@ -5,6 +5,7 @@ extension Mutant {
     /// All mutants. Each call makes new counters, so that parallel runs do not disturb each other.
     package static var all: [Mutant] {
         rulesMutants + repairMutants + nodeMutants + clockMutants + fencingMutants + rolloutMutants + useMutants
+            + loadMutants
     }
 
     package static func named(_ name: String) -> Mutant? { known.first { $0.name == name } }

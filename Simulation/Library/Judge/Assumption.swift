@@ -23,8 +23,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .clockGuard: self == .memory || self == .uptime
         case .limits, .fencingRange, .ownership, .repair, .tokenReuse, .resurrection, .answers, .durations, .orphanKey,
             .liveness, .livelock, .lostWakeUp, .polling, .order, .minimumHold, .once, .work, .allOrNone, .passing,
-            .progress,
-            .canary:
+            .load, .progress, .canary:
             false
         }
     }

@@ -23,10 +23,12 @@ extension Judge {
             judgeAttempts(caller, attempts)
             judgeMaximumHold(caller)
             judgeAge(caller)
+            if options.hasCapacity { judged(.load) }
             judgeCountedVotes(callers[caller].hold)
         case .refused(let caller, let attempts):
             judgeAttempts(caller, attempts)
             noteRefusal(caller)
+            judgeLoad(caller, "was refused a lock")
         case .extended(let caller, let validUntil):
             judged(.answers)
             guard callers[caller].phase == .held else { return }
@@ -44,7 +46,7 @@ extension Judge {
             if callers[caller].extensionsPending < 0 { violate(.answers, "an extension was answered twice") }
         case .lost(let caller, let byMaximumHold, let validUntil):
             noteLoss(caller, validUntil)
-            if byMaximumHold { judgeEnd(caller, validUntil) }
+            if byMaximumHold { judgeEnd(caller, validUntil) } else { judgeLoad(caller, "lost a lease") }
         case .doubted(let caller, let validUntil): doubt(caller, until: validUntil)
         case .releasing(let caller):
             let hold = callers[caller].hold
@@ -76,6 +78,14 @@ extension Judge {
             violate(.answers, "client \(client) did not end: somebody waits for an answer")
         default: break
         }
+    }
+
+    /// Judges a refusal or a loss in a world whose nodes can serve all requests.
+    private mutating func judgeLoad(_ caller: Int, _ failure: String) {
+        let client = callers[caller].client
+        guard options.hasCapacity, !clients[client].isShuttingDown else { return }
+        judged(.load)
+        violate(.load, "client \(client) \(failure), although the nodes could have served all its requests in time")
     }
 
     /// Must be called when a resource begins or ceases to be wanted or held.

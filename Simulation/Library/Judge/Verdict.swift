@@ -58,6 +58,8 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case passing
     /// A later caller of a process was served before an earlier one.
     case order
+    /// A request was refused, or a lease was lost, although the nodes could have served all in time.
+    case load
     /// An engine was due again and again and did nothing, or the world used too many steps. The run would not have
     /// ended.
     case progress

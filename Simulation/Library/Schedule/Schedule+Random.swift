@@ -250,6 +250,7 @@ extension WorldOptions {
         otherExtensions = random.choose([0, 0, 300, 1_000])
         bodies = random.choose([0, 500, 1_000])
         logTime = random.choose([0, Self.milliseconds(random.within(1...2_000))])
+        window = random.choose([0, 0, 0, 0, 1, 2])
     }
 
     /// Draws one to four resources, and how each is used.

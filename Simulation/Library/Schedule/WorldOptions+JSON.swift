@@ -34,6 +34,7 @@ extension WorldOptions {
             "other_extensions_per_mille": otherExtensions == 0 ? nil : .number(otherExtensions),
             "bodies_per_mille": bodies == 0 ? nil : .number(bodies),
             "uses": uses.isEmpty ? nil : .array(uses.map { .string($0.rawValue) }),
+            "window": window == 0 ? nil : JSON(window), "has_capacity": hasCapacity ? true : nil,
             "scripted": .bool(scripted),
         ])
     }
@@ -43,7 +44,7 @@ extension WorldOptions {
         self.init()
         nodes = Int(try record.number("nodes", 1...15))
         clients = Int(try record.number("clients", 1...64))
-        workersPerClient = Int(try record.optionalNumber("workers_per_client", 1...4) ?? 1)
+        workersPerClient = Int(try record.optionalNumber("workers_per_client", 1...26) ?? 1)
         resources = Int(try record.optionalNumber("resources", 1...26) ?? 1)
         if record.has("persistence") { persistence = try record.word("persistence", "persistence") }
         func set(_ value: inout Int64, _ key: String, atLeast least: Int64 = 0) throws(ScheduleError) {
@@ -77,6 +78,8 @@ extension WorldOptions {
         twoSites = try record.optionalBool("two_sites") ?? false
         selfExtending = try record.optionalNumber("self_extending_per_mille", 0...1_000) ?? selfExtending
         cancelled = try record.optionalNumber("cancelled_per_mille", 0...1_000) ?? cancelled
+        window = Int(try record.optionalNumber("window", 0...64) ?? 0)
+        hasCapacity = try record.optionalBool("has_capacity") ?? false
         scripted = try record.optionalBool("scripted") ?? false
         nodeRates = try record.numbers("node_rates_ppb", -999_999_999...9_000_000_000, atMost: nodes)
         clientRates = try record.numbers("client_rates_ppb", -999_999_999...9_000_000_000, atMost: clients)
@@ -126,6 +129,6 @@ extension WorldOptions {
         "visits_first", "think_us", "wait_us",
         "node_rates_ppb", "client_rates_ppb", "fenced_clients", "late_writes_per_mille", "wall_skew_us", "views",
         "rollout", "client_settings", "log_time_us", "maximum_hold_per_mille", "maximum_attempts_per_mille",
-        "other_extensions_per_mille", "bodies_per_mille", "uses", "scripted",
+        "other_extensions_per_mille", "bodies_per_mille", "uses", "window", "has_capacity", "scripted",
     ]
 }

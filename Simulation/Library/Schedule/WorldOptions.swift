@@ -34,6 +34,10 @@ package struct WorldOptions: Hashable, Sendable {
     package var retryDelay = milliseconds(50)
     package var retryJitter = milliseconds(50)
     package var fallbackDelay = milliseconds(1_000)
+    /// The least window of a client for a node, in commands; zero for the library's. The greatest keeps its ratio to it.
+    package var window = 0
+    /// Whether the nodes can serve all requests in time, and no two want the same resource. Then none may fail.
+    package var hasCapacity = false
     /// How many clients, starting with the first, do not publish their releases, like other libraries.
     package var foreignClients = 0
     package var driftPartsPerMillion: Int64 = 10_000

@@ -67,6 +67,7 @@ struct NodeSession: Sendable {
     /// Which server it is, and whether it may have lost locks.
     var memory = NodeMemory()
     var clock = ClockWatch()
+    private(set) var window: Window
     /// When the server is next asked again what it is; the distant future if it is not asked.
     var lookDue = Instant.distantFuture
     /// The servers that its address led to lately.
@@ -82,6 +83,10 @@ struct NodeSession: Sendable {
     /// The outage that was reported last; nil while there is a connection, and before the first one.
     private var reportedOutage: Outage?
 
+    init(window: Window = Window()) {
+        self.window = window
+    }
+
     /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
     /// has answered what timed out.
     var isStalled: Bool { timedOut > 0 }
@@ -96,6 +101,7 @@ struct NodeSession: Sendable {
     var isAsked: Bool { !unanswered.isEmpty }
     var owedCount: Int { owed.count }
     var waitingCount: Int { unanswered.count + queued.count }
+    var isFull: Bool { waitingCount >= window.size }
 
     /// Whether it is connected and not stalled, and its votes count.
     func isUsable(at now: Instant) -> Bool {
@@ -283,6 +289,7 @@ extension NodeSession {
 
         if case .connecting = phase, kind.servesNobody { memory.servedNobody(dialledAt: dialledAt, at: moment) }
 
+        window.reset()
         var undecided: [(entry: Entry, failure: Vote.Failure)] = []
         var droppedReleases = 0
         while let entry = unanswered.popFirst() {
@@ -372,6 +379,9 @@ extension NodeSession {
     /// command had timed out, and that was counted as its vote.
     mutating func answered(at moment: borrowing Moment) -> Entry {
         let entry = unanswered.removeFirst()
+        if window.isUsed(by: unanswered.count + 1) {
+            window.answered(after: moment.now - entry.sentAt, timeout: moment.parameters.nodeTimeout)
+        }
         if timedOut > 0 { timedOut -= 1 }
         lastHeard = moment.now
         memory.heard(fromAfter: entry.sentAt)
@@ -397,6 +407,19 @@ extension NodeSession {
         return again.command
     }
 
+    /// Gives the commands that were sent since `start` the whole node timeout from now. They keep the instant at which
+    /// they were sent, because the clock watch needs a lower bound there.
+    mutating func wroteLate(since start: Instant, at now: Instant, _ policy: Policy) {
+        precondition(start <= now, "a command is written after its batch")
+        var index = unanswered.count
+        while index > timedOut, unanswered[index - 1].sentAt >= start {
+            index -= 1
+            unanswered.look(at: index) { $0.deadline = now + policy.parameters.nodeTimeout }
+        }
+        // The node had nothing to answer, so it was not silent.
+        if index == 0 { lastHeard = now }
+    }
+
     enum TimerStep: Sendable {
         case connect
         /// Close the connection for this reason.
@@ -409,7 +432,7 @@ extension NodeSession {
         case send(Command)
     }
 
-    /// When this session next needs ``onTimer(at:isHolding:)``. `isHolding`: this client holds a lease.
+    /// When this session next needs ``onTimer(at:isHolding:heardUntil:)``. `isHolding`: this client holds a lease.
     mutating func deadline(isHolding: Bool, _ policy: Policy) -> Instant {
         var deadline = Instant.distantFuture
         switch phase {
@@ -426,8 +449,14 @@ extension NodeSession {
     }
 
     /// Returns one thing that is due. Call it until it returns nil.
-    mutating func onTimer(at moment: borrowing Moment, isHolding: Bool) -> TimerStep? {
-        if timedOut < unanswered.count, unanswered[timedOut].deadline <= moment.now {
+    ///
+    /// - Parameter heardUntil: Answers that arrived after this instant may be unread.
+    mutating func onTimer(at moment: borrowing Moment, isHolding: Bool, heardUntil: Instant = .distantFuture)
+        -> TimerStep?
+    {
+        let heardUntil = min(heardUntil, moment.now)
+        if timedOut < unanswered.count, unanswered[timedOut].deadline <= heardUntil {
+            if !isStalled { window.stalled() }
             timedOut += 1
             return .timedOut(unanswered[timedOut - 1])
         }
@@ -446,7 +475,7 @@ extension NodeSession {
             return .disconnect(reason: "\(complaint); \(late)", .turnedAway)
         case .backingOff(let until, _) where until <= moment.now:
             return .connect
-        case .ready where silenceDeadline(moment.policy) <= moment.now:
+        case .ready where silenceDeadline(moment.policy) <= heardUntil:
             return .disconnect(reason: "silent for longer than the silence timeout", .unreachable)
         case .idle, .connecting, .backingOff, .ready, .closed:
             return nil

@@ -35,9 +35,9 @@ struct Nodes: Sendable {
     /// Empty between inputs.
     private var pending = Deque<(node: Int, Pending)>()
 
-    init(count: Int) {
+    init(count: Int, window: ClosedRange<Int> = Limits.window) {
         all = NodeSet(first: count)
-        sessions = [NodeSession](repeating: NodeSession(), count: count)
+        sessions = [NodeSession](repeating: NodeSession(window: Window(window)), count: count)
         subscriptions = Subscriptions(nodes: count)
     }
 
@@ -197,6 +197,31 @@ extension Nodes {
         let vote = sessions[node].vote(answer, to: entry.command.operation, at: batch.now)
         return (entry.order, vote)
     }
+}
+
+// MARK: - Room
+
+extension Nodes {
+    /// Whether an attempt or an extension may begin: a quorum has room in its windows, or waiting would not give it room.
+    /// So a slow minority does not set the pace, and an outage is reported at once.
+    ///
+    /// - Parameter waitsForStalled: Whether to wait for stalled nodes too. Otherwise one stall would fail a whole backlog.
+    func hasRoom(_ policy: Policy, waitsForStalled: Bool) -> Bool {
+        if !waitsForStalled, !sessions.indices.contains(where: { sessions[$0].isFull }) { return true }
+        var (free, busy) = (NodeSet(), NodeSet())
+        for node in all where sessions[node].mayVoteSoon {
+            if sessions[node].isFull || waitsForStalled && sessions[node].isStalled {
+                busy.insert(node)
+            } else if !sessions[node].isStalled {
+                free.insert(node)
+            }
+        }
+        return policy.quorum.isMet(by: free) || !policy.quorum.isMet(by: free.union(busy))
+            || !policy.rules.keepsToWindows
+    }
+
+    /// The votes of an attempt or an extension that was never sent, because too few nodes had room.
+    var failuresWithoutRoom: [(node: Int, failure: Vote.Failure)] { all.map { ($0, sessions[$0].failureWithoutRoom) } }
 }
 
 // MARK: - Announcing a release
@@ -381,17 +406,22 @@ extension Nodes {
 
     var subscriptionsDeadline: Instant { subscriptions.deadline }
 
+    mutating func wroteLate(since start: Instant, at now: Instant, _ policy: Policy) {
+        for node in all { sessions[node].wroteLate(since: start, at: now, policy) }
+    }
+
     /// The progress of one node through one timer input.
     struct Timer {
         fileprivate let node: Int
         fileprivate let wasStalled: Bool
+        fileprivate let heardUntil: Instant
         fileprivate var stepsLeft: Int
     }
 
-    func timer(of node: Int) -> Timer {
+    func timer(of node: Int, heardUntil: Instant = .distantFuture) -> Timer {
         // Each command times out once.
         Timer(
-            node: node, wasStalled: sessions[node].isStalled,
+            node: node, wasStalled: sessions[node].isStalled, heardUntil: heardUntil,
             stepsLeft: sessions[node].waitingCount + Limits.callsPerTimer)
     }
 
@@ -399,7 +429,9 @@ extension Nodes {
     mutating func step(_ timer: inout Timer, isHolding: Bool, _ batch: inout Batch) -> Bool {
         precondition(pending.isEmpty, "time-outs are counted one by one")
         let node = timer.node
-        guard timer.stepsLeft > 0, let step = sessions[node].onTimer(at: batch.moment, isHolding: isHolding) else {
+        guard timer.stepsLeft > 0,
+            let step = sessions[node].onTimer(at: batch.moment, isHolding: isHolding, heardUntil: timer.heardUntil)
+        else {
             if !timer.wasStalled, sessions[node].isStalled { batch.report(.stalled(node: node)) }
             return false
         }

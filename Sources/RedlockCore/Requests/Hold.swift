@@ -162,6 +162,17 @@ extension Hold {
         return .broadcast(round: rounds, ttl: ttl)
     }
 
+    /// Returns the extension that has waited for room, to be sent now.
+    ///
+    /// The lease's own regular extension begins anew: nothing was sent yet, so this start still precedes every command. Any
+    /// other keeps its start, because its ttl was meant from then.
+    mutating func admitExtension(at now: Instant) -> ExtensionRound? {
+        guard let round = extending else { return nil }
+        precondition(round.tally.locked.isEmpty, "an extension that waits for room has no votes")
+        if request.extendsItself, round.ttl == request.ttl, round.callers.isEmpty { extending?.start = now }
+        return extending
+    }
+
     /// Records all failed votes before the first is counted, as for an attempt, so that a refusal lists them all.
     mutating func recordFailures(_ failed: [(node: Int, failure: Vote.Failure)]) {
         precondition(extending != nil, "failures belong to an extension")
@@ -270,6 +281,11 @@ extension Hold {
 
     /// When the lease extends itself next; never while an extension is under way.
     var extensionDeadline: Instant { extending == nil ? nextExtension : .distantFuture }
+
+    mutating func spreadFirstExtension(at moment: inout Moment) {
+        guard nextExtension < .distantFuture else { return }
+        nextExtension = moment.rules.firstExtension(regular: nextExtension, ttl: request.ttl, random: moment.random())
+    }
 
     /// A third of the ttl after the last round began; never once validity reaches the maximum hold.
     func regularExtension(after start: Instant) -> Instant {

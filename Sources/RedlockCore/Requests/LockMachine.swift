@@ -252,8 +252,10 @@ extension LockMachine {
 extension LockMachine {
     /// Schedules the next attempt, at the request's deadline at the latest: a last attempt is made then, and not
     /// skipped.
-    mutating func wait(until instant: Instant) {
-        let until = min(instant, request.deadline)
+    mutating func wait(until instant: Instant) { waitForRoom(until: min(instant, request.deadline)) }
+
+    /// Lets the next attempt wait until this instant at most, which may be after the request's deadline.
+    mutating func waitForRoom(until: Instant) {
         switch state {
         case .queued: state = .waiting(nil, until: until)
         case .waiting(let attempt, _): state = .waiting(attempt, until: until)

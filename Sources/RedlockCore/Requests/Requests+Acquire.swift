@@ -38,8 +38,16 @@ extension Requests {
             &batch)
     }
 
-    /// Makes an attempt. Its time counts from here, before anything is sent.
+    /// Makes an attempt as soon as the nodes have room.
     mutating func attempt(
+        _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+    ) {
+        if mustWaitForRoom(nodes) { return postponeAttempt(place, approach, waiting, at: batch.now) }
+        beginAttempt(place, approach, &nodes, &waiting, &batch)
+    }
+
+    /// Begins an attempt. Its time counts from here, before anything is sent.
+    mutating func beginAttempt(
         _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         precondition(!batch.isShuttingDown, "no attempt begins during the shutdown")
@@ -127,6 +135,10 @@ extension Requests {
         let waited = batch.now - locks[place].requestedAt
         switch step {
         case .granted(let grant):
+            // So few leases fit into any window together.
+            if locks.heldCount >= policy.parameters.window.lowerBound {
+                locks[place].changeHeld { $0.spreadFirstExtension(at: &batch.moment) }
+            }
             if batch.reports, let token = locks[place].readAttempt(\.token) {
                 batch.report(.granted(lock, grant, token, waited: waited))
             }

@@ -20,19 +20,28 @@ extension Requests {
         _ step: Hold.ExtendStep, _ place: Int, callers: [ExtensionID] = [], _ nodes: inout Nodes,
         _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        let lock = locks.lock(in: place)
         switch step {
+        case .broadcast where mustWaitForRoom(nodes):
+            postponeExtension(place)
         case .broadcast(let round, let ttl):
-            let command = locks[place].command(.extend(milliseconds: ttl.millisecondsRoundedUp))
-            let failed = nodes.broadcast(command, to: nodes.all, purpose: .extend(lock, round: round), &batch).failed
-            locks[place].changeHeld { $0.recordFailures(failed) }
-            for (node, failure) in failed {
-                countExtension(.failed(failure), of: node, lock, round: round, &nodes, &waiting, &batch)
-            }
+            sendExtension(round: round, ttl: ttl, place, &nodes, &waiting, &batch)
         case .wait:
             break
         case .refused(let refusal):
             refuse(callers, place, refusal, &batch)
+        }
+    }
+
+    mutating func sendExtension(
+        round: UInt32, ttl: Nanoseconds, _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting,
+        _ batch: inout Batch
+    ) {
+        let lock = locks.lock(in: place)
+        let command = locks[place].command(.extend(milliseconds: ttl.millisecondsRoundedUp))
+        let failed = nodes.broadcast(command, to: nodes.all, purpose: .extend(lock, round: round), &batch).failed
+        locks[place].changeHeld { $0.recordFailures(failed) }
+        for (node, failure) in failed {
+            countExtension(.failed(failure), of: node, lock, round: round, &nodes, &waiting, &batch)
         }
     }
 
@@ -114,7 +123,9 @@ extension Requests {
         _ batch: inout Batch
     ) {
         guard let place = locks.place(of: lock) else { return }
-        if policy.rules.repairsCountAsExtensions, let extending = locks[place].hold?.value.extending {
+        if policy.rules.repairsCountAsExtensions, !backlog.hasExtension(place),
+            let extending = locks[place].hold?.value.extending
+        {
             return countExtension(vote, of: node, lock, round: extending.number, &nodes, &waiting, &batch)
         }
         let isRepaired = locks[place].changeHeld { $0.countRepair(vote, of: node, round: round, at: &batch.moment) }

@@ -6,6 +6,7 @@ struct Requests: Sendable {
     let policy: Policy
     var locks = LockTable()
     var deadlines = DeadlineQueue()
+    var backlog = Backlog()
     var numbers = FencingNumbers()
     /// The places of leases that exclude others, were lost, and are not released yet.
     var lostLeases: [Int] = []
@@ -22,6 +23,7 @@ struct Requests: Sendable {
         while let (place, followUp) = locks.nextChange(at: batch.moment) {
             if let news = followUp.news { reportRisk(news, place, &batch) }
             if !followUp.wantsLock { waiting.leave(place, hasEnded: followUp.hasEnded, &batch) }
+            if !backlog.isEmpty { pruneBacklog(place) }
             if followUp.hasEnded { locks.end(place) }
             deadlines.set(place, to: followUp.deadline)
         }
@@ -34,7 +36,9 @@ struct Requests: Sendable {
             case .tryNow(let approach): attempt(place, approach, &nodes, &waiting, &batch)
             case .wait(let instant): locks[place].wait(until: instant)
             case .queued(let count): batch.report(.queued(locks.lock(in: place), behind: count))
-            case .overdue: locks[place].becomeOverdue()
+            case .overdue:
+                locks[place].becomeOverdue()
+                hurryFront(of: place, waiting, at: batch.now)
             case .giveUp(let refusal, let front):
                 let holder = front.flatMap { locks[$0].hold }
                 var refusal =
@@ -155,11 +159,14 @@ extension Requests {
     private mutating func timer(of place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         switch locks[place].onTimer(at: &batch.moment) {
         case .endInQueue: waiting.endWait(of: place, &batch)
+        case .beginAttempt where backlog.hasAttempt(place): failWithoutRoom(place, &nodes, &waiting, &batch)
         case .beginAttempt: waiting.apply(.due, for: place, &batch)
         case .acquire(let step): carryOut(step, place, &nodes, &waiting, &batch)
         case .extend(let step): carryOut(step, place, &nodes, &waiting, &batch)
         case .repair(let repair): send(repair, place, &nodes, &batch)
-        case .lost(let loss): reportLoss(loss, place, &waiting, &batch)
+        case .lost(var loss):
+            explainByBacklog(&loss, place, nodes, &batch)
+            reportLoss(loss, place, &waiting, &batch)
         case .release: release(locks.lock(in: place), &nodes, &waiting, &batch)
         case .leaveAgain(let leaving, let targets): leaveAgain(leaving, on: targets, place, &nodes, &batch)
         case .endRelease(let outcome): endRelease(outcome, locks.lock(in: place), &batch)

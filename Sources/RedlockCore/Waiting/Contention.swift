@@ -42,7 +42,7 @@ struct Contention: Sendable {
     private(set) var state = State.vacant(.atOnce(takingOverFrom: nil))
     private(set) var queue = WaiterQueue()
     /// The number of overdue requests in the queue.
-    private var overdueCount = 0
+    private(set) var overdueCount = 0
     /// What the nodes last said, while nobody here holds the resource.
     private var latestRefusal: Refusal?
     /// Refusals since the last grant.

@@ -165,6 +165,11 @@ extension Waiting {
 
     func isFront(_ place: Int) -> Bool { index(of: place).flatMap { contentions.front(at: $0) } == place }
 
+    /// The front of a request's contention, if a request behind it has no time left and waits for its outcome.
+    func frontWithOverdue(of place: Int) -> Int? {
+        index(of: place).flatMap { contentions[$0].overdueCount > 0 ? contentions.front(at: $0) : nil }
+    }
+
     /// The node that announced the last release of the request's resource.
     func arbiter(for place: Int) -> Int? { index(of: place).flatMap { contentions.arbiter(at: $0) } }
 }

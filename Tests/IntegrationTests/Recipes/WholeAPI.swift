@@ -133,7 +133,7 @@ enum WholeAPI {
             [.queued, .attempt, .vote, .numberRaised, .retry, .acquired, .refused],
             [.extended, .notExtended, .repaired, .atRisk, .recovered, .lost, .released],
             [.nodeConnected, .nodeDisconnected, .nodeStalled, .nodeAnswers, .nodeQuarantined, .nodeQuarantineEnded],
-            [.nodeUnverified, .sameServer, .releaseDropped, .notificationsDenied, .noProgress],
+            [.nodeUnverified, .sameServer, .releaseDropped, .overloaded, .notificationsDenied, .noProgress],
         ]
         print(kinds)
 

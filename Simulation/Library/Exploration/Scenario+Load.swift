@@ -1,0 +1,92 @@
+import RedlockCore
+
+// Nodes with a rate of service, and one process that asks for many locks. The numbers are scaled down: 24 locks, and
+// windows from 2 commands.
+
+extension Scenario {
+    static var loads: [Scenario] {
+        let reason = "a real server has no rate of service that can be set"
+        return [
+            Scenario(
+                "burst", "more locks are asked for at once than the nodes answer in a node timeout; all are granted",
+                grants: Schedule.crowd, losses: 0, simulatedOnly: reason
+            ) { $0.askAtOnce() },
+            Scenario(
+                "many-leases", "leases that were acquired together are kept by nodes that cannot extend them together",
+                grants: Schedule.crowd, losses: 0, simulatedOnly: reason
+            ) { $0.holdMany() },
+            Scenario(
+                "extension-in-burst", "an extension is due while many acquires wait for the nodes; it goes first",
+                grants: Schedule.crowd, losses: 0, simulatedOnly: reason
+            ) { $0.extendInBurst() },
+        ]
+    }
+}
+
+extension Mutant {
+    static var loadMutants: [Mutant] {
+        [
+            without(
+                .noWindow, "every command is sent at once, however many wait for the nodes", killedBy: [.load],
+                hunt: { $0.become("burst") }),
+            without(
+                .noSpreading, "leases that were acquired together extend together", killedBy: [.load],
+                hunt: { $0.become("many-leases") }),
+            without(
+                .acquiresFirst, "extensions wait behind acquires", killedBy: [.load],
+                hunt: { $0.become("extension-in-burst") }),
+        ]
+    }
+}
+
+extension Schedule {
+    fileprivate static let crowd = 24
+
+    /// Replaces the world with that of a scenario, and keeps the seed.
+    fileprivate mutating func become(_ name: String) {
+        guard var schedule = Scenario.named(name)?.schedule else { preconditionFailure("no scenario is named \(name)") }
+        schedule.seed = seed
+        self = schedule
+    }
+
+    /// Makes one client with a worker for each resource. Times are in milliseconds.
+    ///
+    /// - Parameter service: How long each node takes for a command, from `start` on.
+    private mutating func crowdNodes(service: Int64, from start: Double, nodeTimeout: Int64) {
+        options.clients = 1
+        options.workersPerClient = Self.crowd
+        options.resources = Self.crowd
+        options.window = 2
+        options.hasCapacity = true
+        options.nodeTimeout = WorldOptions.milliseconds(nodeTimeout)
+        options.ttl = WorldOptions.milliseconds(6_000)
+        // A lease is lost when it would be at risk by default: 0.9 s after its extension is due.
+        options.lossMargin = options.ttl / 2
+        // At this scale each extension would have a reading of the clock for itself.
+        options.guardsClocks = false
+        fault(.nodeSlow, at: start, nodes: Array(0..<options.nodes), for: 8_000, amount: service)
+    }
+
+    private mutating func acquireOwn(_ workers: Range<Int>, at time: Double, wait: Int64 = 0) {
+        for worker in workers {
+            acquire(worker, at: time, wait: wait, extendsItself: true)
+            script[script.count - 1].resource = worker
+        }
+    }
+
+    fileprivate mutating func askAtOnce() {
+        crowdNodes(service: 10, from: 50, nodeTimeout: 100)
+        acquireOwn(0..<Self.crowd, at: 200)
+    }
+
+    fileprivate mutating func holdMany() {
+        crowdNodes(service: 55, from: 200, nodeTimeout: 400)
+        acquireOwn(0..<Self.crowd, at: 100)
+    }
+
+    fileprivate mutating func extendInBurst() {
+        crowdNodes(service: 55, from: 200, nodeTimeout: 400)
+        acquireOwn(0..<1, at: 100)
+        acquireOwn(1..<Self.crowd, at: 2_050, wait: 5_000)
+    }
+}

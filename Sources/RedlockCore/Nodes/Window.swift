@@ -1,0 +1,44 @@
+/// How many commands may wait for one node before new attempts and extensions wait in this process.
+///
+/// A command's node timeout runs while the command is queued behind others at the node. So the window grows only while
+/// that queue takes a small part of the timeout, and it shrinks when a command times out.
+struct Window: Sendable {
+    private let limits: ClosedRange<Int>
+    private(set) var size: Int
+    /// The fastest answer under load on this connection. This much time is distance, and not queueing.
+    private var fastest = Nanoseconds.forever
+
+    init(_ limits: ClosedRange<Int> = Limits.window) {
+        precondition(limits.lowerBound > 0, "a window has room for a command")
+        self.limits = limits
+        size = limits.lowerBound
+    }
+
+    /// Whether an answer says something about the size, if this many commands wait. A window that is not used must not grow.
+    func isUsed(by commands: Int) -> Bool { 2 * commands >= size }
+
+    /// Grows by one command for a prompt answer, which doubles the size in a round trip.
+    ///
+    /// An answer is prompt if queueing took less than a quarter of the time that the distance leaves. After the last
+    /// doubling, queueing takes half of it.
+    mutating func answered(after delay: Nanoseconds, timeout: Nanoseconds) {
+        fastest = min(fastest, delay)
+        if delay - fastest < (timeout - fastest) / 4, size < limits.upperBound { size += 1 }
+    }
+
+    mutating func stalled() { size = max(size / 2, limits.lowerBound) }
+
+    /// Starts again, because the next connection may lead to another server.
+    mutating func reset() { self = Window(limits) }
+}
+
+extension NodeSession {
+    /// Whether its votes count, now or after the greeting or the stall that is under way.
+    var mayVoteSoon: Bool { connection != nil && twin == nil && memory.quarantineEnd == nil }
+
+    /// The vote of a command that was never sent, because too few nodes had room.
+    var failureWithoutRoom: Vote.Failure {
+        if case .backingOff(_, let reason) = phase { return .unreachable(reason) }
+        return isStalled ? .stalled : .overloaded
+    }
+}

@@ -1,0 +1,51 @@
+/// The attempts and extensions that wait in this process until the nodes have room. Nothing was sent for them.
+///
+/// Extensions come first, because a lost lease costs more than a late one. A request is here once at most, so
+/// ``Limits/locks`` limits the backlog.
+struct Backlog: Sendable {
+    /// Leases, by when each is lost.
+    private var extensions = DeadlineQueue()
+    /// Requests, by when each came.
+    private var attempts = DeadlineQueue()
+    /// How each attempt is to ask the nodes, by place.
+    private var approaches: [Waiting.Approach?] = []
+    private(set) var isEmpty = true
+    /// Whether an overload was reported since the backlog was last empty.
+    private var isReported = false
+
+    var firstExtension: (deadline: Instant, place: Int)? { extensions.first }
+    var firstAttempt: Int? { attempts.first?.place }
+
+    func hasExtension(_ place: Int) -> Bool { extensions[place] < .distantFuture }
+    func hasAttempt(_ place: Int) -> Bool { attempts[place] < .distantFuture }
+
+    /// Adds the extension of a lease, or moves it.
+    mutating func addExtension(_ place: Int, rank: Instant) {
+        precondition(!hasAttempt(place), "a request waits for room for one thing")
+        extensions.set(place, to: rank)
+        isEmpty = false
+    }
+
+    mutating func addAttempt(_ place: Int, _ approach: Waiting.Approach, requestedAt: Instant) {
+        while approaches.count <= place { approaches.append(nil) }
+        approaches[place] = approach
+        attempts.set(place, to: requestedAt)
+        isEmpty = false
+    }
+
+    /// Takes a request out, if it is here. Returns the approach if it waited for an attempt.
+    @discardableResult
+    mutating func remove(_ place: Int) -> Waiting.Approach? {
+        extensions.set(place, to: .distantFuture)
+        attempts.set(place, to: .distantFuture)
+        isEmpty = extensions.first == nil && attempts.first == nil
+        if isEmpty { isReported = false }
+        return place < approaches.count ? approaches[place].take() : nil
+    }
+
+    /// Notes that a request is not served in time. True for the first one since the backlog was empty.
+    mutating func noteOverload() -> Bool {
+        defer { isReported = true }
+        return !isReported
+    }
+}

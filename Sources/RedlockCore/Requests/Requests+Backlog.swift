@@ -1,0 +1,106 @@
+// When the nodes have no room: what waits in this process, in which order, and for how long.
+//
+// This only decides when an attempt or an extension begins. Validity still counts from before the first command is sent.
+
+extension Requests {
+    /// Whether a new attempt or extension must wait. It never passes the backlog.
+    @inline(__always)
+    func mustWaitForRoom(_ nodes: borrowing Nodes) -> Bool {
+        !backlog.isEmpty || !nodes.hasRoom(policy, waitsForStalled: false)
+    }
+
+    /// Begins the most urgent extension or attempt of the backlog; false if there is none, or no room.
+    mutating func admitNext(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) -> Bool {
+        guard nodes.hasRoom(policy, waitsForStalled: true) else { return false }
+        if let (rank, place) = backlog.firstExtension, policy.rules.extendsFirst || backlog.firstAttempt == nil {
+            admitExtension(place, rank: rank, &nodes, &waiting, &batch)
+        } else if let place = backlog.firstAttempt, let approach = backlog.remove(place) {
+            beginAttempt(place, approach, &nodes, &waiting, &batch)
+        } else {
+            return false
+        }
+        return true
+    }
+
+    /// Takes a request out of the backlog if it has nothing to send any more.
+    mutating func pruneBacklog(_ place: Int) {
+        if !needsRoom(place) { backlog.remove(place) }
+    }
+
+    /// Whether a request is in the backlog with a reason.
+    func needsRoom(_ place: Int) -> Bool {
+        if backlog.hasAttempt(place) { return locks[place].isUndecided }
+        return backlog.hasExtension(place) && locks[place].isHeld
+            && locks[place].readHold { $0.extending != nil } == true
+    }
+
+    private mutating func reportOverload(_ batch: inout Batch) {
+        if backlog.noteOverload() { batch.report(.overloaded) }
+    }
+}
+
+// MARK: - Attempts
+
+extension Requests {
+    /// Lets an attempt wait until the deadline of its request. A request without time to wait gets a short time too, because
+    /// a burst of requests is no overload.
+    mutating func postponeAttempt(
+        _ place: Int, _ approach: Waiting.Approach, _ waiting: borrowing Waiting, at now: Instant
+    ) {
+        locks[place].waitForRoom(until: max(locks[place].request.deadline, now + shortestWaitForRoom))
+        backlog.addAttempt(place, approach, requestedAt: locks[place].requestedAt)
+        hurryFront(of: place, waiting, at: now)
+    }
+
+    /// Shortens the time of an attempt in the backlog, if a request that is queued behind it is overdue. That request gets its
+    /// answer only when the attempt is decided.
+    mutating func hurryFront(of place: Int, _ waiting: borrowing Waiting, at now: Instant) {
+        guard let front = waiting.frontWithOverdue(of: place), backlog.hasAttempt(front) else { return }
+        let until = min(locks[front].deadline(policy), now + shortestWaitForRoom)
+        locks[front].waitForRoom(until: until)
+    }
+
+    private var shortestWaitForRoom: Nanoseconds { policy.parameters.nodeTimeout * Limits.timeoutsInBacklog }
+
+    /// Ends an attempt whose time in the backlog is over. It asks no node.
+    mutating func failWithoutRoom(_ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        reportOverload(&batch)
+        backlog.remove(place)
+        let token = Token(using: &batch.moment.generator)
+        locks[place].beginAttempt(at: &batch.moment, fresh: token)
+        let purpose = Purpose.attempt(locks.lock(in: place), number: locks[place].attemptNumber)
+        let failed = nodes.failuresWithoutRoom
+        locks[place].recordAsked(NodeSet(), failed: failed)
+        for (node, failure) in failed { count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch) }
+    }
+}
+
+// MARK: - Extensions
+
+extension Requests {
+    mutating func postponeExtension(_ place: Int) {
+        guard let lostAt = locks[place].readHold({ $0.lossInstant(policy) }) else { return }
+        backlog.addExtension(place, rank: lostAt)
+    }
+
+    private mutating func admitExtension(
+        _ place: Int, rank: Instant, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+    ) {
+        let ttl = locks[place].request.ttl
+        let lostAt = locks[place].readHold { $0.lossInstant(policy) } ?? rank
+        // Under overload, the first lease is always about to be lost. If all room went to such leases, none would be kept.
+        if rank <= lostAt, policy.rules.isTooLate(left: lostAt - batch.now, ttl: ttl, policy.parameters.nodeTimeout) {
+            return backlog.addExtension(place, rank: lostAt + ttl)
+        }
+        backlog.remove(place)
+        guard let round = locks[place].changeHeld({ $0.admitExtension(at: batch.now) }) else { return }
+        sendExtension(round: round.number, ttl: round.ttl, place, &nodes, &waiting, &batch)
+    }
+
+    /// Names the overload as the cause, if a lease is lost while its extension is in the backlog.
+    mutating func explainByBacklog(_ loss: inout Loss, _ place: Int, _ nodes: borrowing Nodes, _ batch: inout Batch) {
+        guard backlog.hasExtension(place), loss.reason != .maximumHold else { return }
+        reportOverload(&batch)
+        loss.votes = nodes.failuresWithoutRoom.map { .failed($0.failure) }
+    }
+}

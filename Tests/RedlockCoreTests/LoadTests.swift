@@ -1,0 +1,287 @@
+import Testing
+
+@testable import RedlockCore
+
+/// More requests than the nodes answer at once, and a process that is late.
+@Suite struct LoadTests {
+    private func narrow(_ parameters: inout Parameters) { parameters.window = 1...1 }
+
+    private func names(_ commands: [Command]) -> [String] { commands.map { String(decoding: $0.key, as: UTF8.self) } }
+
+    private func overloads(_ script: Script) -> Int {
+        script.reports.count { if case .overloaded = $0 { true } else { false } }
+    }
+
+    /// Acquires a lease on one node.
+    private func hold(_ key: String, ttl: Int64 = 9, extendsItself: Bool = false, _ script: Script) -> LockID {
+        let lock = script.acquire(key, ttl: .seconds(ttl), extendsItself: extendsItself)
+        script.serve(0)
+        _ = script.news()
+        return lock
+    }
+
+    // MARK: The window
+
+    @Test("Attempts wait until a quorum has room, and the slowest node does not set the pace")
+    func quorumHasRoom() {
+        play(nodes: 3, narrow) { script in
+            script.acquire("a")
+            script.acquire("b")
+            script.reply(0, .granted)
+            #expect(names(script.sent(0)) == ["a"])
+            script.reply(1, .granted)
+            #expect(names(script.sent(0)) == ["a", "b"])
+            #expect(names(script.unanswered(2)) == ["a", "b"])
+        }
+    }
+
+    @Test("A node that is away has no room to give")
+    func nodeAway() {
+        play(nodes: 3, narrow) { script in
+            script.disconnect(2)
+            script.acquire("a")
+            script.acquire("b")
+            script.reply(0, .granted)
+            #expect(names(script.sent(0)) == ["a"])
+        }
+    }
+
+    @Test("An outage is reported at once, also to requests that wait for room")
+    func outage() {
+        play(nodes: 1, narrow) { script in
+            script.acquire("a")
+            script.acquire("b")
+            script.disconnect(0)
+            #expect(script.news().count == 2)
+            #expect(overloads(script) == 0)
+        }
+    }
+
+    @Test("A stall does not fail the requests that wait for room")
+    func stall() {
+        play(nodes: 1) {
+            $0.window = 2...2
+        } script: { script in
+            for key in ["a", "b", "c"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
+            script.advance(by: .milliseconds(100))
+            #expect(script.news().count == 2)
+            script.serve(0)
+            #expect(script.hasKey(0, "c"))
+        }
+    }
+
+    @Test("A window doubles with each round trip of prompt answers, up to its limit")
+    func growth() {
+        play(nodes: 1) { script in
+            for key in 0..<6_500 { script.acquire("\(key)") }
+            var sizes: [Int] = []
+            for _ in 0..<7 {
+                sizes.append(script.unanswered(0).count)
+                for _ in script.unanswered(0) { script.reply(0, .granted) }
+            }
+            #expect(sizes == [64, 128, 256, 512, 1_024, 2_048, 2_048])
+        }
+    }
+
+    @Test("A window grows with distance, not with queueing, and a stall halves it")
+    func size() {
+        var window = Window(2...100)
+        for delay: Int64 in [60, 61, 69, 69] {
+            window.answered(after: .milliseconds(delay), timeout: .milliseconds(100))
+        }
+        #expect(window.size == 6)
+        window.answered(after: .milliseconds(70), timeout: .milliseconds(100))
+        #expect(window.size == 6)
+        window.stalled()
+        #expect(window.size == 3)
+        window.stalled()
+        #expect(window.size == 2)
+    }
+
+    // MARK: The backlog
+
+    @Test("The validity of a lease counts from when its attempt left the backlog, not from its grant")
+    func validity() {
+        play(nodes: 1, narrow) { script in
+            script.acquire("a")
+            let lock = script.acquire("b")
+            script.advance(by: .milliseconds(50))
+            script.reply(0, .granted)
+            let end = script.now + .milliseconds(9_898)
+            script.advance(by: .milliseconds(50))
+            script.reply(0, .granted)
+            #expect(script.news().last == .granted(lock, Grant(validUntil: end, attempts: 1, votes: [.granted])))
+        }
+    }
+
+    @Test("Extensions go first, the lease that ends soonest first of all; then attempts, the oldest first")
+    func order() {
+        play(nodes: 1, narrow) { script in
+            let leases = [hold("long", ttl: 9, script), hold("short", ttl: 5, script)]
+            for key in ["sent", "old", "new"] {
+                script.acquire(key)
+                script.advance(by: .milliseconds(1))
+            }
+            for lease in leases { script.extend(lease) }
+            script.serve(0)
+            #expect(names(script.sent(0)).suffix(5) == ["sent", "short", "long", "old", "new"])
+        }
+    }
+
+    @Test("An extension that a caller asked for gains no validity by waiting")
+    func extensionByHand() {
+        play(nodes: 1, narrow) { script in
+            let lock = hold("a", extendsItself: true, script)
+            script.acquire("b")
+            let caller = script.extend(lock, ttl: .seconds(10))
+            let end = script.now + .milliseconds(9_898)
+            script.advance(by: .milliseconds(50))
+            script.serve(0)
+            #expect(script.news().last == .extended(lock, until: end, [caller]))
+        }
+    }
+
+    @Test("A lease whose extension comes too late gives way to one that can be kept")
+    func tooLate() {
+        play(nodes: 1, narrow) { script in
+            var leases = [hold("late", ttl: 1, script)]
+            script.advance(by: .milliseconds(200))
+            leases.append(hold("other", ttl: 1, script))
+            script.advance(by: .milliseconds(650))
+            script.acquire("sent")
+            for lease in leases { script.extend(lease) }
+            script.serve(0)
+            #expect(names(script.sent(0)).suffix(2) == ["other", "late"])
+        }
+    }
+
+    @Test("A request that finds no room is refused as overloaded after four node timeouts, with one report")
+    func refusal() {
+        play(nodes: 1, narrow) { script in
+            script.acquire("sent")
+            let locks = ["a", "b"].map { script.acquire($0) }
+            script.fill(0, with: .verb(.release()), times: 1)
+            script.advance(by: .milliseconds(399))
+            _ = script.news()
+            script.advance(by: .milliseconds(1))
+            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.stalled)])
+            #expect(script.news() == locks.map { .refused($0, refusal) })
+            #expect(overloads(script) == 1)
+        }
+    }
+
+    @Test("A request without a wait does not share the long wait for room of the request ahead of it")
+    func overdue() {
+        play(nodes: 1, narrow) { script in
+            script.acquire("sent")
+            script.acquire("a", wait: .seconds(60))
+            let hurried = script.acquire("a")
+            script.advance(by: .milliseconds(399))
+            _ = script.news()
+            script.advance(by: .milliseconds(1))
+            #expect(script.news().map { if case .refused(hurried, _) = $0 { true } else { false } } == [true])
+        }
+    }
+
+    @Test("A lease that is lost while its extension waits for room names the overload")
+    func loss() {
+        play(nodes: 1) {
+            narrow(&$0)
+            $0.nodeTimeout = .seconds(1)
+        } script: { script in
+            let lock = hold("a", ttl: 1, extendsItself: true, script)
+            script.acquire("b")
+            script.advance(by: .milliseconds(900))
+            guard case .lost(lock, let loss)? = script.news().first else { return script.complain("nothing is lost") }
+            #expect(loss.votes == [.failed(.overloaded)])
+            #expect(overloads(script) == 1)
+        }
+    }
+
+    @Test("Nothing is sent for a request that is cancelled, or a lease that is released, while it waits for room")
+    func leaving() {
+        play(nodes: 1, narrow) { script in
+            let lease = hold("a", script)
+            script.acquire("sent")
+            script.cancel(script.acquire("cancelled"))
+            script.extend(lease)
+            script.release(lease)
+            script.serve(0)
+            #expect(names(script.sent(0)) == ["a", "sent", "a"])
+            #expect(script.sent(0).last?.isRelease == true)
+        }
+    }
+
+    @Test("The check notices a backlog that is out of date")
+    func check() {
+        play(nodes: 1, narrow) { script in
+            _ = hold("a", script)
+            var engine = script.engine
+            engine.requests.backlog.addExtension(0, rank: script.now)
+            #expect(engine.check() == .room)
+            script.acquire("b")
+            engine = script.engine
+            engine.requests.backlog.addExtension(0, rank: script.now)
+            #expect(engine.check() == .backlog)
+        }
+    }
+
+    // MARK: Spreading
+
+    @Test("The first extensions of many leases are spread over a third of the ttl, and those of few are not")
+    func spreading() {
+        play(nodes: 1) { script in
+            let locks = (0..<300).map { hold("\($0)", extendsItself: true, script) }
+            let instants = locks.compactMap { script.engine.requests.locks[Int($0.place)].readHold(\.nextExtension) }
+            let regular = script.now + .seconds(3)
+            #expect(instants.prefix(Limits.window.lowerBound).allSatisfy { $0 == regular })
+            #expect(instants.allSatisfy { script.now < $0 && $0 <= regular })
+            #expect((50...Int(Limits.extensionInstants)).contains(Set(instants).count))
+        }
+    }
+
+    // MARK: A process that is late
+
+    @Test("The node timeout of a command counts from when it was written, and its validity from before")
+    func lateWrite() {
+        play(nodes: 1) { script in
+            let start = script.now
+            let lock = script.acquire()
+            script.pause(for: .seconds(3))
+            script.wroteLate(since: start)
+            #expect(script.nextDeadline == script.now + .milliseconds(100))
+            script.advance(by: .milliseconds(99))
+            script.serve(0)
+            let grant = Grant(validUntil: start + .milliseconds(9_898), attempts: 1, votes: [.granted])
+            #expect(script.news() == [.granted(lock, grant)])
+        }
+    }
+
+    @Test("A late write gives no time to commands that were written before")
+    func earlierWrite() {
+        play(nodes: 1) { script in
+            script.acquire("a")
+            let deadline = script.nextDeadline
+            script.pause(for: .milliseconds(10))
+            let start = script.now
+            script.acquire("b")
+            script.pause(for: .milliseconds(50))
+            script.wroteLate(since: start)
+            #expect(script.nextDeadline == deadline)
+        }
+    }
+
+    @Test("A command does not time out, nor is its node silent, while its answer may be unread")
+    func unread() {
+        play(nodes: 1) { script in
+            script.acquire()
+            let heardUntil = script.now + .milliseconds(99)
+            script.pause(for: .seconds(3))
+            script.handle(.timer(heardUntil: heardUntil))
+            #expect(script.news().isEmpty)
+            #expect(script.isUp(0))
+            script.handle(.timer(heardUntil: heardUntil + .milliseconds(1)))
+            #expect(script.news().count == 1)
+        }
+    }
+}
