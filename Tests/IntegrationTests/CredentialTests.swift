@@ -1,7 +1,7 @@
 import HostSystem
 import LocalCluster
 import NodeLinks
-import PosixLock
+import Platform
 import Redlock
 import RedlockCore
 import TestSupport

@@ -1,4 +1,4 @@
-import PosixLock
+import Platform
 import Redlock
 
 /// Stands for the client of a vault or a cloud in docs/managed-servers.md.
