@@ -83,7 +83,7 @@ test-rest:
 	@NEEDS=traits .ci/needs
 	@TESTS=wire SLOW=yes AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
 	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
-	@ONLY='^(Benchmarks|Integration|NodeContract|Redlock)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
+	@ONLY='^(Benchmarks|Integration|Node|Redlock)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
 	@ONLY=NodeContract SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock:

@@ -201,11 +201,12 @@ let package = Package(
             dependencies: ["HostSystem", "NodeModel", "RedlockCore", "SeededRandom", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
+            name: "NodeLinksTests",
+            dependencies: ["HostSystem", "NodeLinks", "Platform", "PrintableText", "TestSupport"],
+            swiftSettings: strict),
+        .testTarget(
             name: "RedlockRedisTests",
-            dependencies: [
-                "HostSystem", "LocalCluster", "NodeLinks", "Platform", "PrintableText", "RedlockCore", "RedlockRedis",
-                "TestSupport",
-            ],
+            dependencies: ["HostSystem", "LocalCluster", "NodeLinks", "RedlockCore", "RedlockRedis", "TestSupport"],
             swiftSettings: strict),
         .testTarget(
             name: "RedlockSQLTests", dependencies: ["NodeLinks", "RedlockCore", "RedlockSQL"], swiftSettings: strict
@@ -281,8 +282,8 @@ if !isLinux {
     let linuxOnly = [
         "Benchmarks", "CLivePage", "ClockShim", "LockWorker", "RedlockLive", "StopShim", "TCPProxy", "redlock-bench",
         "redlock-sim",
-        "BenchmarksTests", "ComposeTests", "IntegrationTests", "LiveTests", "NodeContract", "RedlockRedisTests",
-        "SimulationTests",
+        "BenchmarksTests", "ComposeTests", "IntegrationTests", "LiveTests", "NodeContract", "NodeLinksTests",
+        "RedlockRedisTests", "SimulationTests",
     ]
     package.products.removeAll { linuxOnly.contains($0.name) }
     package.targets.removeAll { linuxOnly.contains($0.name) }

@@ -84,7 +84,7 @@ extension Console {
 
     private static let queues = Locked<[Stream: OutputQueue]>([:])
 
-    /// Makes printing on this stream non-blocking. A thread writes the lines, and lines beyond ``queueLimitBytes``
+    /// Makes printing on this stream non-blocking. A thread writes the lines, and lines beyond `OutputQueue.limitBytes`
     /// are dropped.
     ///
     /// - Parameter droppedLine: Returns the line that says how many lines were dropped.
@@ -95,9 +95,6 @@ extension Console {
         let queue = try OutputQueue(to: stream.descriptor, droppedLine: droppedLine)
         queues.withLock { $0[stream] = queue }
     }
-
-    /// The largest number of bytes that may wait in a stream's queue.
-    package static let queueLimitBytes = OutputQueue.limitBytes
 
     /// Waits until queued output is written, at most 2 s. Call it before the program ends.
     package static func flush() {

@@ -99,7 +99,8 @@ extension LockKind {
         throw RedlockError(.invalidArgument, problem, resource: resource)
     }
 
-    /// Turns the request for an exclusive lock into one of this kind. The engine asks nothing else about a kind.
+    /// Turns the request for an exclusive lock into one of this kind. The engine knows only what this writes: the mode, and what
+    /// a release leaves.
     func apply(to request: inout AcquireRequest, hasFencing: inout Bool, _ resource: Resource) throws(RedlockError) {
         try check(resource)
         switch form {

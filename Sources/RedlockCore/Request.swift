@@ -197,7 +197,7 @@ package struct Loss: Hashable, Sendable {
 /// What endangers a lease that is still valid. A greater risk is nearer to the loss.
 package enum Risk: Int, Hashable, Comparable, Sendable {
     /// Exactly a quorum of nodes guards the lease, though there are more nodes. If one guard fails, the lease cannot be
-    /// extended. Repairs have had their time, ``Rules/repairTime(ttl:nodeTimeout:)``.
+    /// extended. The time for repairs is over: ``Rules/repairTime(ttl:nodeTimeout:)``.
     case noSpareNode
     /// An extension failed, or half of the ttl has passed without one.
     case notExtended

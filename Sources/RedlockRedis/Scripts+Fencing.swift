@@ -5,7 +5,7 @@ internal import RedlockCore
 // A script reads the number's key before it sets anything. If that key holds an implausible number, the vote fails and
 // nothing has changed. Numbers have no expiry, because they must not depend on the node's clock. If a number is
 // missing, the node's floor is used. The script names the floor's key itself instead of taking it from KEYS, so that a
-// user needs only the right to read it, and because it is in another slot than the lock. Accepted numbers are stored as
+// user needs only the right to read it, and because it is in another hash slot than the lock. Accepted numbers are stored as
 // the text that the client sent, because Lua would round them.
 extension Script {
     /// Sets the lock, publishes its ttl in milliseconds on its channel, and accepts the number if it is higher than the

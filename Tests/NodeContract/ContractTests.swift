@@ -22,7 +22,7 @@ struct ContractTests {
     func sameAnswers(product: Product) async throws {
         let seen = try await onOwnThread {
             let subject = try product.start()
-            let comparison = try Comparison(subject, seed: 1)
+            let comparison = try Comparison(subject, seed: isThorough ? 2 : 1)
             let batches = subject.capabilities.hasAllModes ? (isThorough ? 4_000 : 1_500) : 500
             try comparison.run(batches: batches)
             try comparison.restart()

@@ -37,6 +37,10 @@ import Testing
             $0.requests.backlog.addAttempt(0, .init(isContended: false), requestedAt: $0.batch.now)
             $0.requests.backlog.addExtension(0, rank: $0.batch.now)
         }
+        all["a lease makes no attempt"] = {
+            $0.requests.backlog.addExtension(0, rank: $0.batch.now)
+            $0.requests.backlog.addAttempt(0, .init(isContended: false), requestedAt: $0.batch.now)
+        }
         all["a window has room for a command"] = { _ in _ = Window(0...1) }
         all["a command is written after its batch"] = {
             $0.session.wroteLate(since: .distantFuture, at: $0.batch.now, $0.policy)

@@ -18,7 +18,7 @@ struct Attempt: Sendable {
     /// Nil until a node says more than its vote. It is one reference, because each makes every copy of an attempt slower.
     var storedRemarks: OnHeap<Remarks>?
 
-    /// What few attempts have: what nodes that refused have said about other holders, and the lease that is adopted.
+    /// Data that few attempts have: the details of refusals, and the lease that is adopted.
     struct Remarks: Sendable {
         /// On how many nodes each permit is free. Empty for a lock without permits.
         var freePermits: [UInt8] = []

@@ -27,6 +27,7 @@ struct Backlog: Sendable {
     }
 
     mutating func addAttempt(_ place: Int, _ approach: Waiting.Approach, requestedAt: Instant) {
+        precondition(!hasExtension(place), "a lease makes no attempt")
         while approaches.count <= place { approaches.append(nil) }
         approaches[place] = approach
         attempts.set(place, to: requestedAt)
@@ -43,8 +44,8 @@ struct Backlog: Sendable {
         return place < approaches.count ? approaches[place].take() : nil
     }
 
-    /// Notes that a request is not served in time. True for the first one since the backlog was empty.
-    mutating func noteOverload() -> Bool {
+    /// True once, until the backlog has been empty again.
+    mutating func takeFirstOverload() -> Bool {
         defer { isReported = true }
         return !isReported
     }

@@ -196,7 +196,7 @@ extension Hold {
         return min(deadline, repairEnd(policy))
     }
 
-    /// When repairs have had their time.
+    /// The deadline for repairs.
     private func repairEnd(_ policy: Policy) -> Instant {
         guarding.bareSince
             + policy.rules.repairTime(ttl: request.ttl, nodeTimeout: policy.parameters.nodeTimeout)
@@ -243,7 +243,7 @@ extension Hold {
     /// extension is under way.
     mutating func check(_ node: Int, at moment: borrowing Moment) -> ExtendStep? {
         guard extending == nil, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
-        // No key may end earlier than it was to.
+        // Never lower a key's expiry.
         let left = guarding.keys.until - moment.now
         return beginExtension(ttl: request.extendsItself ? max(left, request.ttl) : left, callers: [], at: moment)
     }

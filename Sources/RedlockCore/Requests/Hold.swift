@@ -313,7 +313,7 @@ extension Hold {
         doubt = Doubt(gain: (known?.gain ?? .zero) + gain, isOver: isOver)
         if !isOver { validUntil = validUntil - gain }
         let wanted = max(extending?.ttl ?? .zero, queued?.ttl ?? .zero)
-        // No key may end earlier than it was to, so that winning this round never shortens the lease.
+        // No key's expiry is lowered, so that winning this round never shortens the lease.
         let ttl = max(guarding.keys.until - moment.now, wanted, request.extendsItself ? request.ttl : .zero)
         return beginExtension(ttl: ttl, callers: takeExtensionCallers(), at: moment)
     }

@@ -61,12 +61,13 @@ extension Requests {
                 let keys = hold.value.keys(on: node), let early = keys.left(at: batch.moment),
                 nodes.isSameRun(node, as: keys.wonAt)
             else { continue }
-            let latestEnd = keys.until + policy.drift(of: keys.ttl) + policy.parameters.nodeTimeout
+            // From the decision, because the commands of a first attempt may have waited for their connections.
+            let latestEnd = keys.wonAt + keys.ttl + policy.parameters.nodeTimeout
             let sign: KeySign
             switch vote {
             case .granted, .numberTooLow: sign = .gone(early: early)
             case .heldByAnother:
-                // Of several names, it may be another's that is taken.
+                // With several names, the key that is taken may be that of another name.
                 guard let remaining, remaining < .forever, locks[place].request.mode != .several,
                     locks[lost].request.mode != .several
                 else { continue }

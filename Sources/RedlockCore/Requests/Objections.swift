@@ -14,7 +14,7 @@ struct Objections: Sendable {
         doneFor = max(doneFor, min(time ?? .zero, Limits.copiedRemains))
     }
 
-    /// Whether more nodes than may fail say the same.
+    /// Whether more nodes agree than are allowed to fail.
     func areConfirmed(_ quorum: Quorum) -> Bool {
         quorum.isOutOfReach(without: nodes) && reasons.allSatisfy { $0 == reasons[0] }
     }

@@ -35,7 +35,7 @@ extension Requests {
     }
 
     private mutating func reportOverload(_ batch: inout Batch) {
-        if backlog.noteOverload() { batch.report(.overloaded) }
+        if backlog.takeFirstOverload() { batch.report(.overloaded) }
     }
 }
 

@@ -107,6 +107,7 @@ enum WholeAPI {
         configuration.keyPrefix = ""
         configuration.keyPrefixBytes = []
         configuration.holder = .process
+        configuration.credentials = { node in Redlock.Configuration.Credentials(user: "app", password: "token") }
         configuration.tls = Redlock.Configuration.TLS()
         configuration.tls.authorities = nil  // A PEM file; nil for those of the system.
         (configuration.tls.certificate, configuration.tls.key) = (nil, nil)
