@@ -390,7 +390,7 @@ extension NodeAddress {
     }
 
     /// Whether the last @ seems to belong to the value of an option: `redis://host?password=p@ssword`.
-    private static func optionsHoldAt(_ rest: Substring) -> Bool {
+    static func optionsHoldAt(_ rest: Substring) -> Bool {
         guard let mark = firstMark(in: rest), rest.utf8[mark] == UInt8(ascii: "?"),
             let at = rest.utf8.lastIndex(of: UInt8(ascii: "@")), mark < at
         else { return false }

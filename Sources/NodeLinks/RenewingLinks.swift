@@ -4,9 +4,8 @@ package import RedlockCore
 /// Links whose credentials change. It fetches them for each new connection, and regularly for connections that stay.
 package final class RenewingLinks: NodeLinks {
     package enum Source: Sendable {
-        case file(String)
-        /// Returns nil for the credentials of the URL.
-        case closure(@Sendable () async throws -> Secret?)
+        case file(String, user: String?)
+        case closure(@Sendable () async throws -> Secret)
     }
 
     /// The time between two fetches for one node, and the longest time for one fetch.
@@ -51,6 +50,12 @@ package final class RenewingLinks: NodeLinks {
         if nodes[node].waiting.take() == nil { links.disconnect(node, discardUnsent: discardUnsent) }
     }
 
+    /// Nothing waits for this link. So it does not wait for a closure either: if it is refused, the next dial has the result.
+    package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+        if nodes[node].source != nil, nodes[node].running == nil { fetch(node) }
+        links.listen(node, handler)
+    }
+
     package var deadline: Int64? { (nodes.compactMap(\.due) + [links.deadline].compactMap { $0 }).min() }
 
     package func timer() {
@@ -65,7 +70,6 @@ package final class RenewingLinks: NodeLinks {
     }
 
     package func use(_ credentials: Secret, at node: Int) { links.use(credentials, at: node) }
-    package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) { links.listen(node, handler) }
     package func stopListening(_ node: Int) { links.stopListening(node) }
     package func send(_ command: Command, to nodes: NodeSet) { links.send(command, to: nodes) }
     package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
@@ -77,7 +81,7 @@ package final class RenewingLinks: NodeLinks {
 // MARK: - Fetching
 
 extension RenewingLinks {
-    private typealias Outcome = Result<Secret?, any Error>
+    private typealias Outcome = Result<Secret, any Error>
 
     private func fetch(_ node: Int) {
         nodes[node].running.take()?.cancel()
@@ -85,8 +89,8 @@ extension RenewingLinks {
         nodes[node].due = loop.time.nanoseconds + interval.count
         let (number, isForDial) = (nodes[node].fetches, nodes[node].waiting != nil)
         switch nodes[node].source {
-        case .file(let path):
-            finish(Outcome { try Secret(file: path) }, of: node, number, isForDial: false)
+        case .file(let path, let user):
+            finish(Outcome { try Secret(user: user, file: path) }, of: node, number, isForDial: false)
         case .closure(let closure):
             let passage = Passage(links: self)
             nodes[node].running = Task.detached { [loop] in
@@ -104,7 +108,7 @@ extension RenewingLinks {
         nodes[node].running = nil
         switch outcome {
         case .success(let credentials):
-            if let credentials { links.use(credentials, at: node) }
+            links.use(credentials, at: node)
             nodes[node].isUntried = isForDial
             dial(node)
         case .failure(let error):

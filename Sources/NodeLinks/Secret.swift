@@ -6,17 +6,16 @@ package struct Secret: Hashable, Sendable {
     /// The largest file with a password, in bytes. Tokens of cloud services have up to 4,000.
     package static let fileBytes = 16_384
 
-    /// Nil for the user of the node's URL.
     package var user: String?
-    package var password: String
+    package var password: String?
 
-    package init(user: String? = nil, password: String) {
+    package init(user: String?, password: String?) {
         self.user = user
         self.password = password
     }
 
     /// Reads a password: the content of a file, without the line ends after it.
-    package init(file path: String) throws(NodeAddress.ParseError) {
+    package init(user: String?, file path: String) throws(NodeAddress.ParseError) {
         func failure(_ what: String) -> NodeAddress.ParseError {
             // The path is not shown, because it may be a password in the wrong place.
             NodeAddress.ParseError(description: "its password-file \(what)")
@@ -36,21 +35,18 @@ package struct Secret: Hashable, Sendable {
         guard count <= Self.fileBytes, !bytes.isEmpty, !bytes.contains(0),
             let password = String(validating: bytes, as: UTF8.self)
         else { throw failure("must have 1 to \(Self.fileBytes) bytes of UTF-8 text") }
-        self.init(password: password)
+        self.init(user: user, password: password)
     }
 }
 
 extension NodeAddress {
-    package mutating func use(_ credentials: Secret) {
-        user = credentials.user ?? user
-        password = credentials.password
-    }
+    package mutating func use(_ secret: Secret) { (user, password) = (secret.user, secret.password) }
 
     /// Reads the file of the option `password-file`, if the URL has one.
     package mutating func readPassword() throws(ParseError) {
         guard let passwordFile else { return }
         do throws(ParseError) {
-            use(try Secret(file: passwordFile))
+            use(try Secret(user: user, file: passwordFile))
         } catch {
             throw ParseError(description: "the node \(self): \(error)")
         }
@@ -62,9 +58,10 @@ extension NodeAddress {
         _ rest: Substring, url: String
     ) throws(ParseError) -> (rest: Substring, user: String?, file: String)? {
         let name = "password-file="
-        let (user, location) = rest.hasPrefix("/") ? (nil, rest) : splitAtLastAt(rest)
-        guard let mark = location.firstIndex(of: "?") else { return nil }
-        var options = location[mark...].dropFirst().split(separator: "&")
+        guard let mark = rest.firstIndex(of: "?") else { return nil }
+        // The path of the file may have an @.
+        let (user, location) = rest.hasPrefix("/") ? (nil, rest[..<mark]) : splitAtLastAt(rest[..<mark])
+        var options = rest[mark...].dropFirst().split(separator: "&")
         guard let index = options.firstIndex(where: { $0.hasPrefix(name) }) else { return nil }
         let file = try percentDecoded(options.remove(at: index).dropFirst(name.count), url: url)
         guard !file.isEmpty else { throw error(url, "the option password-file has no value") }
@@ -73,6 +70,6 @@ extension NodeAddress {
         }
         let decoded = try percentDecoded(user ?? "", url: url)
         let query = options.isEmpty ? "" : "?" + options.joined(separator: "&")
-        return (location[..<mark] + query, decoded.isEmpty ? nil : decoded, file)
+        return (location + query, decoded.isEmpty ? nil : decoded, file)
     }
 }

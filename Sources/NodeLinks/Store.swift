@@ -100,6 +100,10 @@ extension NodeAddress {
     /// hosts with commas between them.
     static func parse(_ rest: Substring, of store: Store, url: String) throws(ParseError) -> NodeAddress {
         guard store.isBuilt else { throw error(url, store.missing) }
+        // Otherwise the end of a password would be taken for the host, and be printed.
+        guard !optionsHoldAt(rest) else {
+            throw error(url, "write the password before the host, and %40 for an @ in an option (\(writing))")
+        }
         let (credentials, location) = splitAtLastAt(rest)
         let mark = location.firstIndex(of: "?") ?? location.endIndex
         let slash = location[..<mark].firstIndex(of: "/") ?? mark

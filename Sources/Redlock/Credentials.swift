@@ -2,8 +2,9 @@ internal import NodeLinks
 
 extension Redlock.Configuration {
     /// What a client signs in with at one node; see ``credentials``.
-    public struct Credentials: Sendable, CustomStringConvertible {
-        fileprivate let value: Secret
+    public struct Credentials: Sendable, CustomStringConvertible, CustomReflectable {
+        fileprivate let user: String?
+        fileprivate let password: String
 
         /// Creates credentials.
         ///
@@ -11,16 +12,23 @@ extension Redlock.Configuration {
         ///   - user: Nil for the user of the node's URL, or for the default user of Redis.
         ///   - password: The password or token.
         public init(user: String? = nil, password: String) {
-            value = Secret(user: user, password: password)
+            self.user = user
+            self.password = password
         }
 
         /// A text without the password.
-        public var description: String { "credentials of \(value.user ?? "the URL's user")" }
+        public var description: String { "credentials of \(user ?? "the URL's user")" }
+        /// A mirror without the password, for `dump`.
+        public var customMirror: Mirror { Mirror(self, children: [:]) }
     }
 
     /// Where the credentials of a node come from; nil if they never change.
     func source(of address: NodeAddress) -> RenewingLinks.Source? {
-        if let path = address.passwordFile { return .file(path) }
-        return credentials.map { fetch in .closure { try await fetch(address.description)?.value } }
+        if let path = address.passwordFile { return .file(path, user: address.user) }
+        guard let credentials else { return nil }
+        return .closure {
+            let found = try await credentials(address.description)
+            return Secret(user: found?.user ?? address.user, password: found?.password ?? address.password)
+        }
     }
 }

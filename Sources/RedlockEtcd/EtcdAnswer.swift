@@ -12,6 +12,8 @@ struct EtcdFailure: Error, Hashable, Sendable {
     var isLeaseMissing = false
     /// The token of the client is over, or etcd has forgotten it.
     var isSignedOut = false
+    /// The cluster does not check users yet.
+    var hasNoUsers = false
 
     static let noHeader = EtcdFailure(text: "this is not the JSON gateway of etcd: its answer has no header")
 }
@@ -46,7 +48,7 @@ enum EtcdAnswer {
         let words = text.excerpt()
         switch code {
         case 3 where text.contains("user name is empty"):
-            return EtcdFailure(text: "it asks for a user: write etcd://user:password@host")
+            return EtcdFailure(text: "it asks for a user: write etcd://user:password@host", isSignedOut: true)
         case 3 where text.contains("authentication failed"):
             return EtcdFailure(text: "wrong user or password")
         // Somebody has changed users or roles since the client signed in.
@@ -60,6 +62,7 @@ enum EtcdAnswer {
                 errorKind: .denied)
         case 8 where text.contains("space exceeded"):
             return EtcdFailure(text: "\(words); `redlock doctor` says what to do", errorKind: .other)
+        case 9 where text.contains("authentication is not enabled"): return EtcdFailure(text: words, hasNoUsers: true)
         case 16: return EtcdFailure(text: words, isSignedOut: true)
         default: return EtcdFailure(text: words, errorKind: .other)
         }

@@ -28,8 +28,9 @@ struct EtcdIdentity: Hashable, Sendable {
     ///
     /// - Parameter revisions: How many revisions it has made since then, at least.
     func isContinued(by present: EtcdCluster, revisions: Int64) -> Bool {
-        // A cluster that is restored from a snapshot begins a new log, and each revision takes an entry of the log.
-        if let index = present.logIndex, index - (cluster.logIndex ?? 0) < revisions { return false }
+        // A cluster that is restored from a snapshot begins a new log, and each revision takes an entry of the log. So
+        // did the value itself.
+        if let index = present.logIndex, index - (cluster.logIndex ?? 0) <= revisions { return false }
         // `--force-new-cluster` keeps the ID and one member. Only a majority is sure to have all writes.
         let kept = cluster.members.count(where: present.members.contains)
         let hasMajority = cluster.members.isEmpty || present.members.isEmpty || 2 * kept > cluster.members.count

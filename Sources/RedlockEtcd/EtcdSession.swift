@@ -56,6 +56,8 @@ final class EtcdSession {
         server.authorization = nil
         let request = JSON.record(["name": .string(user), "password": .string(password ?? "")])
         post("/v3/auth/authenticate", request) { [self] answer in
+            // Clients get their passwords before the cluster asks for them.
+            if case .failure(let failure) = answer, failure.hasNoUsers { return done(.success(())) }
             done(
                 answer.flatMap { value, _ in
                     guard case .string(let token)? = value["token"], !token.utf8.contains(where: { $0 < 0x20 }) else {

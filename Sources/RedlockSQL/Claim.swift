@@ -12,17 +12,22 @@ struct Claim: Hashable, Sendable {
     /// Whether the table was another server's before, or may have been.
     var isTakeover: Bool
 
-    /// The digests of ``SQLFacts/run`` and ``SQLFacts/machine``.
+    /// The digests of ``SQLFacts/run`` and of ``SQLFacts/machine`` with its address.
     var run: UInt64
     var machine: UInt64
     /// From when on this run is known to be the only one that served the table.
     var start: Int64
     /// The time of the last write that this run began with.
     var inherited: Int64
+    /// Whether the run before this one was on another machine.
+    var hasMoved = false
+    /// Whether the server had been a replica in this run.
+    var wasReplica = false
 
     /// At most 103 bytes.
     var text: String {
-        [server, UInt64(since), isTakeover ? 1 : 0, run, machine, UInt64(start), UInt64(inherited)]
+        let flags: UInt64 = (isTakeover ? 1 : 0) | (hasMoved ? 2 : 0) | (wasReplica ? 4 : 0)
+        return [server, UInt64(since), flags, run, machine, UInt64(start), UInt64(inherited)]
             .map { String($0, radix: 16) }.joined(separator: " ")
     }
 }
@@ -35,8 +40,8 @@ extension Claim {
         let times = [numbers[1], numbers[5], numbers[6]].map { Int64(clamping: $0) }
         guard times.allSatisfy(SQLFacts.times.contains) else { return nil }
         self.init(
-            server: numbers[0], since: times[0], isTakeover: numbers[2] != 0, run: numbers[3], machine: numbers[4],
-            start: times[1], inherited: times[2])
+            server: numbers[0], since: times[0], isTakeover: numbers[2] & 1 != 0, run: numbers[3], machine: numbers[4],
+            start: times[1], inherited: times[2], hasMoved: numbers[2] & 2 != 0, wasReplica: numbers[2] & 4 != 0)
     }
 }
 
@@ -45,6 +50,6 @@ package enum Claimant: Sendable {
     case client
     /// `redlock init` on a table that exists. A person says by it that this server is the primary.
     case administrator
-    /// `redlock init` on a table that it has just made, which no other server can have served.
+    /// `redlock init` on a table that it has just made, which counts as a server that has just started.
     case maker
 }

@@ -44,6 +44,8 @@ internal import NodeLinks
     /// The statement that each missing result belongs to; nil for those that begin or end a transaction.
     private var owners: ArraySlice<Int?> = []
     private var results: [SQLResult] = []
+    /// The result of ``MySQLStatements/server``.
+    private var server: SQLResult?
     private var dialect = MySQLStatements.Dialect.mariaDB
 
     var canListen: Bool { false }
@@ -117,8 +119,8 @@ extension MySQLConnection {
         // The server reads one query at a time.
         guard case .idle = phase else { return }
         phase = .running
-        var texts = MySQLStatements.begin
-        var owners: [Int?] = texts.map { _ in nil }
+        var texts = ["START TRANSACTION", MySQLStatements.server]
+        var owners: [Int?] = [nil, nil]
         for (index, statement) in statements.enumerated() {
             let own = MySQLStatements.texts(for: statement, dialect)
             texts += own
@@ -205,7 +207,10 @@ extension MySQLConnection {
     }
 
     private func keep(_ result: SQLResult) {
-        guard let owner = owners.popFirst().flatMap({ $0 }) else { return }
+        guard let owner = owners.popFirst().flatMap({ $0 }) else {
+            if !result.row.isEmpty { server = result }
+            return
+        }
         results[owner].row += result.row
         results[owner].changed += result.changed
     }
@@ -219,7 +224,7 @@ extension MySQLConnection {
             dialect = .mySQL(showsReplication: true)
             query(["SELECT 1 \(MySQLStatements.sources)"], owners: [nil])
         case .preparing, .probing: handler(.opened)
-        case .running: handler(.committed(results))
+        case .running: handler(.committed(results, server: server))
         case .undoing(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("a query ended that nobody began")
         }

@@ -22,9 +22,10 @@ enum MySQLStatements {
         "EXPLAIN INSERT INTO redlock SELECT * FROM redlock WHERE FALSE",
     ]
 
-    /// Begins a transaction. The second statement fails if the table has lost its primary key since the last look, and keeps
-    /// the key there until the commit. Without the key, every take would insert a row of its own.
-    static let begin = ["START TRANSACTION", "DO (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"]
+    /// Names the server of a transaction. It fails if the table has lost its primary key since the last look, and keeps the key
+    /// there until the commit. Without the key, every take would insert a row of its own.
+    static let server =
+        "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
     /// The sources of a MySQL replica. The user may lack the right to read them.
     static let sources = "FROM performance_schema.replication_applier_status WHERE CHANNEL_NAME NOT LIKE 'group%'"
@@ -199,7 +200,7 @@ enum MySQLStatements {
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port), 0,
-            NULLIF(galera, ''), NULL, NULLIF(stops, 0)
+            NULLIF(galera, ''), NULL, NULL, NULLIF(stops, 0)
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
             SUM(IF(VARIABLE_NAME = 'SLAVES_RUNNING', VARIABLE_VALUE, 0)) AS replicating,
             SUM(IF(VARIABLE_NAME = 'SLAVE_HEARTBEAT_PERIOD', VARIABLE_VALUE, 0)) AS heartbeat,

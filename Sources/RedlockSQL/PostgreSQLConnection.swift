@@ -28,6 +28,9 @@ internal import NodeLinks
     private var expected: ArraySlice<Bool> = []
     private var isRunning = false
     private var results: [SQLResult] = []
+    /// The result of the preamble's last call.
+    private var server: SQLResult?
+    private var preambleLeft = 0
     private var failure: SQLFailure?
     private var subscriptions = PostgreSQLSubscriptions()
     /// The calls that begin each transaction through a pooler; empty for a direct connection.
@@ -148,7 +151,9 @@ extension PostgreSQLConnection {
         let isPooled = discovery[0] != Int64(unsafe libpq.PQbackendPID(connection))
         let settings = PostgreSQLCall.text(PostgreSQLStatements.settings, [.text(schema), .text(String(isPooled))])
         guard !isPooled else {
-            preamble = [.text("SET transaction_isolation = 'read committed'"), settings]
+            preamble = [
+                .text("SET transaction_isolation = 'read committed'"), settings, .text(PostgreSQLStatements.server),
+            ]
             phase = .open
             return handler(.opened)
         }
@@ -168,6 +173,7 @@ extension PostgreSQLConnection {
     func run(_ statements: [SQLStatement]) {
         guard unsafe connection != nil else { return }
         for call in preamble { send(call) }
+        preambleLeft = preamble.count
         var expected = preamble.map { _ in false }
         for statement in statements {
             let calls = statement.postgreSQLCalls(&subscriptions)
@@ -261,6 +267,8 @@ extension PostgreSQLConnection {
         defer { unsafe libpq.PQclear(result) }
         switch unsafe libpq.PQresultStatus(result) {
         case PGRES_COMMAND_OK, PGRES_TUPLES_OK:
+            preambleLeft -= 1
+            if preambleLeft == 0 { server = unsafe SQLResult(result) }
             if expected.popFirst() == true { results.append(unsafe SQLResult(result)) }
         case PGRES_PIPELINE_SYNC:
             committed()
@@ -278,7 +286,7 @@ extension PostgreSQLConnection {
     private func committed() {
         isRunning = false
         guard failure != nil || expected.isEmpty else { return end("it answered too few statements", .turnedAway) }
-        if phase == .open { return handler(failure.map { .rolledBack($0) } ?? .committed(results)) }
+        if phase == .open { return handler(failure.map { .rolledBack($0) } ?? .committed(results, server: server)) }
         if let failure { return end(failure.reason, .turnedAway) }
         if phase == .discovering { return prepare(results[0]) }
         phase = .open

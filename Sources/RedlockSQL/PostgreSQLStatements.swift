@@ -143,6 +143,9 @@ enum PostgreSQLStatements: String, CaseIterable {
         set_config('plan_cache_mode', 'force_generic_plan', $2)
         """
 
+    /// Names the server of a transaction.
+    static let server = "SELECT extract(epoch FROM pg_postmaster_start_time())"
+
     /// Ends the transactions of a machine that is gone.
     static let keepAlive = """
         SELECT set_config('tcp_keepalives_idle', '5', false), set_config('tcp_keepalives_interval', '1', false),
@@ -173,7 +176,7 @@ enum PostgreSQLStatements: String, CaseIterable {
         concat_ws('.', system_identifier, own.oid,
         CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END),
         system_identifier || ':' || current_setting('port'), (pg_last_wal_replay_lsn() IS NOT NULL)::int, NULL,
-        (SELECT string_agg(relnamespace::regnamespace::text, ', ') FROM \(tables) AND oid <> own.oid)
+        (SELECT string_agg(relnamespace::regnamespace::text, ', ') FROM \(tables) AND oid <> own.oid), inet_server_addr()
         FROM pg_control_system(), pg_class own LEFT JOIN redlock line ON line.resource = ''
         WHERE own.oid = 'redlock'::regclass
         """

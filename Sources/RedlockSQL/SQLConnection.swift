@@ -20,8 +20,8 @@ protocol SQLConnection: AnyObject {
 enum SQLEvent {
     /// The server accepted the client, and knows its statements.
     case opened
-    /// The transaction was committed.
-    case committed([SQLResult])
+    /// The transaction was committed. `server` names the server that did it, if a proxy may have chosen another one than before.
+    case committed([SQLResult], server: SQLResult? = nil)
     /// The transaction was rolled back.
     case rolledBack(SQLFailure)
     /// A message for the subscribers of the key.

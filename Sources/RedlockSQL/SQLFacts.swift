@@ -38,26 +38,28 @@ struct SQLFacts: Sendable {
     var cluster: String?
     /// The other schemas that have a table for locks; nil if there is none.
     var otherSchemas: String?
-    /// How often replication was stopped in this run, in any words; empty for never.
-    var stops = ""
+    /// The address at which the server took this connection, if its machine has no name. It may have several.
+    var address = ""
+    /// Whether anybody has tried to stop replication in this run. The server also counts attempts without the right to it.
+    var hasStops = false
 
     /// Names this process of the server.
     var run: String { "\(machine)@\(startedAt)" }
-    var isReplica: Bool { role == .replica || role == .halted && stops.isEmpty }
+    var isReplica: Bool { role == .replica || role == .halted && !hasStops }
 }
 
 extension SQLFacts {
     /// Nil if a column is missing or impossible.
     init?(_ row: [String?]) {
         func time(_ column: Int) -> Int64? { row[column].flatMap { Int64($0) }.flatMap { Self.times ~= $0 ? $0 : nil } }
-        guard row.count >= 13, let role = row[1].flatMap(Role.init), let now = time(5), let startedAt = time(6),
+        guard row.count >= 14, let role = row[1].flatMap(Role.init), let now = time(5), let startedAt = time(6),
             let server = row[8], let machine = row[9]
         else { return nil }
         self.init(
             problem: row[0], role: role, version: row[2], line: row[3] ?? "", writtenAt: time(4) ?? 0, now: now,
             startedAt: startedAt, isDurable: row[7] == "1", server: server, machine: machine,
             wasRecovered: row[10] == "1", cluster: row[11], otherSchemas: row[12],
-            stops: row[13...].compactMap { $0 }.joined())
+            address: row[13] ?? "", hasStops: row[14...].contains { $0 != nil })
     }
 }
 
@@ -74,27 +76,34 @@ extension SQLFacts {
         if let reason = unfitness { return .greeting(.unfit(reason)) }
         guard !isReplica else { return .greeting(.server(facts(since: startedAt))) }
         var own = ownClaim
-        guard let found = Claim(line), found.server == own.server, claimant != .maker,
-            found.run == own.run || stops.isEmpty
-        else {
-            guard role != .hidden || claimant != .client else { return .greeting(.unfit(Self.unconfirmed)) }
-            own.isTakeover = claimant != .maker
-            if claimant == .maker { own.inherited = now }
+        if claimant == .maker {
+            // The table may take the place of one on which locks are held.
+            (own.start, own.inherited) = (now, now)
             return .claim(own)
         }
-        guard found.run != own.run else { return .greeting(.server(facts(found))) }
-        (own.since, own.isTakeover) = (found.since, found.isTakeover)
+        guard var found = Claim(line), found.server == own.server,
+            !own.wasReplica || found.wasReplica && found.run == own.run
+        else {
+            guard role != .hidden || claimant == .administrator else { return .greeting(.unfit(Self.unconfirmed)) }
+            own.isTakeover = true
+            return .claim(own)
+        }
+        // After the clock was set back, every new client would wait until it has caught up.
+        let isAhead = found.isTakeover && found.since > now || found.start > max(now, startedAt)
+        if isAhead { (found.since, found.start) = (min(found.since, now), min(found.start, now)) }
+        guard found.run != own.run else { return isAhead ? .claim(found) : .greeting(.server(facts(found))) }
+        (own.since, own.isTakeover, own.hasMoved) = (found.since, found.isTakeover, found.machine != own.machine)
         // Then this may be a copy that ran beside the original. Its uptime would say nothing about when the original stopped.
-        if wasRecovered || found.machine != own.machine || startedAt < writtenAt { own.start = now }
+        if wasRecovered || own.hasMoved || startedAt < writtenAt { own.start = now }
         return .claim(own)
     }
 
     /// The members of a cluster share one table, so they share one claim.
     private var ownClaim: Claim {
         Claim(
-            server: (cluster ?? server).utf8.digest, since: now, isTakeover: false,
-            run: (cluster ?? run + stops).utf8.digest, machine: (cluster ?? machine).utf8.digest, start: startedAt,
-            inherited: writtenAt)
+            server: (cluster ?? server).utf8.digest, since: now, isTakeover: false, run: (cluster ?? run).utf8.digest,
+            machine: (cluster ?? machine + address).utf8.digest, start: startedAt, inherited: writtenAt,
+            wasReplica: role == .halted && cluster == nil)
     }
 
     private var unfitness: String? {
@@ -114,9 +123,11 @@ extension SQLFacts {
 
     private func facts(_ claim: Claim) -> NodeFacts {
         var facts = facts(since: max(claim.start, startedAt))
+        // A member of a cluster may have started since the claim.
+        let gap = max(Self.time(from: claim.inherited, to: claim.start), Self.time(from: writtenAt, to: startedAt))
         facts.provenance = Provenance(
             name: "\(claim.server) \(claim.since)", position: writtenAt, positionAtStart: claim.inherited,
-            gap: Self.time(from: claim.inherited, to: claim.start),
+            gap: claim.hasMoved ? .forever : gap,
             sinceTakeover: claim.isTakeover ? Self.time(from: claim.since, to: now) : nil)
         facts.cluster = cluster
         facts.remarks = remarks

@@ -26,6 +26,8 @@ final class SQLLink {
     private var phase = Phase.connecting
     private var queue: [SQLScript] = []
     private let claimant: Claimant
+    /// The server that was greeted.
+    private var server: SQLResult?
     private var cleaning = Cleaning()
     private var nextRenewal = Int64.min
 
@@ -113,11 +115,15 @@ final class SQLLink {
         case (.opened, _):
             phase = .greeting(claimsLeft: Self.claims)
             connection.run([.facts])
-        case (.committed(let results), .greeting(let claimsLeft)):
+        case (.committed(_, let server), _) where server != self.server ?? server:
+            // Its answers must not count: nothing is known about that server.
+            end("a proxy has led the connection to another server", .unreachable)
+        case (.committed(let results, let server), .greeting(let claimsLeft)):
+            self.server = server
             greeted(results.last.flatMap { SQLFacts($0.row) }, claimsLeft: claimsLeft)
         case (.rolledBack(let failure), .greeting):
             end(failure.reason, .turnedAway)
-        case (.committed(let results), .busy(var batch)):
+        case (.committed(let results, _), .busy(var batch)):
             batch.succeeded(results)
             run(batch)
         case (.rolledBack(let failure), .busy(var batch)):
@@ -129,7 +135,7 @@ final class SQLLink {
             }
             batch.failed(failure)
             run(batch)
-        case (.committed(let results), .cleaning):
+        case (.committed(let results, _), .cleaning):
             cleaning.end(at: results.first?.row.first.flatMap { $0 })
             phase = .idle
         case (.rolledBack, .cleaning):

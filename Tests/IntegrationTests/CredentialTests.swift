@@ -38,7 +38,14 @@ struct CredentialTests {
         }
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try change(to: "second")
-        #expect(node.command("CLIENT", "KILL", "USER", "app") == .integer(1))
+        let other = RedisNode(server: node)
+        _ = other.occupy("other", for: Self.ttl)
+        let waiter = Task { try await redlock.acquire("other", ttl: Self.ttl, waitingUpTo: Self.ttl) }
+        try await eventually("a second connection signs in", within: .seconds(50)) {
+            other.subscribers(to: "other") == 1
+        }
+        waiter.cancel()
+        #expect(node.command("CLIENT", "KILL", "USER", "app") == .integer(2))
         try await eventually("it is extended") { (try? await lease.extend()) != nil }
         await lease.release()
         await redlock.shutdown()
@@ -62,6 +69,21 @@ struct CredentialTests {
         await redlock.shutdown()
     }
     #endif
+
+    @Test("Without credentials from the closure, those of the URL count again, and no text shows a password")
+    func backToURL() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let wrong = Redlock.Configuration.Credentials(user: "nobody", password: "secret")
+        let answers = Locked([wrong])
+        let (redlock, events) = try Redlock.observed(cluster.urls) {
+            $0.credentials = { _ in answers.withLock { $0.popLast() } }
+        }
+        await events.nodesConnected(1)
+        await redlock.shutdown()
+        var text = "\(wrong) \(events.events)"
+        dump(wrong, to: &text)
+        #expect(text.contains("WRONGPASS") && !text.contains("secret"))
+    }
 
     @Test("An open connection to Redis signs in again, and its answers stay in step")
     func again() async throws {

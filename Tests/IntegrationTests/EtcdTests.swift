@@ -87,6 +87,8 @@ struct EtcdTests {
             ])
         _ = try ask("user/grant", ["user": "root", "role": "root"])
         _ = try ask("user/grant", ["user": "client", "role": "locks"])
+        let redlock = try Redlock.patient(["etcd://client:secret@\(server.name)"])
+        #expect(await Self.refusal(of: redlock) == "it was granted", "before the cluster checks users")
         _ = try ask("enable", [:])
 
         for (user, words) in [
@@ -98,7 +100,6 @@ struct EtcdTests {
             #expect(refusal.contains(words), "\(refusal)")
             await redlock.shutdown()
         }
-        let redlock = try Redlock.patient(["etcd://client:secret@\(server.name)"])
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         // This ends all tokens.
         guard case .string(let token)? = try ask("authenticate", ["name": "root", "password": "secret"])["token"] else {

@@ -22,6 +22,7 @@ struct PoolerTests {
             listen_port = \(pooler.port)
             unix_socket_dir =
             auth_type = any
+            admin_users = client
             pool_mode = \(mode)
             default_pool_size = \(sessions)
             server_reset_query =
@@ -59,6 +60,21 @@ struct PoolerTests {
         #expect(try ServerProcess.run(["psql", "-XqAt", url, "-c", question]) == "0\n")
     }
 
+    @Test("A grant does not count if the pooler has led the connection to another server")
+    func failover() async throws {
+        let (first, second) = (try await PostgreSQLServer.start(), try await PostgreSQLServer.start())
+        let pooler = try await Self.pooler("transaction", sessions: 1, before: first)
+        let url = "postgres://client@127.0.0.1:\(pooler.port)"
+        let (redlock, _) = try Redlock.observed(["\(url)/locks"])
+        first.occupy("resource", for: .seconds(3_000))
+        try ServerProcess.run(["sed", "-i", "s/port=\(first.port)/port=\(second.port)/", "\(pooler.folder)/settings"])
+        // This takes a look with it, so the next one is not due for a second.
+        #expect(await redlock.answer().hasPrefix("heldByAnother"))
+        try ServerProcess.run(["psql", "-Xq", "\(url)/pgbouncer", "-c", "RELOAD", "-c", "WAIT_CLOSE"])
+        #expect(await redlock.answer() != "granted")
+        await redlock.shutdown()
+    }
+
     @Test(
         "A client that waits for many locks takes no more of the server's locks than its share, and hears of each release"
     )
@@ -71,10 +87,10 @@ struct PoolerTests {
         let waiters = (0..<100).map { number in
             Task { try await waiter.acquire("lock \(number)", ttl: Self.ttl, waitingUpTo: .seconds(3_000)).release() }
         }
-        // Each asks again when its subscription is confirmed.
-        try await eventually("all listen") { waiting.events.count { $0.kind == .retry && $0.attempt == 2 } == 100 }
-        let locks = try server.administrate("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'")
-        #expect(locks == "49")
+        try await eventually("all wait") { waiting.events.count { $0.kind == .retry && $0.attempt == 1 } == 100 }
+        try await eventually("all listen") {
+            try server.administrate("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'") == "49"
+        }
         for lease in leases { await lease.release() }
         for task in waiters { try await task.value }
         await holder.shutdown()

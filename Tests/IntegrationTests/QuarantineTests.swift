@@ -40,9 +40,9 @@ struct QuarantineTests {
             return TestNodes(InMemoryNodes(count, clock: clock, keepsKeys: false), clock: clock)
         #if PostgreSQL
         case .postgreSQL, .mixed:
-            let servers = try await startServers(count) { try await PostgreSQLServer.start(keepsKeys: false) }
-            // The setting is gone after a restart, as all data.
-            for server in servers { try server.administrate("ALTER ROLE client SET synchronous_commit = on") }
+            let servers = try await startServers(count) {
+                try await PostgreSQLServer.start(keepsKeys: false, settings: ["-c", "fsync=on"])
+            }
             return TestNodes(servers.map { (node: $0 as any TestNode, url: $0.url) })
         #endif
         #if MySQL

@@ -197,7 +197,10 @@ struct EtcdIdentityTests {
     @Test("A new client bars a cluster that was restored from a snapshot with the same ID")
     func snapshot() async throws {
         let server = try await EtcdServer.start()
-        for _ in 1...3 { #expect(try await Redlock.firstAnswer(of: server.url) == "granted") }
+        // The snapshot has no lock, so its log is as short as can be.
+        let (redlock, events) = try Redlock.observed([server.url])
+        await events.nodesConnected(1)
+        await redlock.shutdown()
         let (folder, peer) = (server.process.folder, "http://127.0.0.1:1")
         try ServerProcess.run(["etcdctl", "--endpoints", server.name, "snapshot", "save", "\(folder)/snapshot"])
         server.kill()

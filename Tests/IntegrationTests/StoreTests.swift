@@ -95,7 +95,7 @@ struct OtherStoreTests {
         let requests = (0..<200).map { number in
             Task { try await redlock.acquire("lock \(number)", ttl: Self.ttl, waitingUpTo: Self.ttl) }
         }
-        try await eventually("all have asked") { events.events.count { $0.kind == .attempt } >= 200 }
+        try await eventually("the window is full") { events.events.count { $0.kind == .attempt } >= 60 }
         server.resume()
         var leases: [Lease] = []
         for request in requests { leases.append(try await request.value) }

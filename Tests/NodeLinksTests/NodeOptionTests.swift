@@ -6,7 +6,7 @@ struct NodeOptionTests {
     @Test(
         "password-file takes the place of the password, beside the other options",
         arguments: [
-            ("redis://h/2?password-file=/run/a%40b", nil), ("redis://me@h/2?password-file=/run/a%40b", "me"),
+            ("redis://h/2?password-file=/run/a%40b", nil), ("redis://me@h/2?password-file=/run/a@b", "me"),
             ("unix://me@/s?db=2&password-file=/run/a%40b", "me"), ("unix:///s?password-file=/run/a%40b&db=2", nil),
         ] as [(String, String?)])
     func passwordFile(url: String, user: String?) throws {
@@ -19,7 +19,8 @@ struct NodeOptionTests {
         [("redis://me:secret@h?password-file=/a", "either a password"), ("redis://h?password-file=", "no value")]
         + (Store.etcd.isBuilt
             ? [
-                ("etcd://h?password-file=/a", "user is missing"), ("etcd://a,,b", "host is missing"),
+                ("etcd://h?password-file=/a", "user is missing"), ("etcd://h?password=a@secret", "before the host"),
+                ("etcd://a,,b", "host is missing"),
                 ("etcd://a,b,c,d,e,f,g,h,i,j", "at most 9"), ("etcd://h?sslmode=require", "unknown option"),
             ] : [])
         + (Store.postgreSQL.isBuilt

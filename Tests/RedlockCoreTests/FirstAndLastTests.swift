@@ -40,7 +40,7 @@ struct FirstAndLastTests {
     }
 
     @Test(
-        "A shutdown waits for a late release only if the link holds it back, and at most for the silence timeout",
+        "A shutdown waits for a late release only if the link holds it back, and then on one more connection",
         arguments: [false, true], [false, true])
     func lateRelease(isPipelined: Bool, answers: Bool) {
         play(nodes: 1) {
@@ -52,7 +52,28 @@ struct FirstAndLastTests {
             script.advance(by: .milliseconds(100))
             #expect(script.isClosed == isPipelined)
             guard !isPipelined else { return }
+            while script.dials(0) == 1 { script.advance(to: script.nextDeadline) }
+            script.connected(0)
+            #expect(script.unanswered(0).map(\.isRelease) == [true] && !script.isClosed)
             if answers { script.serve(0) } else { script.advance(by: Parameters(nodes: 1).silenceTimeout) }
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test(
+        "A shutdown does not wait for a node that it never reached, or that refuses the next dial",
+        arguments: [false, true])
+    func unreachable(wasConnected: Bool) {
+        play(nodes: 1, connected: wasConnected) {
+            $0.unpipelined = NodeSet(0)
+        } script: { script in
+            script.acquire()
+            script.disconnect(0)
+            script.shutdown()
+            #expect(script.isClosed != wasConnected)
+            guard wasConnected else { return }
+            script.advance(by: Limits.firstReconnectDelay)
+            script.disconnect(0)
             #expect(script.isClosed)
         }
     }

@@ -135,7 +135,7 @@ struct EtcdAnswerTests {
             (EtcdCluster(id: "42", logIndex: 15, members: ["3", "4", "5"]), false),
         ])
     func continued(present: EtcdCluster, continues: Bool) {
-        #expect(Self.identity.isContinued(by: present, revisions: 5) == continues)
+        #expect(Self.identity.isContinued(by: present, revisions: 4) == continues)
     }
 
     @Test("The doctor hears of a database that is nearly full or never compacted, and of missing rights")

@@ -28,10 +28,10 @@ struct ClaimTests {
         return result
     }
 
-    @Test("A table that was made on its server has the server's uptime")
+    @Test("A table that was made on its server counts as a server that started then")
     func made() throws {
         let facts = try Self.greet { _ in }
-        #expect(facts.uptime == .seconds(2_905))
+        #expect(facts.uptime == .seconds(2_005))
         #expect(facts.provenance?.sinceTakeover == nil)
         #expect(try #require(facts.provenance).gap <= .zero)
     }
@@ -48,15 +48,16 @@ struct ClaimTests {
                     name: name, position: Self.time(2_000), positionAtStart: Self.time(2_000), gap: .seconds(500)))
     }
 
-    @Test("The uptime of what may be a copy counts from the first client", arguments: 0..<3)
+    @Test("The uptime of what may be a copy counts from the first client", arguments: 0..<4)
     func copy(sign: Int) throws {
         let facts = try Self.greet {
             $0.startedAt = Self.time(sign == 0 ? 1_999 : 2_500)
             $0.wasRecovered = sign == 1
             if sign == 2 { $0.machine = "other host" }
+            if sign == 3 { $0.address = "10.0.0.2" }
         }
         #expect(facts.uptime == .seconds(5))
-        #expect(facts.provenance?.gap == .seconds(1_000))
+        #expect(facts.provenance?.gap == (sign < 2 ? .seconds(1_000) : .forever))
         #expect(facts.provenance?.sinceTakeover == nil)
     }
 
@@ -67,7 +68,7 @@ struct ClaimTests {
         var facts = Self.original
         switch sign {
         case 0: facts.server = "two"
-        case 1: facts.stops = "1"
+        case 1: (facts.role, facts.hasStops) = (.halted, true)
         case 2: facts.line = ""
         default: facts.line = "1 2 3 4 5 6 ffffffffffffffff"
         }
@@ -77,16 +78,32 @@ struct ClaimTests {
         let first = try Self.greet { $0 = facts }
         #expect(first.provenance?.sinceTakeover == .seconds(5))
         #expect(try first.provenance?.name != Self.greet { _ in }.provenance?.name)
-        guard facts.stops.isEmpty else { return }
+        guard !facts.hasStops else { return }
         (facts.startedAt, facts.now) = (Self.time(3_001), Self.time(3_002))
         #expect(try Self.greet { $0 = facts }.provenance?.sinceTakeover == .seconds(5))
+    }
+
+    @Test(
+        "An attempt to stop replication changes nothing on a server without a source",
+        arguments: [SQLFacts.Role.primary, .hidden])
+    func stopWithoutSource(role: SQLFacts.Role) throws {
+        #expect(try Self.greet { ($0.role, $0.hasStops) = (role, true) }.provenance == Self.greet { _ in }.provenance)
+    }
+
+    @Test("A takeover ends although the clock was set back after it")
+    func clockSetBack() throws {
+        var facts = Self.original
+        (facts.server, facts.now) = ("two", Self.time(9_000))
+        guard case .claim(let claim) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
+        #expect(try Self.greet { ($0.server, $0.line) = ("two", claim.text) }.provenance?.sinceTakeover == .seconds(5))
     }
 
     @Test("Nobody writes a claim on a replica", arguments: [SQLFacts.Role.replica, .halted])
     func replica(role: SQLFacts.Role) throws {
         let facts = try Self.greet(as: .administrator) { ($0.server, $0.role) = ("two", role) }
         #expect(facts.isReplica && facts.provenance == nil)
-        #expect(try Self.greet { ($0.server, $0.role, $0.stops) = ("two", role, "1") }.isReplica == (role == .replica))
+        #expect(
+            try Self.greet { ($0.server, $0.role, $0.hasStops) = ("two", role, true) }.isReplica == (role == .replica))
     }
 
     @Test("A server that hides its role takes a table over only if an administrator confirms it")
@@ -108,7 +125,8 @@ struct ClaimTests {
             throw SQLTable.Failure("a claim")
         }
         #expect(member.voterName == "galera")
-        #expect(member.uptime == .seconds(100))
+        #expect(member.uptime == .zero)
+        #expect(member.provenance?.gap == .seconds(900))
     }
 
     @Test("Columns that are missing or impossible make no facts", arguments: [1, 5, 6, 8, 9])
@@ -124,6 +142,9 @@ struct ClaimTests {
 extension SQLFacts {
     /// The columns of a healthy server.
     static func row(line: String = "") -> [String?] {
-        [nil, "primary", SQLServer.tableVersion, line, "0", "2000000", "1000000", "1", "one", "host", "0", nil, nil]
+        [
+            nil, "primary", SQLServer.tableVersion, line, "0", "2000000", "1000000", "1", "one", "host", "0", nil, nil,
+            nil,
+        ]
     }
 }

@@ -25,7 +25,7 @@ package final class PostgreSQLServer: LocalSQLServer {
     private init(keepsKeys: Bool, _ settings: [String] = []) throws {
         process = try ServerProcess()
         self.keepsKeys = keepsKeys
-        self.settings = settings + (keepsKeys ? [] : ["-c", "fsync=off"])
+        self.settings = (keepsKeys ? [] : ["-c", "fsync=off"]) + settings
     }
 
     package func url(user: String, database: String) -> String {

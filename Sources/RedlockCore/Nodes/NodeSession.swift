@@ -80,6 +80,9 @@ struct NodeSession: Sendable {
     private var failures = 0
     /// Whether no connection has ended yet, and no dial has failed.
     private var isFirstDial = true
+    /// Connections and dials that have ended since the last connection that got a new release, or began without owed ones. Nil if
+    /// there was no such connection.
+    private var endsWithDebt: Int?
     /// The first error in answer to the greeting that is under way.
     private var complaint: String?
     /// The outage that was reported last; nil while there is a connection, and before the first one.
@@ -92,11 +95,13 @@ struct NodeSession: Sendable {
     /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
     /// has answered what timed out.
     var isStalled: Bool { timedOut > 0 }
-    /// A release or an announcement was sent, and has not been answered.
+    /// Whether a shutdown has to wait for a release or an announcement.
     ///
-    /// - Parameter includingLate: Whether those count that have timed out. They end with the silence timeout.
-    func awaitsReleases(includingLate: Bool) -> Bool {
-        ((includingLate ? 0 : timedOut)..<unanswered.count).contains {
+    /// - Parameter isPipelined: If so, one that has timed out is on its way. Otherwise the link may still hold it back. Then it is
+    ///   awaited until the connection ends, and on the next one.
+    func awaitsReleases(isPipelined: Bool) -> Bool {
+        if !isPipelined, !owed.isEmpty, endsWithDebt == 1 { return true }
+        return ((isPipelined ? timedOut : 0)..<unanswered.count).contains {
             let command = unanswered[$0].command
             return command.isRelease || command.operation == .announce
         }
@@ -153,6 +158,7 @@ extension NodeSession {
     mutating func submit(_ entry: Entry) -> Submission {
         if entry.command.isRelease {
             guard case .ready = phase else { return .owed(droppedOldest: owe(entry)) }
+            endsWithDebt = 0
         } else if let failure = objection(to: entry.order, at: entry.sentAt) {
             return .failed(failure)
         } else if case .connecting = phase {
@@ -251,6 +257,7 @@ extension NodeSession {
         lastHeard = moment.now
         connectedAt = moment.now
         reportedOutage = nil
+        if owed.isEmpty { endsWithDebt = 0 }
         var arrival = Arrival()
         arrival.news = memory.met(greeting, dialledAt: dialledAt, at: moment)
         scheduleLook(after: greeting, at: moment)
@@ -314,6 +321,7 @@ extension NodeSession {
             until: moment.now + Limits.reconnectDelay(after: failures, random: moment.random()), reason: reason)
         failures += 1
         isFirstDial = false
+        endsWithDebt? += 1
         defer { reportedOutage = kind.reported }
         return (undecided, droppedReleases, isNews: kind.reported != reportedOutage)
     }

@@ -81,9 +81,8 @@ extension Nodes {
     /// All nodes but second names of a server.
     var distinct: NodeSet { all.filter { sessions[$0].twin == nil } }
 
-    /// Whether a shutdown has to wait. A release that has timed out is on its way, unless its link still holds it back.
     func awaitsReleases(_ policy: Policy) -> Bool {
-        all.contains { sessions[$0].awaitsReleases(includingLate: policy.parameters.unpipelined.contains($0)) }
+        all.contains { sessions[$0].awaitsReleases(isPipelined: !policy.parameters.unpipelined.contains($0)) }
     }
 
     /// Bars a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
