@@ -72,14 +72,17 @@ import Testing
 
     @Test("A window doubles with each round trip of prompt answers, up to its limit")
     func growth() {
-        play(nodes: 1) { script in
-            for key in 0..<6_500 { script.acquire("\(key)") }
+        #expect(Parameters(nodes: 1).window == 64...2_048)
+        play(nodes: 1) {
+            $0.window = 4...32
+        } script: { script in
+            for key in 0..<100 { script.acquire("\(key)") }
             var sizes: [Int] = []
-            for _ in 0..<7 {
+            for _ in 0..<5 {
                 sizes.append(script.unanswered(0).count)
                 for _ in script.unanswered(0) { script.reply(0, .granted) }
             }
-            #expect(sizes == [64, 128, 256, 512, 1_024, 2_048, 2_048])
+            #expect(sizes == [4, 8, 16, 32, 32])
         }
     }
 
