@@ -1,3 +1,4 @@
+import Platform
 import Redlock
 import RedlockTesting
 import Testing
@@ -11,6 +12,7 @@ struct IsolationTests {
     /// Not `Sendable`, as many connections to databases.
     private final class Connection {
         var statements = 0
+        var threads: Set<pthread_t> = []
     }
 
     private actor Worker {
@@ -21,6 +23,8 @@ struct IsolationTests {
         init(_ redlock: Redlock) { self.redlock = redlock }
 
         var statements: Int { connection.statements }
+        var threads: Set<pthread_t> { connection.threads }
+        var thread: pthread_t { pthread_self() }
 
         func work(by call: Call) async throws {
             try await IsolationTests.lock(by: call, redlock, connection, on: self)
@@ -50,8 +54,10 @@ struct IsolationTests {
     ) async throws {
         func execute() async {
             worker.preconditionIsolated()
+            connection.threads.insert(pthread_self())
             await Task.yield()
             worker.preconditionIsolated()
+            connection.threads.insert(pthread_self())
             connection.statements += 1
         }
         switch call {
@@ -105,6 +111,28 @@ struct IsolationTests {
             await clock.advance(by: .seconds(4))
             let error = await #expect(throws: RedlockError.self) { try await work.value }
             #expect(error?.code == .lost)
+        }
+    }
+
+    @Test("not on the coordinator's thread, even if the actor's caller prefers it", arguments: Call.allCases)
+    func offLoop(_ call: Call) async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
+            let loop = await Task(executorPreference: redlock.taskExecutor) { pthread_self() }.value
+            let worker = Worker(redlock)
+            try await Task(executorPreference: redlock.taskExecutor) { try await worker.work(by: call) }.value
+            #expect(await !worker.threads.contains(loop))
+        }
+    }
+
+    @Test("the coordinator's thread runs no actor, because a body may be among the actor's jobs")
+    func noActorOnLoop() async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
+            let worker = Worker(redlock)
+            let (before, onActor, after) = await Task(executorPreference: redlock.taskExecutor) {
+                (pthread_self(), await worker.thread, pthread_self())
+            }.value
+            #expect(onActor != before)
+            #expect(after == before)
         }
     }
 }
