@@ -53,6 +53,7 @@ struct RecipeTests {
 
         for (name, value) in [
             ("LOCK_NODE_TIMEOUT_MS", "0"), ("LOCK_HOSTS", "a,"), ("LOCK_HOSTS", "a:b"), ("LOCK_HOSTS", nil),
+            ("LOCK_OLD_HOSTS", ""),
         ] {
             environment[name] = value
             let error = #expect(throws: RedlockError.self) { try makeRedlock(from: environment) }

@@ -24,9 +24,10 @@ func makeRedlock(from environment: [String: String]) throws -> Redlock {
     }
     // Only if the nodes always kept every write.
     configuration.trustsDurableNodes = environment["LOCK_TRUST_DURABLE"] == "1"
-    // While the list changes, `|` stands between the old hosts and the new ones.
-    let nodes = hosts.map { $0 == "|" ? $0 : "redis://\(credentials)\($0)" }
-    return try Redlock(nodes: nodes, configuration: configuration)
+    // Set only while the list changes.
+    let oldHosts = try environment["LOCK_OLD_HOSTS"].map { try Redlock.nodes(inList: $0, named: "LOCK_OLD_HOSTS") }
+    func url(_ host: String) -> String { "redis://\(credentials)\(host)" }
+    return try Redlock(nodes: hosts.map(url), replacing: oldHosts?.map(url), configuration: configuration)
 }
 
 private func percentEncoded(_ text: String) -> String {
