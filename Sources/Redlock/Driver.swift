@@ -5,8 +5,8 @@ internal import RedlockCore
 
 /// The production shell: it passes inputs to the engine and carries out the engine's directives.
 ///
-/// Everything except ``post(_:here:)`` and ``clock`` runs in turns of the event loop. That makes the class
-/// `Sendable`.
+/// Everything except ``post(_:here:)``, ``clock`` and ``candidates`` runs in turns of the event loop. That makes the
+/// class `Sendable`.
 final class Driver: @unchecked Sendable {
     /// A request from another thread.
     enum Message: Sendable {
@@ -18,6 +18,11 @@ final class Driver: @unchecked Sendable {
         case release(LockID)
         case survey(Survey, Answering<[Survey.Answers]>)
         case health(Answering<Health>)
+        case pause(Pause)
+        case cancelPause(Pause)
+        /// Refuses all later requests if no lock is held or waited for. The answer is the number of such locks.
+        case retire(Answering<Int>)
+        case isRetired(Answering<Bool>)
         /// The first observer was added, or the last one removed.
         case observersChanged
         case beginWork(LockID)
@@ -31,7 +36,7 @@ final class Driver: @unchecked Sendable {
         /// of all earlier messages.
         var needsEngineUpToDate: Bool {
             switch self {
-            case .health, .observersChanged, .afterEarlier: true
+            case .health, .retire, .observersChanged, .afterEarlier: true
             default: false
             }
         }
@@ -55,6 +60,8 @@ final class Driver: @unchecked Sendable {
 
     let loop: EventLoop
     let observers: Observers
+    /// The number of calls of `lead` that have not returned.
+    let candidates = Locked(0)
     private let inbox = Locked(Inbox())
     /// The nodes' names in messages.
     let nodes: [String]
@@ -73,6 +80,8 @@ final class Driver: @unchecked Sendable {
     /// The number of entries in `broadcasts` that have not left.
     private var openVotes = 0
     private var isClosed = false
+    private var isRetired = false
+    private var pauses = Pauses()
     private var progress = ProgressWatch()
     /// When the timer input of this turn began; nil if the turn has none.
     private var timerTime: Instant?
@@ -173,7 +182,21 @@ extension Driver {
             surveys[id] = caller
             return .survey(id, survey)
         case .health(let caller):
-            caller.answer(core.engine.health(at: clock.now()))
+            caller.answer(health())
+            return nil
+        case .pause(let pause):
+            pauses.add(pause)
+            return nil
+        case .cancelPause(let pause):
+            pauses.remove(pause)
+            return nil
+        case .retire(let caller):
+            let health = health()
+            if health.leases + health.waiting == 0 { isRetired = true }
+            caller.answer(health.leases + health.waiting)
+            return nil
+        case .isRetired(let caller):
+            caller.answer(isRetired)
             return nil
         case .observersChanged:
             core.engine.reports = !observers.isEmpty
@@ -190,7 +213,18 @@ extension Driver {
         }
     }
 
+    private func health() -> RedlockCore.Health {
+        var health = core.engine.health(at: clock.now())
+        // Between a term, its pause and the next request, a call of `lead` is none of them. It must not look idle then.
+        health.waiting = max(health.waiting + pauses.count, candidates.withLock { $0 } - health.leases)
+        return health
+    }
+
     private func acquire(_ request: LockRequest, _ details: AcquireRequest) -> Input? {
+        guard !isRetired else {
+            request.finish(.failure(.retired(request.resource)))
+            return nil
+        }
         switch request.begin(as: { core.engine.newLock() }) {
         case .begun(let lock):
             clients.insert(request, as: lock)
@@ -208,6 +242,7 @@ extension Driver {
     private func timerFired() {
         timers += 1
         timerTime = clock.now()
+        pauses.finish(dueAt: clock.now())
         links.timer()
         handle(.timer)
     }
@@ -243,6 +278,7 @@ extension Driver {
         }
         if deadline < .distantFuture { loop.wake(at: progress.wakeTime(for: deadline).nanoseconds) }
         if let deadline = links.deadline { loop.wake(at: deadline) }
+        if let end = pauses.nextEnd { loop.wake(at: end.nanoseconds) }
         loop.setBusy(openVotes > nodes.count * Self.broadcastsAtOnce)
     }
 }
@@ -373,6 +409,7 @@ extension Driver {
 
 extension Driver {
     private func shutDown(_ waiter: Suspension?) -> Input? {
+        pauses.shutDown()
         if let waiter {
             guard !isClosed else {
                 waiter.resume()

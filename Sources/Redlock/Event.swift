@@ -4,9 +4,11 @@ extension Redlock {
     /// Something that happened, for logs and metrics; see ``Configuration/observe(_:)``.
     public struct Event: Hashable, Sendable {
         /// The kinds of events. More may be added, so a `switch` over them needs a default.
-        public struct Kind: RawRepresentable, Hashable, Sendable {
+        public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
             /// The name, as it appears in logs.
             public let rawValue: String
+            /// The name.
+            public var description: String { rawValue }
 
             /// Creates a kind from its name.
             public init(rawValue: String) {

@@ -15,7 +15,7 @@ extension Redlock {
         public let hasQuorum: Bool
         /// How many leases are held.
         public let leases: Int
-        /// How many callers wait for a lock.
+        /// How many callers wait for a lock. A call of `lead` also counts while it pauses between two terms.
         public let waiting: Int
         /// How many releases are kept for nodes that are away. They are sent when the nodes are back.
         public let owedReleases: Int
@@ -24,16 +24,12 @@ extension Redlock {
     /// The state of this instance now. It sends no command, and needs no observer.
     public var health: Health {
         get async {
-            let health = await health(of: driver)
+            let answering = Answering<RedlockCore.Health>()
+            let health = await answering.wait { driver.post(.health(answering)) }
             return Health(
                 nodes: nodes.count, voting: health.voting.count, quorum: quorum, spare: health.spare,
                 hasQuorum: health.hasQuorum, leases: health.leases, waiting: health.waiting,
                 owedReleases: health.owedReleases)
         }
-    }
-
-    func health(of driver: Driver) async -> RedlockCore.Health {
-        let answering = Answering<RedlockCore.Health>()
-        return await answering.wait { driver.post(.health(answering)) }
     }
 }

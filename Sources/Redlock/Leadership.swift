@@ -1,3 +1,4 @@
+internal import Platform
 internal import RedlockCore
 
 /// The time in which this process leads: from the moment at which it got the lock until it loses or releases it.
@@ -36,8 +37,8 @@ extension Redlock {
     ///   - resource: What the leader does, as the name of a lock.
     ///   - ttl: How long nobody leads after the leader's machine dies: within ``Configuration/ttlLimits``. Default
     ///     10 s.
-    ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero or more; default 1 s. A
-    ///     random time of up to half of it is added.
+    ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero to 366 days;
+    ///     default 1 s. A random time of up to half of it is added.
     ///   - candidacy: Ends the wait for the next term when it is withdrawn, and lets a term that runs go on. Default: one that
     ///     is never withdrawn.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.
@@ -50,10 +51,12 @@ extension Redlock {
         _ body: (Term) async throws -> Void
     ) async throws {
         let resource = resource.lockResource
-        guard pause >= .zero else {
+        guard (.zero...LockKind.longest).contains(pause) else {
             throw RedlockError(
-                .invalidArgument, "the pause is \(pause); it must be zero or more", resource: resource)
+                .invalidArgument, "the pause is \(pause); it must be from zero to 366 days", resource: resource)
         }
+        driver.candidates.withLock { $0 += 1 }
+        defer { driver.candidates.withLock { $0 -= 1 } }
         var number = 1
         var delay = Duration.zero
         while let lease = try await candidacy.standBy({ [delay] in try await self.elect(resource, ttl, after: delay) })
@@ -81,7 +84,7 @@ extension Redlock {
 
     /// Pauses, and then waits for the leader's lock, however long that takes.
     private func elect(_ resource: Resource, _ ttl: Duration, after delay: Duration) async throws -> Lease {
-        if delay > .zero { try await Task.sleep(for: delay) }
+        if delay > .zero { await Pause(until: driver.clock.now() + Nanoseconds(delay)).wait(on: driver) }
         var wait = Wait(deadline: .distantFuture, attemptsLeft: nil)
         do throws(RedlockError) {
             return try await acquire(resource, .leader, ttl: ttl, &wait, extendingItself: true)

@@ -17,6 +17,8 @@ struct LeaseState: Sendable {
         var hasMinimumHold = false
         /// The body of `withLock` has ended, and so have all bodies that joined it.
         var haveBodiesEnded = false
+        /// The outer call has failed or was cancelled.
+        var cancelsJoinedBodies = false
         /// The tasks of reentrant calls that run under the lease.
         var joinedBodies: Set<Task<Void, Never>> = []
         /// The first caller that waits for the end of the release. Usually it is the only one, and then the array

@@ -8,9 +8,11 @@ public struct LockStatus: Hashable, Sendable {
     /// What the nodes say together.
     ///
     /// More may be added, so a `switch` over them needs a default.
-    public struct State: RawRepresentable, Hashable, Sendable {
+    public struct State: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name, as `redlock status --json` prints it.
         public let rawValue: String
+        /// The name.
+        public var description: String { rawValue }
 
         /// Creates a state from its name.
         public init(rawValue: String) {
@@ -35,9 +37,11 @@ public struct LockStatus: Hashable, Sendable {
     /// What the nodes have keys of.
     ///
     /// More may be added, so a `switch` over them needs a default.
-    public struct Kind: RawRepresentable, Hashable, Sendable {
+    public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name, as `redlock status --json` prints it.
         public let rawValue: String
+        /// The name.
+        public var description: String { rawValue }
 
         /// Creates a kind from its name.
         public init(rawValue: String) {

@@ -7,10 +7,12 @@ internal import RedlockCore
 enum HeldLeases {
     @TaskLocal static var ofThisTask: [Lease] = []
 
-    /// Returns the lease of the resource, or of one of several, if the current task holds it by this instance; otherwise nil.
+    /// Returns the lease of the resource, or of one of several, if the current task holds it by an instance of the same
+    /// lineage; otherwise nil.
     static func lease(of resource: Resource, by redlock: Redlock) -> Lease? {
         ofThisTask.last { lease in
-            lease.redlock === redlock && lease.resource.overlaps(resource) && lease.state.withLock { $0.canBeJoined }
+            lease.redlock.lineage === redlock.lineage && lease.resource.overlaps(resource)
+                && lease.state.withLock { $0.canBeJoined }
         }
     }
 }
@@ -42,17 +44,17 @@ extension Lease {
                 return try await body(self)
             }
         } catch {
-            await waitForJoinedBodies(cancelling: true)
+            cancelJoinedBodies()
+            await waitForJoinedBodies()
             throw error
         }
-        await waitForJoinedBodies(cancelling: false)
+        await waitForJoinedBodies()
         return value
     }
 
     /// Waits until no joined body is left. After that, none can join.
-    private func waitForJoinedBodies(cancelling: Bool) async {
+    private func waitForJoinedBodies() async {
         while let body = state.withLock({ $0.nextJoinedBody() }) {
-            if cancelling { cancelJoinedBodies() }
             await withTaskCancellationHandler {
                 await body.value
             } onCancel: {
@@ -62,8 +64,13 @@ extension Lease {
         }
     }
 
-    private func cancelJoinedBodies() {
-        for body in state.withLock({ $0.joinedBodies }) { body.cancel() }
+    /// Cancels the bodies that have joined, and those that join later.
+    func cancelJoinedBodies() {
+        let bodies = state.withLock { state in
+            state.cancelsJoinedBodies = true
+            return state.joinedBodies
+        }
+        for body in bodies { body.cancel() }
     }
 }
 
@@ -90,6 +97,7 @@ extension Lease {
         for wanted: Resource, _ kind: LockKind, isolation: isolated (any Actor)?, _ body: (Lease) async throws -> Value
     ) async throws -> Value? {
         try checkCovers(wanted, kind)
+        try Task.checkCancellation()
         return try await withoutActuallyEscaping(body) { body in
             var outcome: Result<Value, any Error>?
             let work = admit {
@@ -120,7 +128,12 @@ extension Lease {
     private func admit(_ start: () -> Task<Void, Never>) -> Task<Void, Never>? {
         state.withLock { state in
             guard state.canBeJoined else { return nil }
-            return state.joinedBodies.insert(start()).memberAfterInsert
+            let work = start()
+            // The task needs this mutex before its body begins. So it has no cancellation handler yet, and the body
+            // begins cancelled.
+            if state.cancelsJoinedBodies { work.cancel() }
+            state.joinedBodies.insert(work)
+            return work
         }
     }
 

@@ -15,20 +15,33 @@ extension Redlock {
     /// ```
     ///
     /// Take all locks from the new instance from now on. This one keeps the leases that it has. It ends when nothing refers
-    /// to it any more, neither the service nor a lease.
+    /// to it any more, neither the service nor a lease. A call of `lead` stays on its instance: end it, and call `lead`
+    /// on the new one.
+    ///
+    /// The step after this one retires this instance, because its locks may then exclude nobody. It refuses every request
+    /// for a lock with `shutDown`.
     ///
     /// - Parameters:
     ///   - nodes: The next list, as in ``init(nodes:replacing:configuration:)``.
     ///   - old: In the first step, the present list. Every lock then needs a quorum of both lists. Default nil.
     /// - Returns: An instance with the same configuration and the same observers.
     /// - Throws: ``RedlockError`` with the code `invalidArgument` if a lock on the present list and one on the next need
-    ///   not share a node; with `alreadyHeld` if locks are still held or waited for on the list before the present one; or
+    ///   not share a node; with `alreadyHeld` if locks are still held or waited for on the list before the present one, or a
+    ///   call of `lead` runs there; with `shutDown` if this instance is retired; or
     ///   what ``init(nodes:replacing:configuration:)`` throws.
     public func replacingNodes(
         with nodes: [String], keeping old: [String]? = nil
     ) async throws(RedlockError) -> Redlock {
         let entries = try Self.entries(of: nodes, after: old)
         let next = try Redlock(nodes: entries, configuration: configuration, defect: nil, after: self)
+        try await handOver(to: next)
+        return next
+    }
+
+    /// Checks that `next` may follow this instance, and retires the instance before this one.
+    package func handOver(to next: Redlock) async throws(RedlockError) {
+        let isRetired = Answering<Bool>()
+        guard await !isRetired.wait({ driver.post(.isRetired(isRetired)) }) else { throw .retired(nil) }
         guard listsOfDatabases.contains(where: { list in next.listsOfDatabases.contains { Self.meet(list, $0) } })
         else {
             throw RedlockError(
@@ -37,8 +50,9 @@ extension Redlock {
                     + "lock at once; go through a step with both lists: pass the present one as `keeping:`")
         }
         if let previous {
-            let health = await health(of: previous)
-            let count = health.leases + health.waiting
+            // One message checks and retires, so that no request comes in between.
+            let busy = Answering<Int>()
+            let count = await busy.wait { previous.post(.retire(busy)) }
             guard count == 0 else {
                 throw RedlockError(
                     .alreadyHeld,
@@ -46,7 +60,6 @@ extension Redlock {
                 )
             }
         }
-        return next
     }
 
     /// Copies the markers and minimum holds of resources to the nodes that lack them.
@@ -91,5 +104,13 @@ extension Redlock {
 
     private static func meet(_ list: Set<String>, _ other: Set<String>) -> Bool {
         Quorum.majoritiesMeet(list.count, other.count, shared: list.intersection(other).count)
+    }
+}
+
+extension RedlockError {
+    static func retired(_ resource: Resource?) -> RedlockError {
+        RedlockError(
+            .shutDown, "the nodes were replaced twice since this instance was created; use the newest instance",
+            resource: resource)
     }
 }

@@ -5,9 +5,11 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
     /// The kind of a vote.
     ///
     /// More may be added, so a `switch` over them needs a default.
-    public struct Kind: RawRepresentable, Hashable, Sendable {
+    public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name, as it appears in logs.
         public let rawValue: String
+        /// The name.
+        public var description: String { rawValue }
 
         /// Creates a kind from its name.
         public init(rawValue: String) {

@@ -10,6 +10,9 @@ extension Redlock {
     /// shutdown or the caller. Nor is it done if the lease is not valid when `body` returns, because `body` may have stopped for
     /// that reason. Then the next process that asks runs it; one that waits does so within the ttl.
     ///
+    /// Only `body` decides. The error of a reentrant body goes to its own caller, which may handle it. If a `Task` does a part
+    /// of the work, await its value in `body`; otherwise the slot is done even if that task throws.
+    ///
     /// ```swift
     /// // Twenty machines start this at three o'clock.
     /// let slot = try Slot.due(every: .seconds(86_400), offset: .seconds(3 * 3_600))

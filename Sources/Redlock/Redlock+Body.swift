@@ -24,6 +24,8 @@ extension Redlock {
                 await work.result
             } onCancel: {
                 work.cancel()
+                // The body may be waiting for one of them, in a task that its own cancellation does not reach.
+                lease.cancelJoinedBodies()
             }
         }
         if case .success(nil) = outcome { return nil }

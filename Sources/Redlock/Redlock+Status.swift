@@ -21,8 +21,13 @@ extension Redlock {
     }
 
     /// Asks all nodes who holds the lock with this name, as ``status(of:)-(Resource)`` does.
-    public func status(of name: String) async throws(RedlockError) -> LockStatus {
-        try await status(of: Resource(name))
+    public func status(of name: some ResourceConvertible) async throws(RedlockError) -> LockStatus {
+        try await status(of: name.lockResource)
+    }
+
+    /// Asks all nodes who holds each of the locks with these names, as ``status(of:)-([Resource])`` does.
+    public func status(of names: [some ResourceConvertible]) async throws(RedlockError) -> [LockStatus] {
+        try await status(of: names.map(\.lockResource))
     }
 
     /// Asks all nodes who holds each of these locks, in one round trip.

@@ -40,6 +40,7 @@ public final class Redlock: Sendable {
     let driver: Driver
     /// The driver of the instance that this one follows after a change of the nodes.
     let previous: Driver?
+    let lineage: Lineage
 
     /// Checks the arguments and starts to connect.
     ///
@@ -106,6 +107,7 @@ public final class Redlock: Sendable {
         self.lists = lists
         self.stores = stores.allSatisfy { $0 == .redis } ? nil : stores
         self.previous = previous?.driver
+        lineage = previous?.lineage ?? Lineage()
         quorum = parameters.quorum
         self.configuration = configuration
         self.nodes = nodes
@@ -139,7 +141,8 @@ public final class Redlock: Sendable {
     /// Such a task sends its commands and gets its answers without waking another thread. So a cycle takes less time
     /// and less CPU (docs/performance.md has figures). **The task must neither block nor compute for long**: meanwhile
     /// the coordinator receives no answers and extends no leases. The body of ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` is a
-    /// task of its own, and runs elsewhere. After ``shutdown()`` the tasks run on the global executor.
+    /// task of its own, and runs elsewhere. So does all code of actors: a task leaves the thread while it is on an actor.
+    /// After ``shutdown()`` the tasks run on the global executor.
     public var taskExecutor: any TaskExecutor { driver.loop }
 }
 
@@ -174,10 +177,11 @@ extension Redlock {
     ///
     ///     A task that was started in the outer body counts as running in it. The outer call keeps the lock until the inner
     ///     `body` has ended too. It cancels the inner `body` if the lock is lost, or if it fails or is cancelled itself.
+    ///     **Bodies under one lease do not exclude each other**: those of two such tasks run at the same time.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
-    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled while it waited for the lock;
+    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock;
     ///   or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `lost`, `shutDown` or
     ///   `invalidArgument`. A reentrant call throws `released` if the lease was released by hand while `body` ran.
     public func withLock<Value>(

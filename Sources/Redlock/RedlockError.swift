@@ -3,9 +3,11 @@
 /// The text of an error contains no tokens and no passwords.
 public struct RedlockError: Error, Hashable, Sendable {
     /// The kinds of errors. More may be added, so a `switch` over them needs a default.
-    public struct Code: RawRepresentable, Hashable, Sendable {
+    public struct Code: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         /// The name, as it appears in logs.
         public let rawValue: String
+        /// The name.
+        public var description: String { rawValue }
 
         /// Creates a code from its name.
         public init(rawValue: String) {
@@ -37,7 +39,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let alreadyDone = Code(rawValue: "alreadyDone")
         /// The lease had been released.
         public static let released = Code(rawValue: "released")
-        /// `shutdown()` was called.
+        /// `shutdown()` was called, or ``Redlock/replacingNodes(with:keeping:)`` has retired the instance.
         public static let shutDown = Code(rawValue: "shutDown")
         /// An argument is outside its range. The message names the argument and the rule.
         public static let invalidArgument = Code(rawValue: "invalidArgument")

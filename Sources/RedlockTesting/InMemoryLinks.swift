@@ -282,8 +282,21 @@ extension Redlock {
     public convenience init(
         nodes: InMemoryNodes, configuration: Configuration = Configuration()
     ) throws(RedlockError) {
+        try self.init(nodes: nodes, configuration: configuration, after: nil)
+    }
+
+    /// Takes a step of a change of the nodes, as `replacingNodes(with:keeping:)` does with URLs.
+    package func replacingNodes(inMemory nodes: InMemoryNodes) async throws(RedlockError) -> Redlock {
+        let next = try Redlock(nodes: nodes, configuration: configuration, after: self)
+        try await handOver(to: next)
+        return next
+    }
+
+    private convenience init(
+        nodes: InMemoryNodes, configuration: Configuration, after previous: Redlock?
+    ) throws(RedlockError) {
         let names = nodes.map(\.name)
-        try self.init(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
+        try self.init(nodes: names, databases: names, configuration: configuration, after: previous, time: nodes.time) {
             InMemoryLinks(to: nodes, loop: $0, label: configuration.holder.identity.label)
         }
     }

@@ -19,6 +19,7 @@ internal import RedlockCore
 /// ```
 ///
 /// Several instances of `Redlock` on the same nodes are like several processes. The nodes are a collection: `nodes[0].stop()`.
+/// A duration of more than 50 years counts as 50 years.
 public final class InMemoryNodes: Sendable {
     struct Node: Sendable {
         var stored = StoredKeys()
@@ -86,12 +87,12 @@ public final class InMemoryNodes: Sendable {
 
 extension InMemoryNodes {
     /// What each node stores under a key; nil for nothing. The key is `Redlock.Configuration.keyPrefix` and the resource's name.
-    public func keys(of key: Resource) -> [Key?] {
+    public func keys(of key: some ResourceConvertible) -> [Key?] {
+        let key = ResourceKey(bytes: key.lockResource.bytes)
         let now = self.now
         return state.withLock { state in
             state.nodes.map { node -> Key? in
-                guard let resource = node.resources[ResourceKey(bytes: key.bytes)], let entry = node.live(resource, now)
-                else { return nil }
+                guard let resource = node.resources[key], let entry = node.live(resource, now) else { return nil }
                 let left = entry.expiresAt * 1_000_000 - now.wall - node.clockLead
                 return Key(token: entry.token.description, remaining: .nanoseconds(left))
             }
@@ -99,23 +100,23 @@ extension InMemoryNodes {
     }
 
     /// Whether a quorum of the nodes has the key with the same token.
-    public func isHeld(_ key: Resource) -> Bool {
+    public func isHeld(_ key: some ResourceConvertible) -> Bool {
         holder(of: key) != nil
     }
 
     /// The token that a quorum of the nodes has under the key; nil if none has.
-    public func holder(of key: Resource) -> String? {
+    public func holder(of key: some ResourceConvertible) -> String? {
         var votes: [String: Int] = [:]
         for case let found? in keys(of: key) { votes[found.token, default: 0] += 1 }
         return votes.first { $0.value >= count / 2 + 1 }?.key
     }
 
     /// Whether any node has the key.
-    public func hasKey(_ key: Resource) -> Bool { keys(of: key).contains { $0 != nil } }
+    public func hasKey(_ key: some ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
 
     /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release.
-    public func waiters(for key: Resource) -> Int {
-        let channel = Channel.name(of: key.bytes)
+    public func waiters(for key: some ResourceConvertible) -> Int {
+        let channel = Channel.name(of: key.lockResource.bytes)
         return state.withLock { state in
             Set(
                 state.nodes.flatMap {
@@ -162,7 +163,8 @@ extension InMemoryNodes {
 
 extension InMemoryNodes {
     /// Deletes a key on all nodes, as somebody with `redis-cli` might. The holder learns of it with its next extension.
-    public func takeAway(_ key: Resource) {
+    public func takeAway(_ key: some ResourceConvertible) {
+        let key = key.lockResource
         change { state, _ in
             for node in state.nodes.indices { state.nodes[node].delete(ResourceKey(bytes: key.bytes)) }
         }
@@ -172,7 +174,8 @@ extension InMemoryNodes {
     ///
     /// - Returns: The token of that process, as in ``holder(of:)``.
     @discardableResult
-    public func occupy(_ key: Resource, for time: Duration) -> String {
+    public func occupy(_ key: some ResourceConvertible, for time: Duration) -> String {
+        let key = key.lockResource
         let token = Self.newToken()
         change { state, now in
             for node in state.nodes.indices { state.nodes[node].occupy(key.bytes, token, for: time, now) }
@@ -188,7 +191,8 @@ extension InMemoryNodes {
 
 extension InMemoryNode {
     /// Deletes a key on this node alone.
-    public func takeAway(_ key: Resource) {
+    public func takeAway(_ key: some ResourceConvertible) {
+        let key = key.lockResource
         nodes.change(index) { node, _ in node.delete(ResourceKey(bytes: key.bytes)) }
     }
 
@@ -196,7 +200,8 @@ extension InMemoryNode {
     ///
     /// - Returns: The token of that process.
     @discardableResult
-    public func occupy(_ key: Resource, for time: Duration) -> String {
+    public func occupy(_ key: some ResourceConvertible, for time: Duration) -> String {
+        let key = key.lockResource
         let token = InMemoryNodes.newToken()
         nodes.change(index) { node, now in node.occupy(key.bytes, token, for: time, now) }
         return token.description
@@ -213,7 +218,7 @@ extension InMemoryNodes.Node {
     fileprivate mutating func occupy(
         _ key: [UInt8], _ token: Token, for time: Duration, _ now: InMemoryNodes.Moment
     ) {
-        let milliseconds = Nanoseconds(time).millisecondsRoundedUp
+        let milliseconds = Nanoseconds(time.limitedNanoseconds).millisecondsRoundedUp
         let command = Command(.verb(.take(milliseconds: milliseconds)), key: key, token: token, notice: .nothing)
         _ = execute(command, on: ResourceKey(bytes: key), now)
     }
@@ -319,12 +324,14 @@ public struct InMemoryNode: Sendable {
 
     /// Makes every command take this long, there and back. Default zero.
     public func delay(by time: Duration) {
-        nodes.change(index) { node, _ in node.delay = Nanoseconds(time).count }
+        nodes.change(index) { node, _ in node.delay = time.limitedNanoseconds }
     }
 
     /// Sets the server's wall clock forward, or back by a negative time. Keys expire by that clock.
     public func setClock(ahead time: Duration) {
-        nodes.change(index) { node, _ in node.clockLead += Nanoseconds(time).count }
+        nodes.change(index) { node, _ in
+            node.clockLead = Duration.nanoseconds(node.clockLead + time.limitedNanoseconds).limitedNanoseconds
+        }
     }
 }
 

@@ -1,6 +1,4 @@
 package import NodeLinks
-internal import Redlock
-internal import RedlockCore
 
 /// A clock that a test moves by hand, for ``InMemoryNodes`` and every `Redlock` on them.
 ///
@@ -18,16 +16,20 @@ internal import RedlockCore
 /// The times in leases and events count on this clock; `Lease.remaining` and `Lease.isValid` go by it. `Task.sleep` does not.
 public final class ManualClock: Sendable {
     package let time = ManualTime()
+    /// Nanoseconds of `time`.
+    private let end: Int64
 
     /// Creates a clock that does not move until it is advanced.
-    public init() {}
+    public init() {
+        end = time.nanoseconds + Duration.longestInMemory.limitedNanoseconds
+    }
 
     /// Moves the clock on, from deadline to deadline: extensions, time-outs, retries and expiries on the way happen at their times.
     /// Returns when all of that is done. Tasks that it resumed may not have run yet.
     ///
-    /// - Parameter duration: Zero or more. Zero lets everything happen that is due now.
+    /// - Parameter duration: Zero or more. Zero lets everything happen that is due now. The clock stops after 50 years.
     public func advance(by duration: Duration) async {
         precondition(duration >= .zero, "time does not go back: \(duration)")
-        await time.advance(by: Nanoseconds(duration).count)
+        await time.advance(by: min(duration.limitedNanoseconds, max(end - time.nanoseconds, 0)))
     }
 }

@@ -78,4 +78,31 @@ struct ConvenienceTests {
         let expected = ["refused heldByAnother", "notExtended notExtended", "refused unavailable", "lost lost"]
         #expect(Set(events.withLock { $0 }).isSuperset(of: expected))
     }
+
+    @Test("codes, kinds and states print as their names")
+    func printing() {
+        let values: [Any] = [
+            RedlockError.Code.lost, Redlock.Event.Kind.lost, NodeVote.Kind.granted, LockStatus.State.held,
+            LockStatus.Kind(rawValue: "shared"),
+        ]
+        #expect(values.map { "\($0)" } == ["lost", "lost", "granted", "held", "shared"])
+    }
+
+    @Test("a variable of type String names a key of the nodes, and a lock whose status is asked for")
+    func stringVariables() async throws {
+        let nodes = InMemoryNodes(3, clock: ManualClock())
+        let redlock = try Redlock(nodes: nodes)
+        let name: String = "a"
+        let names: [String] = [name, "b"]
+        nodes[0].occupy(name, for: .seconds(60))
+        #expect(nodes.hasKey(name) && !nodes.isHeld(name))
+        nodes[0].takeAway(name)
+        let token = nodes.occupy(name, for: .seconds(60))
+        #expect(nodes.holder(of: name) == token && nodes.waiters(for: name) == 0)
+        #expect(try await redlock.status(of: name).state == .held)
+        let statuses = try await redlock.status(of: names)
+        #expect(statuses.map(\.state) == [.held, .free])
+        nodes.takeAway(name)
+        #expect(nodes.keys(of: name) == [nil, nil, nil])
+    }
 }

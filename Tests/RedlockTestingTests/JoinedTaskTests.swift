@@ -105,4 +105,67 @@ struct JoinedTaskTests {
             #expect(try await task.value)
         }
     }
+
+    @Test("is cancelled while the outer body waits for it", arguments: [false, true])
+    func awaited(isLost: Bool) async throws {
+        let (wait, begun) = AsyncStream.makeStream(of: Void.self)
+        let outer = Task { [redlock] in
+            try await redlock.withLock("a") { _ in
+                try await Task {
+                    try await redlock.withLock("a", reentrant: true) { lease in
+                        begun.finish()
+                        await lease.waitForLoss()
+                        #expect(isLost || Task.isCancelled)
+                    }
+                }.value
+            }
+        }
+        for await _ in wait {}
+        if isLost {
+            nodes.takeAway("a")
+            await clock.advance(by: .seconds(4))
+            await #expect(throws: RedlockError.self) { try await outer.value }
+        } else {
+            outer.cancel()
+            try await outer.value
+        }
+        #expect(!nodes.isHeld("a"))
+    }
+
+    @Test("begins cancelled if it joins after the outer call has failed or was cancelled", arguments: [false, true])
+    func late(outerThrows: Bool) async throws {
+        let (outer, inner) = try await start(
+            inner: { [redlock] lease in
+                await lease.waitForLoss()
+                let late = Task { try await redlock.withLock("a", reentrant: true) { _ in Task.isCancelled } }
+                let isCancelled = try await late.value
+                #expect(isCancelled)
+            },
+            rest: { _ in if outerThrows { throw Broken() } })
+        if !outerThrows { outer.cancel() }
+        try await inner.value
+        _ = await outer.result
+    }
+
+    @Test("does not run its body if it is cancelled already")
+    func cancelledCaller() async throws {
+        try await redlock.withLock("a") { [redlock] lease in
+            let task = Task {
+                await lease.waitForLoss()
+                try await redlock.withLock("a", reentrant: true) { _ in _ = Issue.record("the body ran") }
+            }
+            task.cancel()
+            await #expect(throws: CancellationError.self) { try await task.value }
+        }
+    }
+
+    @Test("leaves a slot undone by its error only if the body of `once` passes the error on", arguments: [false, true])
+    func failsInSlot(isPassedOn: Bool) async throws {
+        try? await redlock.once("job", slot: Slot("1")) { [redlock] lease in
+            let task = Task { try await redlock.withLock(lease.resource, reentrant: true) { _ in throw Broken() } }
+            if case .failure(let error) = await task.result, isPassedOn { throw error }
+        }
+        let ranAgain = try await redlock.once("job", slot: Slot("1")) { _ in true } ?? false
+        #expect(ranAgain == isPassedOn)
+    }
 }

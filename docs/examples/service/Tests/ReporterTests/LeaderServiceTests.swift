@@ -65,7 +65,12 @@ struct LeaderServiceTests {
         nodes.takeAway("role")
         // The holder learns of it when it extends the lock: after a third of the ttl.
         await clock.advance(by: .seconds(4))
-        #expect(await journal.next(2) == ["only is cancelled", "only leads"])
+        #expect(await journal.next() == ["only is cancelled"])
+        // The pause before the next term counts on this clock too, and may not have begun yet.
+        let time = Task { while !Task.isCancelled { await clock.advance(by: .seconds(1)) } }
+        #expect(await journal.next() == ["only leads"])
+        time.cancel()
+        await time.value
         await group.triggerGracefulShutdown()
         try await run
     }

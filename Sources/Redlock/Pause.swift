@@ -1,0 +1,54 @@
+internal import RedlockCore
+
+/// The time for which a leader stands back between two terms.
+///
+/// The driver times it, so that it follows the instance's clock, ends at a shutdown, and counts as waiting.
+final class Pause: Sendable {
+    let end: Instant
+    private let over = Answering<Void>()
+
+    init(until end: Instant) {
+        self.end = end
+    }
+
+    /// Returns at the end of the pause, at a shutdown, or when the task is cancelled. Call it once.
+    func wait(on driver: Driver) async {
+        await withTaskCancellationHandler {
+            await over.wait { driver.post(.pause(self)) }
+        } onCancel: {
+            finish()
+        }
+        if Task.isCancelled { driver.post(.cancelPause(self)) }
+    }
+
+    fileprivate func finish() { over.answer(()) }
+}
+
+/// The pauses that a driver times: at most one for each call of `lead`.
+struct Pauses {
+    private var running: [Pause] = []
+    private var isShutDown = false
+
+    var count: Int { running.count }
+    var nextEnd: Instant? { running.lazy.map(\.end).min() }
+
+    mutating func add(_ pause: Pause) {
+        if isShutDown { pause.finish() } else { running.append(pause) }
+    }
+
+    mutating func remove(_ pause: Pause) {
+        running.removeAll { $0 === pause }
+    }
+
+    mutating func finish(dueAt now: Instant) {
+        for pause in running where pause.end <= now { pause.finish() }
+        running.removeAll { $0.end <= now }
+    }
+
+    /// Ends all pauses, and later ones at once.
+    mutating func shutDown() {
+        isShutDown = true
+        for pause in running { pause.finish() }
+        running = []
+    }
+}

@@ -1,0 +1,36 @@
+import Redlock
+import RedlockTesting
+import Testing
+
+@Suite("The longest duration does not trap", .timeLimit(.minutes(1)))
+struct HugeDurationTests {
+    private let huge = Duration.seconds(Int.max)
+
+    @Test("as a pause it is an invalid argument")
+    func pause() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1))
+        let error = await #expect(throws: RedlockError.self) { try await redlock.lead("a", pause: huge) { _ in } }
+        #expect(error?.code == .invalidArgument)
+    }
+
+    @Test("as a wait and as a maximum hold")
+    func waitAndHold() async throws {
+        var configuration = Redlock.Configuration()
+        configuration.maximumHold = huge
+        let redlock = try Redlock(nodes: InMemoryNodes(1, clock: ManualClock()), configuration: configuration)
+        try await redlock.withLock("a", waitingUpTo: huge) { _ = try await $0.extend() }
+    }
+
+    @Test("on nodes in memory and their clock")
+    func nodes() async {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(1, clock: clock)
+        for _ in 0..<3 {
+            await clock.advance(by: huge)
+            nodes[0].setClock(ahead: huge)
+        }
+        nodes[0].delay(by: huge)
+        nodes.occupy("a", for: huge)
+        #expect(nodes.isHeld("a"))
+    }
+}
