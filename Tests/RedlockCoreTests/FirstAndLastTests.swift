@@ -60,6 +60,37 @@ struct FirstAndLastTests {
         }
     }
 
+    @Test("A shutdown ends although two nodes greet and hang, again and again, and never at the same time")
+    func hangsInTurn() {
+        play(nodes: 2) {
+            $0.unpipelined = NodeSet(first: 2)
+        } script: { script in
+            script.acquire()
+            script.advance(by: .milliseconds(500))
+            script.disconnect(0)
+            script.shutdown()
+            let end = script.now + .seconds(5)
+            while !script.isClosed, script.now < end {
+                script.advance(to: script.nextDeadline)
+                for node in 0..<2 where script.connection(node) != nil && !script.isUp(node) { script.connected(node) }
+            }
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("A first request beyond the window waits for the first connection too")
+    func beyondWindow() {
+        play(nodes: 1, connected: false) {
+            $0.window = 1...1
+        } script: { script in
+            let locks = ["a", "b"].map { script.acquire($0) }
+            script.advance(by: .milliseconds(900))
+            script.connected(0)
+            for _ in locks { script.serve(0) }
+            #expect(script.news().count { if case .granted = $0 { true } else { false } } == 2)
+        }
+    }
+
     @Test(
         "A shutdown does not wait for a node that it never reached, or that refuses the next dial",
         arguments: [false, true])

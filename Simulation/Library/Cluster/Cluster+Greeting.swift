@@ -19,7 +19,8 @@ extension Cluster {
             lineage: nodes[node].wasPromoted
                 ? NodeFacts.Lineage(present: run + " promoted", beforePromotion: run)
                 : NodeFacts.Lineage(present: run))
-        if nodes[node].store != .redis { facts.provenance = nodes[node].provenance(at: time) }
+        // Only its data shows that a database was promoted.
+        if nodes[node].store != .redis { (facts.lineage, facts.provenance) = (nil, nodes[node].provenance(at: time)) }
         return facts
     }
 

@@ -72,6 +72,7 @@ extension Cluster {
         guard nodes[node].stored.isReplica else { return }
         nodes[node].stored.isReplica = false
         nodes[node].wasPromoted = true
+        nodes[node].past.takenOverAt = timeline.now
         timeline.record(.nodeForgot(node, asOf: timeline.now))
         timeline.record(.nodeIsReplica(node, false))
         timeline.trace(.node, node: node, "promoted")

@@ -53,7 +53,7 @@ package struct Shrinker {
         candidate.script.removeAll { $0.at > failure.at }
         _ = keep(candidate)
         candidate = schedule
-        candidate.endAt = (world.outcome.duration / 1_000 + 1) * 1_000
+        candidate.endAt = min((world.outcome.duration / 1_000 + 1) * 1_000, schedule.endAt)
         candidate.healAt = min(candidate.healAt, candidate.endAt)
         _ = keep(candidate)
     }

@@ -80,9 +80,9 @@ struct NodeSession: Sendable {
     private var failures = 0
     /// Whether no connection has ended yet, and no dial has failed.
     private var isFirstDial = true
-    /// Connections and dials that have ended since the last connection that got a new release, or began without owed ones. Nil if
-    /// there was no such connection.
-    private var endsWithDebt: Int?
+    /// Connections and dials that have ended since the last connection that got a new release, or began without owed ones. A node
+    /// that was never reached has had its tries.
+    private var endsWithDebt = 2
     /// The first error in answer to the greeting that is under way.
     private var complaint: String?
     /// The outage that was reported last; nil while there is a connection, and before the first one.
@@ -100,8 +100,9 @@ struct NodeSession: Sendable {
     /// - Parameter isPipelined: If so, one that has timed out is on its way. Otherwise the link may still hold it back. Then it is
     ///   awaited until the connection ends, and on the next one.
     func awaitsReleases(isPipelined: Bool) -> Bool {
-        if !isPipelined, !owed.isEmpty, endsWithDebt == 1 { return true }
-        return ((isPipelined ? timedOut : 0)..<unanswered.count).contains {
+        let isPatient = !isPipelined && endsWithDebt < 2
+        if isPatient, !owed.isEmpty { return true }
+        return ((isPatient ? 0 : timedOut)..<unanswered.count).contains {
             let command = unanswered[$0].command
             return command.isRelease || command.operation == .announce
         }
@@ -110,6 +111,7 @@ struct NodeSession: Sendable {
     var isAsked: Bool { !unanswered.isEmpty }
     var owedCount: Int { owed.count }
     var waitingCount: Int { unanswered.count + queued.count }
+    var isConnectingFirst: Bool { if case .connecting = phase { isFirstDial } else { false } }
     var isFull: Bool { waitingCount >= window.size }
 
     /// Whether it is connected and not stalled, and its votes count.
@@ -321,7 +323,7 @@ extension NodeSession {
             until: moment.now + Limits.reconnectDelay(after: failures, random: moment.random()), reason: reason)
         failures += 1
         isFirstDial = false
-        endsWithDebt? += 1
+        endsWithDebt += 1
         defer { reportedOutage = kind.reported }
         return (undecided, droppedReleases, isNews: kind.reported != reportedOutage)
     }

@@ -42,7 +42,7 @@ extension Requests {
     mutating func attempt(
         _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        if mustWaitForRoom(nodes) { return postponeAttempt(place, approach, waiting, at: batch.now) }
+        if mustWaitForRoom(nodes) { return postponeAttempt(place, approach, nodes, waiting, at: batch.now) }
         beginAttempt(place, approach, &nodes, &waiting, &batch)
     }
 

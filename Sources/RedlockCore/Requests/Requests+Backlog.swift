@@ -43,11 +43,13 @@ extension Requests {
 
 extension Requests {
     /// Lets an attempt wait until the deadline of its request. A request without time to wait gets a short time too, because
-    /// a burst of requests is no overload.
+    /// a burst of requests is no overload. Nor are the first connections of a process.
     mutating func postponeAttempt(
-        _ place: Int, _ approach: Waiting.Approach, _ waiting: borrowing Waiting, at now: Instant
+        _ place: Int, _ approach: Waiting.Approach, _ nodes: borrowing Nodes, _ waiting: borrowing Waiting,
+        at now: Instant
     ) {
-        locks[place].waitForRoom(until: max(locks[place].request.deadline, now + shortestWaitForRoom))
+        let connected = now + (nodes.isStarting ? policy.parameters.connectTimeout : .zero)
+        locks[place].waitForRoom(until: max(locks[place].request.deadline, connected + shortestWaitForRoom))
         backlog.addAttempt(place, approach, requestedAt: locks[place].requestedAt)
         hurryFront(of: place, waiting, at: now)
     }
