@@ -43,7 +43,7 @@ struct SnippetTests {
             .compactMap { $0.drop { !keywords.contains($0) }.dropFirst().first }
         #expect(names.count > 200)
         // The requirements of standard protocols need no example. `==` is no word, so its first parameter is found.
-        let standard: Set<Substring> = ["rawValue", "hash", "one", "encode", "startIndex", "endIndex"]
+        let standard: Set<Substring> = ["rawValue", "hash", "one", "encode", "startIndex", "endIndex", "customMirror"]
         let shown = Self.blocks(of: "docs/api.md").joined().map {
             $0.split(separator: "//", omittingEmptySubsequences: false).first ?? ""
         }
