@@ -192,8 +192,9 @@ extension Driver {
             return nil
         case .retire(let caller):
             let health = health()
-            if health.leases + health.waiting == 0 { isRetired = true }
-            caller.answer(health.leases + health.waiting)
+            let count = health.leases + health.waiting + core.engine.lostLeases
+            if count == 0 { isRetired = true }
+            caller.answer(count)
             return nil
         case .isRetired(let caller):
             caller.answer(isRetired)

@@ -16,7 +16,7 @@ extension Redlock {
     ///
     /// Take all locks from the new instance from now on. This one keeps the leases that it has. It ends when nothing refers
     /// to it any more, neither the service nor a lease. A call of `lead` stays on its instance: end it, and call `lead`
-    /// on the new one.
+    /// on the new one, outside of the old term's body.
     ///
     /// The step after this one retires this instance, because its locks may then exclude nobody. It refuses every request
     /// for a lock with `shutDown`.

@@ -68,7 +68,7 @@ struct WaitNotice: Sendable {
         guard barredVotes.allSatisfy({ $0.detail.contains("it was started") }) else {
             return "nodes may have lost locks, and vote in \(seconds) s. \(wait)"
         }
-        let settings = "(appendonly yes, appendfsync always)"
+        let settings = "(on Redis: appendonly yes, appendfsync always)"
         let trust =
             trustsDurableNodes
             ? "; --trust-durable is only for nodes that keep every write"

@@ -246,6 +246,9 @@ extension Engine {
     /// Why a node casts no votes; nil if it does.
     package func quarantine(of node: Int, at now: Instant) -> Quarantine? { nodes.quarantine(of: node, at: now) }
 
+    /// Leases that were lost and not released yet. Their holders may still be ending their work.
+    package var lostLeases: Int { requests.lostLeases.count }
+
     package func health(at now: Instant) -> Health {
         let voting = nodes.all.filter { nodes.isUsable($0, at: now) }
         return Health(

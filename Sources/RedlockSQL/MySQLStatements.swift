@@ -200,7 +200,7 @@ enum MySQLStatements {
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port), 0,
-            NULLIF(galera, ''), NULL, NULL, NULLIF(stops, 0)
+            NULLIF(galera, ''), NULL, NULL, IF(stops > 0, 'Com_slave_stop', NULL)
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
             SUM(IF(VARIABLE_NAME = 'SLAVES_RUNNING', VARIABLE_VALUE, 0)) AS replicating,
             SUM(IF(VARIABLE_NAME = 'SLAVE_HEARTBEAT_PERIOD', VARIABLE_VALUE, 0)) AS heartbeat,
@@ -211,8 +211,10 @@ enum MySQLStatements {
             'WSREP_CLUSTER_STATE_UUID')) AS status LEFT JOIN redlock ON resource = ''
             """
         // In MySQL only SHOW counts statements. Its row is the name and the number.
-        let stops = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_replica_stop', 'Com_slave_stop') AND Value > 0"
-        return isMariaDB ? [text] : [text, stops]
+        let counts = ["'Com_replica_stop', 'Com_slave_stop'", "'Com_reset'"].map {
+            "SHOW GLOBAL STATUS WHERE Variable_name IN (\($0)) AND Value > 0"
+        }
+        return [text] + (isMariaDB ? [] : counts)
     }
 
     /// Deletes the expired keys of one page, and reads the last key of the page, as hexadecimal digits. A key stays for some

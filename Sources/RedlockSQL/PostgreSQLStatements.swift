@@ -143,8 +143,9 @@ enum PostgreSQLStatements: String, CaseIterable {
         set_config('plan_cache_mode', 'force_generic_plan', $2)
         """
 
-    /// Names the server of a transaction.
-    static let server = "SELECT extract(epoch FROM pg_postmaster_start_time())"
+    /// Names the server and the table of a transaction.
+    static let server =
+        "SELECT extract(epoch FROM pg_postmaster_start_time()), current_database(), to_regclass('redlock')::oid"
 
     /// Ends the transactions of a machine that is gone.
     static let keepAlive = """
@@ -173,7 +174,7 @@ enum PostgreSQLStatements: String, CaseIterable {
         line.token, line.holder, \(microseconds("line.expires")), \(microseconds("clock_timestamp()")),
         \(microseconds("pg_postmaster_start_time()")),
         (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
-        concat_ws('.', system_identifier, own.oid,
+        concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), own.oid,
         CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END),
         system_identifier || ':' || current_setting('port'), (pg_last_wal_replay_lsn() IS NOT NULL)::int, NULL,
         (SELECT string_agg(relnamespace::regnamespace::text, ', ') FROM \(tables) AND oid <> own.oid), inet_server_addr()

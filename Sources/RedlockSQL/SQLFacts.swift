@@ -42,6 +42,8 @@ struct SQLFacts: Sendable {
     var address = ""
     /// Whether anybody has tried to stop replication in this run. The server also counts attempts without the right to it.
     var hasStops = false
+    /// The same for a RESET, after which MySQL shows no source any more.
+    var hasResets = false
 
     /// Names this process of the server.
     var run: String { "\(machine)@\(startedAt)" }
@@ -59,7 +61,8 @@ extension SQLFacts {
             problem: row[0], role: role, version: row[2], line: row[3] ?? "", writtenAt: time(4) ?? 0, now: now,
             startedAt: startedAt, isDurable: row[7] == "1", server: server, machine: machine,
             wasRecovered: row[10] == "1", cluster: row[11], otherSchemas: row[12],
-            address: row[13] ?? "", hasStops: row[14...].contains { $0 != nil })
+            address: row[13] ?? "", hasStops: row[14...].contains { $0?.hasSuffix("_stop") == true },
+            hasResets: row[14...].contains("Com_reset"))
     }
 }
 
@@ -92,7 +95,9 @@ extension SQLFacts {
         let isAhead = found.isTakeover && found.since > now || found.start > max(now, startedAt)
         if isAhead { (found.since, found.start) = (min(found.since, now), min(found.start, now)) }
         guard found.run != own.run else { return isAhead ? .claim(found) : .greeting(.server(facts(found))) }
-        (own.since, own.isTakeover, own.hasMoved) = (found.since, found.isTakeover, found.machine != own.machine)
+        (own.since, own.isTakeover) = (found.since, found.isTakeover)
+        // A restart does not end the doubt. Only a grant does, which no client asks for while it bars the server.
+        own.hasMoved = found.machine != own.machine || found.hasMoved && writtenAt <= found.inherited
         // Then this may be a copy that ran beside the original. Its uptime would say nothing about when the original stopped.
         if wasRecovered || own.hasMoved || startedAt < writtenAt { own.start = now }
         return .claim(own)
@@ -103,7 +108,7 @@ extension SQLFacts {
         Claim(
             server: (cluster ?? server).utf8.digest, since: now, isTakeover: false, run: (cluster ?? run).utf8.digest,
             machine: (cluster ?? machine + address).utf8.digest, start: startedAt, inherited: writtenAt,
-            wasReplica: role == .halted && cluster == nil)
+            wasReplica: hasStops && (role == .halted || hasResets) && cluster == nil)
     }
 
     private var unfitness: String? {

@@ -30,6 +30,7 @@ final class SQLLink {
     private var server: SQLResult?
     private var cleaning = Cleaning()
     private var nextRenewal = Int64.min
+    private var hasGranted = false
 
     /// - Parameter connect: Makes the connection, which passes its events to this function.
     init(
@@ -89,7 +90,9 @@ final class SQLLink {
         var scripts = Array(queue.prefix(Self.commandsPerBatch))
         queue.removeFirst(scripts.count)
         for script in scripts { if let key = script.newKey { cleaning.count(key) } }
-        if scripts.contains(where: \.grants), case let now = time.nanoseconds, now >= nextRenewal {
+        // A barred server gets extensions too. If they renewed the line, a restored table would look recent.
+        let mayGrant = scripts.contains { $0.newKey != nil || $0.grants && hasGranted }
+        if mayGrant, case let now = time.nanoseconds, now >= nextRenewal {
             nextRenewal = now + Self.renewalInterval
             scripts.append(.renewal)
         }
@@ -102,6 +105,7 @@ final class SQLLink {
         if batch.statements.isEmpty { batch.succeeded([]) }
         if let answers = batch.result {
             phase = .idle
+            hasGranted = hasGranted || answers.contains(.granted)
             return handler(.answers(answers))
         }
         phase = .busy(batch)

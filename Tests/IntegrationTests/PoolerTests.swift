@@ -60,14 +60,19 @@ struct PoolerTests {
         #expect(try ServerProcess.run(["psql", "-XqAt", url, "-c", question]) == "0\n")
     }
 
-    @Test("A grant does not count if the pooler has led the connection to another server")
-    func failover() async throws {
-        let (first, second) = (try await PostgreSQLServer.start(), try await PostgreSQLServer.start())
+    @Test("A grant does not count if the pooler has led the connection to another table", arguments: [false, true])
+    func failover(toSameServer: Bool) async throws {
+        let first = try await PostgreSQLServer.start()
+        let second = toSameServer ? first : try await PostgreSQLServer.start()
+        try second.administrate("CREATE DATABASE copy TEMPLATE locks", in: "postgres")
         let pooler = try await Self.pooler("transaction", sessions: 1, before: first)
         let url = "postgres://client@127.0.0.1:\(pooler.port)"
         let (redlock, _) = try Redlock.observed(["\(url)/locks"])
         first.occupy("resource", for: .seconds(3_000))
-        try ServerProcess.run(["sed", "-i", "s/port=\(first.port)/port=\(second.port)/", "\(pooler.folder)/settings"])
+        try ServerProcess.run([
+            "sed", "-i", "s/port=\(first.port)/port=\(second.port) dbname=\(toSameServer ? "copy" : "locks")/",
+            "\(pooler.folder)/settings",
+        ])
         // This takes a look with it, so the next one is not due for a second.
         #expect(await redlock.answer().hasPrefix("heldByAnother"))
         try ServerProcess.run(["psql", "-Xq", "\(url)/pgbouncer", "-c", "RELOAD", "-c", "WAIT_CLOSE"])

@@ -68,6 +68,18 @@ struct SQLIdentityTests {
     }
 
     #if MySQL
+    @Test(
+        "A former primary is barred after it was a replica, although its table still has its own claim",
+        arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
+    func failBack(of product: MySQLServer.Product) async throws {
+        let server = try await MySQLServer.start(product)
+        try server.administrate("STOP REPLICA")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "it has no source")
+        let source = product(mariaDB: "MASTER TO MASTER_HOST", mySQL: "REPLICATION SOURCE TO SOURCE_HOST")
+        try server.administrate("CHANGE \(source) = 'nowhere.invalid'; STOP REPLICA; RESET REPLICA ALL")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+    }
+
     /// Slow: each case has two servers.
     @Test(
         "A replica that takes writes gives no locks, and is barred after its promotion",

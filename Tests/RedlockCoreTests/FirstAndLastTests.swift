@@ -78,6 +78,21 @@ struct FirstAndLastTests {
         }
     }
 
+    @Test("A shutdown does not wait for a late minority")
+    func lateMinority() {
+        play(nodes: 3) {
+            $0.unpipelined = NodeSet(0)
+        } script: { script in
+            let lock = script.acquire()
+            for node in 1...2 { script.serve(node) }
+            script.release(lock)
+            for node in 1...2 { script.serve(node) }
+            script.shutdown()
+            script.advance(by: .milliseconds(100))
+            #expect(script.isClosed)
+        }
+    }
+
     @Test("A first request beyond the window waits for the first connection too")
     func beyondWindow() {
         play(nodes: 1, connected: false) {

@@ -63,13 +63,14 @@ struct ClaimTests {
 
     @Test(
         "Another server, a former replica and a table without a claim are takeovers, also after a restart",
-        arguments: 0..<4)
+        arguments: 0..<5)
     func takeover(sign: Int) throws {
         var facts = Self.original
         switch sign {
         case 0: facts.server = "two"
         case 1: (facts.role, facts.hasStops) = (.halted, true)
         case 2: facts.line = ""
+        case 3: (facts.hasStops, facts.hasResets) = (true, true)
         default: facts.line = "1 2 3 4 5 6 ffffffffffffffff"
         }
         guard case .claim(let claim) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
@@ -88,6 +89,20 @@ struct ClaimTests {
         arguments: [SQLFacts.Role.primary, .hidden])
     func stopWithoutSource(role: SQLFacts.Role) throws {
         #expect(try Self.greet { ($0.role, $0.hasStops) = (role, true) }.provenance == Self.greet { _ in }.provenance)
+    }
+
+    @Test(
+        "A server that has moved is not trusted after a restart either, until it has granted a lock",
+        arguments: [false, true])
+    func movedAndRestarted(hasGranted: Bool) throws {
+        var facts = Self.original
+        (facts.machine, facts.startedAt, facts.now) = ("other host", Self.time(2_001), Self.time(2_002))
+        guard case .claim(let claim) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
+        let after = try Self.greet {
+            ($0.machine, $0.line, $0.startedAt) = ("other host", claim.text, Self.time(2_900))
+            if hasGranted { $0.writtenAt = Self.time(2_800) }
+        }
+        #expect(after.provenance?.gap == (hasGranted ? .seconds(100) : .forever))
     }
 
     @Test("A takeover ends although the clock was set back after it")

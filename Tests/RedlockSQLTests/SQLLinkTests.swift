@@ -63,11 +63,12 @@ struct SQLLinkTests {
             return made?.transactions[0].contains(.renew) == true
         }
         #expect(!renews(.release()))
+        #expect(!renews(.extend(milliseconds: 9)), "the server may be barred")
         #expect(renews(.take(milliseconds: 9)))
         #expect(!renews(.extend(milliseconds: 9)))
         await time.advance(by: SQLLink.renewalInterval)
         #expect(renews(.extend(milliseconds: 9)))
-        #expect(answers.count == 4, "the renewal has no answer")
+        #expect(answers.count == 5, "the renewal has no answer")
     }
 
     @Test("Releases that are left are sent when the link closes, also to a server that ends the transaction at once")

@@ -31,6 +31,20 @@ struct SuccessorTests {
         try await old.withLock("b") { _ in }
     }
 
+    @Test("a lease that is lost and still valid keeps the second step out")
+    func lostLease() async throws {
+        let old = try Redlock(nodes: nodes)
+        let both = try await old.replacingNodes(inMemory: nodes)
+        let lease = try await old.acquire("a", ttl: .seconds(10))
+        let ending = Task { await old.shutdown() }
+        while await old.health.leases > 0 { await Task.yield() }
+        let error = await #expect(throws: RedlockError.self) { try await both.replacingNodes(inMemory: nodes) }
+        #expect(error?.code == .alreadyHeld)
+        await lease.release()
+        await ending.value
+        _ = try await both.replacingNodes(inMemory: nodes)
+    }
+
     @Test("a call on the next instance finds the lease of the outer body")
     func reentrant() async throws {
         let old = try Redlock(nodes: nodes)

@@ -97,10 +97,10 @@ struct NodeSession: Sendable {
     var isStalled: Bool { timedOut > 0 }
     /// Whether a shutdown has to wait for a release or an announcement.
     ///
-    /// - Parameter isPipelined: If so, one that has timed out is on its way. Otherwise the link may still hold it back. Then it is
-    ///   awaited until the connection ends, and on the next one.
-    func awaitsReleases(isPipelined: Bool) -> Bool {
-        let isPatient = !isPipelined && endsWithDebt < 2
+    /// - Parameter includingLate: Whether one that has timed out is awaited too, because the link may still hold it back: until the
+    ///   connection ends, and on the next one.
+    func awaitsReleases(includingLate: Bool) -> Bool {
+        let isPatient = includingLate && endsWithDebt < 2
         if isPatient, !owed.isEmpty { return true }
         return ((isPatient ? 0 : timedOut)..<unanswered.count).contains {
             let command = unanswered[$0].command

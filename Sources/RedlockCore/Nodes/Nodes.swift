@@ -81,8 +81,11 @@ extension Nodes {
     /// All nodes but second names of a server.
     var distinct: NodeSet { all.filter { sessions[$0].twin == nil } }
 
+    /// Whether a shutdown has to wait. A key that stays on a minority keeps nobody out, so late nodes are awaited only if the
+    /// others make no quorum.
     func awaitsReleases(_ policy: Policy) -> Bool {
-        all.contains { sessions[$0].awaitsReleases(isPipelined: !policy.parameters.unpipelined.contains($0)) }
+        let late = policy.quorum.isMet(by: all.filter(isResponsive)) ? NodeSet() : policy.parameters.unpipelined
+        return all.contains { sessions[$0].awaitsReleases(includingLate: late.contains($0)) }
     }
 
     /// Bars a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
