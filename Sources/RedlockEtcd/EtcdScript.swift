@@ -257,7 +257,8 @@ extension EtcdScript {
 extension EtcdScript {
     private init(reading key: [UInt8]) {
         let ranges = [EtcdRequest.range(EtcdKeys.lock(key)), EtcdRequest.range(EtcdKeys.number(key))]
-        self.init(request: { _ in EtcdRequest.transaction(ranges) }) { result, _ in
+        // With its key, it does not overtake a command before it that takes two transactions.
+        self.init(key: key, request: { _ in EtcdRequest.transaction(ranges) }) { result, _ in
             let responses = result.responses
             guard responses.count == ranges.count else { return .answer(Self.tooFewResponses) }
             let number = responses[1].pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }

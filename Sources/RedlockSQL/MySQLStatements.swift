@@ -222,9 +222,10 @@ enum MySQLStatements {
     private static func clean(after place: String) -> [String] {
         let place = place.filter { $0.isASCII && $0.isHexDigit }
         return [
+            // The subquery of a SET would lock the rows that it reads, and cause deadlocks with clients that take them.
             """
-            SET @last = (SELECT MAX(resource) FROM
-            (SELECT resource FROM redlock WHERE resource > x'\(place)' ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page)
+            SELECT MAX(resource) INTO @last FROM
+            (SELECT resource FROM redlock WHERE resource > x'\(place)' ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
             """,
             """
             DELETE FROM redlock WHERE resource > x'\(place)' AND resource <= @last

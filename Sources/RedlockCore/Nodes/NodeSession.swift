@@ -111,7 +111,9 @@ struct NodeSession: Sendable {
     var isAsked: Bool { !unanswered.isEmpty }
     var owedCount: Int { owed.count }
     var waitingCount: Int { unanswered.count + queued.count }
-    var isConnectingFirst: Bool { if case .connecting = phase { isFirstDial } else { false } }
+    var firstDialDeadline: Instant? {
+        if isFirstDial, case .connecting(_, let deadline) = phase { deadline } else { nil }
+    }
     var isFull: Bool { waitingCount >= window.size }
 
     /// Whether it is connected and not stalled, and its votes count.

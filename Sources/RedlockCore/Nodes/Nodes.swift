@@ -226,8 +226,8 @@ extension Nodes {
             || !policy.rules.keepsToWindows
     }
 
-    /// Whether a node is being dialled for the first time.
-    var isStarting: Bool { sessions.contains(where: \.isConnectingFirst) }
+    /// When the first dials of this process end at the latest; nil if they have ended.
+    var firstDialsDeadline: Instant? { sessions.lazy.compactMap(\.firstDialDeadline).max() }
 
     /// The votes of an attempt or an extension that was never sent, because too few nodes had room.
     var failuresWithoutRoom: [(node: Int, failure: Vote.Failure)] { all.map { ($0, sessions[$0].failureWithoutRoom) } }

@@ -48,7 +48,7 @@ extension Requests {
         _ place: Int, _ approach: Waiting.Approach, _ nodes: borrowing Nodes, _ waiting: borrowing Waiting,
         at now: Instant
     ) {
-        let connected = now + (nodes.isStarting ? policy.parameters.connectTimeout : .zero)
+        let connected = max(nodes.firstDialsDeadline ?? now, now)
         locks[place].waitForRoom(until: max(locks[place].request.deadline, connected + shortestWaitForRoom))
         backlog.addAttempt(place, approach, requestedAt: locks[place].requestedAt)
         hurryFront(of: place, waiting, at: now)
