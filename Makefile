@@ -1,8 +1,8 @@
 # Each target is one command. `make` alone lists the targets.
 SWIFT_FLAGS ?=
 BENCH_FLAGS ?=
-# The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. Each adds a library that the command needs
-# wherever it runs. `make redlock TRAITS=` builds without any.
+# The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. With TLS, the command needs OpenSSL wherever
+# it runs; the library of another store is loaded when a URL names it. `make redlock TRAITS=` builds without any.
 TRAITS ?= TLS
 comma := ,
 empty :=
