@@ -26,29 +26,27 @@ final class Pause: Sendable {
 
 /// The pauses that a driver times: at most one for each call of `lead`.
 struct Pauses {
-    private var running: [Pause] = []
+    private var running = Agenda<Pause>()
     private var isShutDown = false
 
     var count: Int { running.count }
-    var nextEnd: Instant? { running.lazy.map(\.end).min() }
+    var nextEnd: Instant? { running.nextTime }
 
     mutating func add(_ pause: Pause) {
-        if isShutDown { pause.finish() } else { running.append(pause) }
+        if isShutDown { pause.finish() } else { running.add(pause, at: pause.end) }
     }
 
     mutating func remove(_ pause: Pause) {
-        running.removeAll { $0 === pause }
+        running.remove(pause)
     }
 
     mutating func finish(dueAt now: Instant) {
-        for pause in running where pause.end <= now { pause.finish() }
-        running.removeAll { $0.end <= now }
+        while let pause = running.take(dueAt: now) { pause.finish() }
     }
 
     /// Ends all pauses, and later ones at once.
     mutating func shutDown() {
         isShutDown = true
-        for pause in running { pause.finish() }
-        running = []
+        finish(dueAt: .distantFuture)
     }
 }

@@ -91,7 +91,7 @@ extension Deque: Sendable where Element: Sendable {}
 /// Places by deadline, earliest first: a binary heap in which the deadline of a place can be changed.
 ///
 /// Equal deadlines come out in the order of the places, so that a run can be repeated exactly.
-struct DeadlineQueue: Sendable {
+package struct DeadlineQueue: Sendable {
     private struct Item: Sendable {
         var deadline: Instant
         var place: Int32
@@ -105,7 +105,9 @@ struct DeadlineQueue: Sendable {
     /// The position of each place in the heap; -1 if it is not there.
     private var positions: [Int32] = []
 
-    var first: (deadline: Instant, place: Int)? {
+    package init() {}
+
+    package var first: (deadline: Instant, place: Int)? {
         heap.first.map { ($0.deadline, Int($0.place)) }
     }
 
@@ -114,7 +116,7 @@ struct DeadlineQueue: Sendable {
     }
 
     /// Sets the deadline of a place; `distantFuture` removes the place.
-    mutating func set(_ place: Int, to deadline: Instant) {
+    package mutating func set(_ place: Int, to deadline: Instant) {
         while positions.count <= place { positions.append(-1) }
         let position = Int(positions[place])
         if deadline == .distantFuture {
