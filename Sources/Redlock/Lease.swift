@@ -128,13 +128,26 @@ extension Lease {
     /// task is cancelled.
     ///
     /// A loss is reported before the end of validity, ``Redlock/Configuration/lossMargin`` ahead, unless this process
-    /// did not run in time. After a reported loss, the lease cannot be extended.
+    /// did not run in time. If an observer or a task blocks the coordinator, it is half as far ahead.
+    /// After a reported loss, the lease cannot be extended.
     @discardableResult
     public func waitForLoss() async -> RedlockError? {
         let answering = Answering<RedlockError?>()
+        let removeHandler = signalLoss { answering.answer($0) }
+        defer { removeHandler() }
+        return await wait(for: answering)
+    }
+
+    /// ``waitForLoss()`` without further threads, for a program whose observers and cancellation handlers never block.
+    package func waitForReportedLoss() async -> RedlockError? {
+        let answering = Answering<RedlockError?>()
         let id = state.onLoss { answering.answer($0) }
         defer { state.removeLossHandler(id) }
-        return await withTaskCancellationHandler {
+        return await wait(for: answering)
+    }
+
+    private func wait(for answering: Answering<RedlockError?>) async -> RedlockError? {
+        await withTaskCancellationHandler {
             await answering.wait()
         } onCancel: {
             answering.answer(nil)
@@ -174,7 +187,10 @@ extension Lease {
         let outcome = await answering.wait {
             redlock.driver.post(.extend(lock, resource, ttl, answering))
         }
-        return redlock.driver.clock.time(of: try outcome.get())
+        let validUntil = try outcome.get()
+        // The watchdog may have given the lease up before the coordinator extended it.
+        if let loss { throw loss }
+        return redlock.driver.clock.time(of: validUntil)
     }
 
     /// Releases the lock on all nodes. Returns when a quorum confirmed the release, or when the node timeout has

@@ -111,13 +111,13 @@ extension Lease {
                 }
             }
             guard let work else { return nil }
-            let handler = state.onLoss { _ in work.cancel() }
+            let removeHandler = signalLoss { _ in work.cancel() }
             await withTaskCancellationHandler {
                 await work.value
             } onCancel: {
                 work.cancel()
             }
-            state.removeLossHandler(handler)
+            removeHandler()
             state.withLock { _ = $0.joinedBodies.remove(work) }
             return try outcome?.get()
         }

@@ -16,10 +16,10 @@ extension Redlock {
                 lease.beginWork(kind)
                 let value = try await lease.holding(isolation: isolation, body)
                 // A body that checks its lease may stop before the loss has cancelled it.
-                let isInterrupted = Task.isCancelled || kind.memory != nil && !lease.isValid
+                let isInterrupted = Task.isCancelled || lease.loss != nil || kind.memory != nil && !lease.isValid
                 return EndedBody(value: value, end: isInterrupted ? .interrupted : .succeeded)
             }
-            lease.state.onLoss { loss in if loss != nil { work.cancel() } }
+            lease.signalLoss { loss in if loss != nil { work.cancel() } }
             return await withTaskCancellationHandler {
                 await work.result
             } onCancel: {

@@ -62,6 +62,12 @@ package struct Rules: Sendable {
         }
     }
 
+    /// How long before the end of validity a lease is lost; a tenth of the ttl unless another time is wanted. Never more
+    /// than half of the ttl, which leaves room for extensions, or half of the maximum hold.
+    package static func lossMargin(_ wanted: Nanoseconds?, ttl: Nanoseconds, maximumHold: Nanoseconds?) -> Nanoseconds {
+        min(wanted ?? ttl / 10, min(ttl, maximumHold ?? .forever) / 2)
+    }
+
     /// Whether a won extension still counts. A lapsed lease is never brought back, because another client may have had
     /// the lock in between.
     package func mayExtend(validUntil: Instant, now: Instant) -> Bool {

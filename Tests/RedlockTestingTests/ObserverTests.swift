@@ -93,7 +93,9 @@ struct ObserverTests {
         }
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
         let lease = try await redlock.acquire("r", ttl: .seconds(2), extendingItself: true)
-        let loss = await lease.waitForLoss()
+        await lease.waitForLoss()
+        // The coordinator adds its reason when it runs again.
+        let loss = await lease.lossOrLapse()
         #expect(loss?.message.contains("did not run for at least") == true, "\(loss?.message ?? "")")
         #expect(journal.events(.lost).first?.pause ?? .zero >= .seconds(2))
         await lease.release()

@@ -70,10 +70,9 @@ extension Hold {
     }
 
     /// When the lease is lost if it is not extended: ahead of the end of validity, so that the holder can stop before
-    /// it. Never ahead by more than half of the ttl, which leaves room for extensions, or half of the maximum hold.
+    /// it.
     func lossInstant(_ policy: Policy) -> Instant {
-        let longest = min(request.ttl, request.maximumHold ?? .forever) / 2
-        return validUntil - min(policy.parameters.lossMargin ?? request.ttl / 10, longest)
+        validUntil - Rules.lossMargin(policy.parameters.lossMargin, ttl: request.ttl, maximumHold: request.maximumHold)
     }
 
     func lossReason(at now: Instant) -> Loss.Reason {
