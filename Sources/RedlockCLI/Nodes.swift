@@ -13,6 +13,7 @@ package enum Nodes {
         Option("tls-cert", .input("FILE"), "client certificate for rediss:// nodes"),
         Option("tls-key", .input("FILE"), "the key of --tls-cert, without a passphrase"),
         Option("tls-name", .text("HOST"), "name in the nodes' certificates (the URL's host)"),
+        .missing("nodes", "write --node URL for each node, or --nodes-file FILE"),
     ]
 
     /// The same for a help text that has no room to list them all.

@@ -57,6 +57,8 @@ struct CommandTests {
             (["run", "r", "-c", "make all"], "no option -c; write RESOURCE -- sh -c 'COMMAND'"),
             (["run", "-nc", "make all", "r"], "no option -c; write RESOURCE -- sh -c 'COMMAND'"),
             (["run", "--timeout", "5", "r", "--", "true"], "no option --timeout; write --wait TIME"),
+            (["run", "--nodes", "redis://a", "r", "--", "true"], "no option --nodes; write --node URL for each"),
+            (["status", "--nodes=redis://a", "r"], "no option --nodes; write --node URL for each"),
             (["run", "r", "--", "true"], "no nodes"),
             (["run", "--node", "http://a", "r", "--", "true"], "unknown scheme; write redis://"),
             (["run", "--node", "redis://a:0", "r", "--", "true"], "from 1 to 65535"),
