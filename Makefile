@@ -10,7 +10,7 @@ space := $(empty) $(empty)
 traits = $(subst $(space),$(comma),$(strip $(TRAITS)))
 # One folder for all traits, so that `make install` finds the last build.
 trait_flags = $(if $(traits),--traits $(traits)) --scratch-path .build-traits
-needs = $(if $(findstring TLS,$(traits)),NEEDS=tls) .ci/needs
+needs = NEEDS=$(traits) .ci/needs
 
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
 # compiles everything anew.

@@ -75,6 +75,7 @@ struct InstallationTests {
         }
         #expect(try await steps("redlock").contains("--traits TLS --"))
         #expect(try await steps("redlock", "TRAITS=TLS Etcd").contains("--traits TLS,Etcd --"))
+        #expect(try await steps("redlock", "TRAITS=MySQL Etcd").hasPrefix("NEEDS=MySQL,Etcd .ci/needs"))
         #expect(try await steps("redlock", "TRAITS=").contains("--product redlock  --scratch-path .build-traits"))
         #expect(try await steps("install") == ".ci/packaging/install .build-traits/release/redlock")
     }
