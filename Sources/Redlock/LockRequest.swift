@@ -71,6 +71,9 @@ extension LockRequest {
     }
 
     func finish(_ outcome: Outcome) {
-        state.withLock { $0.outcome.fill(outcome) }?.resume()
+        let (caller, isCancelled) = state.withLock { ($0.outcome.fill(outcome), $0.isCancelled) }
+        guard let caller else { return }
+        // The task's other cancellation handlers may still run, and resuming it waits for them.
+        if isCancelled { SideThreads.run { caller.resume() } } else { caller.resume() }
     }
 }

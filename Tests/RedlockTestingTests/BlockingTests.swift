@@ -95,6 +95,33 @@ struct BlockingTests {
         await redlock.shutdown()
     }
 
+    @Test("a cancellation handler around a wait for another lock delays no extension")
+    func handlerAroundWait() async throws {
+        let redlock = try Redlock(nodes: nodes)
+        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60))
+        nodes.occupy("busy", for: .seconds(60))
+        let holder = Task {
+            try await redlock.withLock("r", ttl: .seconds(60)) { lease in
+                leases.withLock { $0.append(lease) }
+                try await withTaskCancellationHandler {
+                    try await redlock.withLock("busy", waitingUpTo: .seconds(60)) { _ in }
+                } onCancel: {
+                    meeting.arrive()
+                    meeting.wait(for: 2)
+                }
+            }
+        }
+        await nodes.wait { $0.waiters(for: "busy") == 1 }
+        nodes.takeAway("r")
+        _ = try? await leases.withLock { $0[0] }.extend()
+        await onOwnThread { meeting.wait(for: 1) }
+        try await healthy.extend()
+        meeting.arrive()
+        await expectLosses(of: [holder])
+        await healthy.release()
+        await redlock.shutdown()
+    }
+
     /// It takes a ttl of real time, because a manual clock waits for the coordinator.
     @Test("an observer delays neither the cancellation of a body nor waitForLoss")
     func observer() async throws {
