@@ -2,7 +2,8 @@ import HostSystem
 import LocalCluster
 import Testing
 
-/// Runs the command lines of the pages, by a shell in place of cron, systemd and Kubernetes.
+/// Runs the command lines of the pages, by a shell in place of cron, systemd and Kubernetes. `.ci/container` runs
+/// them under cron and systemd, and in the image.
 @Suite("Scheduled jobs that people paste")
 struct PastedJobTests {
     enum Scheduler: CaseIterable {
@@ -18,7 +19,10 @@ struct PastedJobTests {
             case .kubernetes:
                 let lines = TextFile.lines(of: "docs/operations.md").map { $0.drop { $0 == " " } }
                 let words = lines.drop { $0 != "- /usr/local/bin/redlock" }.prefix { $0.hasPrefix("- ") }
-                return "redlock run " + words.dropFirst(2).map { "'\($0.dropFirst(2))'" }.joined(separator: " ")
+                // Without quotes, YAML takes such a word for a mapping, and Kubernetes refuses the job.
+                guard !words.contains(where: { $0.hasSuffix(":") }) else { return nil }
+                let arguments = words.dropFirst(2).map { "'\($0.dropFirst(2).replacing("\"", with: ""))'" }
+                return "redlock run " + arguments.joined(separator: " ")
             }
         }
 

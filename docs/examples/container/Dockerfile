@@ -1,22 +1,37 @@
-# The command `redlock` on a slim Debian, for a user without rights. From the root of the repository:
+# The command `redlock` in an image of less than 30 MB, for a user without rights. From the root of the repository:
 #
 #   docker build --file docs/examples/container/Dockerfile --tag redlock .
 #   docker run --rm --env REDLOCK_NODES=redis://10.0.0.1,redis://10.0.0.2,redis://10.0.0.3 redlock \
 #       run nightly-report -- echo "this machine writes the report"
 #
-# For a job of your own, begin your Dockerfile with `FROM redlock`, and add the job.
+# For a job of your own, begin your Dockerfile with `FROM redlock`, and add the job. The image has a shell (BusyBox), the C
+# and C++ libraries, CA certificates and time zones. If the job needs packages, build with `--target debian`.
 
-FROM swift:6.2-bookworm AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends make
+FROM swift:6.3-bookworm AS build
+RUN apt-get update && apt-get install --yes --no-install-recommends busybox ca-certificates make tzdata
 COPY . /redlock
-# Installs what is missing for the build. The Debian release is that of the image below, as the package's libraries.
-RUN make -C /redlock deb
+# Installs what is missing for the build.
+RUN make -C /redlock redlock && install -D --strip /redlock/.build-traits/release/redlock /image/usr/local/bin/redlock
+WORKDIR /image
+RUN cp --parents --dereference /bin/busybox /etc/ssl/certs/ca-certificates.crt \
+        $(ldd usr/local/bin/redlock /bin/busybox | grep --only-matching '/lib[^ ]*\.so[^ ]*' | sort --unique) . \
+    && mkdir -p usr/bin usr/lib/ssl usr/share && mkdir --mode=1777 tmp \
+    && cp --archive /usr/share/zoneinfo usr/share && rm -rf usr/share/zoneinfo/right \
+    && ln -s /etc/ssl/certs/ca-certificates.crt usr/lib/ssl/cert.pem && ln -s /bin/busybox usr/bin/env \
+    && for name in $(busybox --list); do [ -e "bin/$name" ] || ln -s busybox "bin/$name"; done
 
-FROM debian:bookworm-slim
-COPY --from=build /redlock/.build/deb/*.deb /tmp/redlock/
+# The release of Debian is that of the build, because the command needs the same libhiredis.
+FROM debian:bookworm-slim AS debian
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends /tmp/redlock/*.deb \
-    && rm -rf /var/lib/apt/lists/* /tmp/redlock
+    && apt-get install --yes --no-install-recommends ca-certificates libhiredis0.14 libssl3 tzdata \
+    && rm -rf /var/lib/apt/lists/*
+COPY --from=build /image/usr/local/bin/redlock /usr/local/bin/
+USER 10001:10001
+ENTRYPOINT ["redlock"]
+CMD ["help"]
+
+FROM scratch
+COPY --from=build /image /
 # A number, so that Kubernetes can check `runAsNonRoot`. The command needs no home and writes no files.
 USER 10001:10001
 # `redlock run` is a sufficient process 1: it passes signals on, reaps orphans, and ends when its command ends. No tini is
