@@ -10,9 +10,19 @@ struct Answering<Value: Sendable>: Sendable {
     /// Calls `body`, which may cause the answer, and waits for the answer. Call it once.
     func wait(_ body: () -> Void = {}) async -> Value {
         await Suspension.wait { caller in
-            state.withLock { $0.suspend(caller) } ? body() : caller.resume()
+            state.withLock { $0.suspend(caller) } ? body() : caller.resumeHere()
         }
         return state.withLock { $0.take() }
+    }
+
+    /// Like ``wait(_:)``, but a cancellation of the task answers with `fallback`.
+    func waitCancellably(or fallback: @Sendable () -> Value, _ body: () -> Void = {}) async -> Value {
+        await withTaskCancellationHandler {
+            await wait(body)
+        } onCancel: {
+            let value = fallback()
+            state.withLock { $0.fill(value) }?.resumeHere()
+        }
     }
 
     /// Answers the waiting task. Only the first answer counts.

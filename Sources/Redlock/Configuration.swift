@@ -166,8 +166,8 @@ extension Redlock {
         /// Adds an observer of events. Each event goes to all observers, in the order in which they were added.
         ///
         /// Calls are in order, one at a time, on the thread of a caller or of the coordinator. An observer must be quick and
-        /// must not block: no lease is extended meanwhile. Standard error blocks if nobody reads it, so hand events that you
-        /// print to a task, by an `AsyncStream` that keeps the newest.
+        /// must not block: meanwhile no lease is extended, no loss is reported, and no body is cancelled. Standard error
+        /// blocks if nobody reads it, so hand events that you print to a task, by an `AsyncStream` that keeps the newest.
         public mutating func observe(_ observer: @escaping @Sendable (Event) -> Void) {
             observers.append(observer)
         }

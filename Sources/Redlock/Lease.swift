@@ -119,38 +119,39 @@ extension Lease {
 
     /// Waits for the extension that ends the doubt: at most for the node timeout.
     private func waitForCheck() async {
-        await Suspension.wait { if !state.awaitCheck($0) { $0.resume() } }
+        await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }
     }
 
     private var isOver: Bool { redlock.driver.clock.now() >= state.validUntil }
 
-    /// Waits until the lease is lost, and returns the reason. Returns nil if the lease is released or the waiting
-    /// task is cancelled.
+    /// Waits until the lease is lost, and returns the reason. Returns nil if the lease is released, or the waiting
+    /// task is cancelled, before that.
     ///
     /// A loss is reported before the end of validity, ``Redlock/Configuration/lossMargin`` ahead, unless this process
-    /// did not run in time. If an observer or a task blocks the coordinator, it is half as far ahead.
-    /// After a reported loss, the lease cannot be extended.
+    /// did not run in time, or an observer or a cancellation handler blocks. After a reported loss, the lease cannot be
+    /// extended.
     @discardableResult
     public func waitForLoss() async -> RedlockError? {
         let answering = Answering<RedlockError?>()
-        let removeHandler = signalLoss { answering.answer($0) }
-        defer { removeHandler() }
-        return await wait(for: answering)
-    }
-
-    /// ``waitForLoss()`` without further threads, for a program whose observers and cancellation handlers never block.
-    package func waitForReportedLoss() async -> RedlockError? {
-        let answering = Answering<RedlockError?>()
         let id = state.onLoss { answering.answer($0) }
         defer { state.removeLossHandler(id) }
-        return await wait(for: answering)
+        // The loss itself may be what cancels this task.
+        return await answering.waitCancellably(or: { loss })
     }
 
-    private func wait(for answering: Answering<RedlockError?>) async -> RedlockError? {
-        await withTaskCancellationHandler {
-            await answering.wait()
-        } onCancel: {
-            answering.answer(nil)
+    /// Cancels the task of a body when the lease is lost.
+    ///
+    /// Cancelling a task runs its cancellation handlers, so a turn leaves it to a side thread. With a manual clock it does
+    /// not: the body must be cancelled when `advance` returns.
+    ///
+    /// - Returns: The ID of the loss handler.
+    @discardableResult
+    func cancelAtLoss(_ body: Task<some Sendable, some Error>, orRelease: Bool = false) -> UInt64 {
+        state.onLoss { [state, isManual = redlock.driver.clock.isManual] loss in
+            guard loss != nil || orRelease else { return }
+            // A caller that begins the release cancels the body itself, before the lock is free.
+            let isFromCoordinator = loss != nil || state.withLock { $0.isReleased }
+            if isFromCoordinator, !isManual { SideThreads.shared.run { body.cancel() } } else { body.cancel() }
         }
     }
 }
@@ -187,10 +188,7 @@ extension Lease {
         let outcome = await answering.wait {
             redlock.driver.post(.extend(lock, resource, ttl, answering))
         }
-        let validUntil = try outcome.get()
-        // The watchdog may have given the lease up before the coordinator extended it.
-        if let loss { throw loss }
-        return redlock.driver.clock.time(of: validUntil)
+        return redlock.driver.clock.time(of: try outcome.get())
     }
 
     /// Releases the lock on all nodes. Returns when a quorum confirmed the release, or when the node timeout has
@@ -205,7 +203,7 @@ extension Lease {
             switch state.beginRelease(of: caller) {
             case .begun: redlock.driver.post(message)
             case .underWay: break
-            case .over: caller.resume()
+            case .over: caller.resumeHere()
             }
         }
     }

@@ -65,7 +65,7 @@ struct LeaseState: Sendable {
 
 extension LeaseState {
     /// Calls a handler once: with the loss, or with nil at the release. If either has already happened, it is called
-    /// at once. It runs in a turn, so it must run no code of the user: see ``LossSignal``.
+    /// at once. It may run in a turn, so it must run no code of the user: see ``Lease/cancelAtLoss(_:orRelease:)``.
     @discardableResult
     func onLoss(_ handler: @escaping @Sendable (RedlockError?) -> Void) -> UInt64 {
         let (id, outcome): (UInt64, RedlockError??) = withLock { state in
@@ -80,16 +80,6 @@ extension LeaseState {
 
     func removeLossHandler(_ id: UInt64) {
         withLock { $0.lossHandlers.removeAll { $0.id == id } }
-    }
-
-    /// Records a loss in place of the coordinator. The lease is in doubt too, so a caller that asks for the reason waits for
-    /// the coordinator, which knows it better.
-    func giveUp(unlessValidAfter time: Instant, _ loss: () -> RedlockError) {
-        withLock { state in
-            guard state.validUntil <= time, state.loss == nil, !state.releaseBegun else { return }
-            state.loss = loss()
-            state.isDoubted = true
-        }
     }
 }
 

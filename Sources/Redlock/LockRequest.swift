@@ -34,7 +34,7 @@ extension LockRequest {
     /// Resumes the caller when the request is finished. Call it once.
     func suspend(_ caller: Suspension) {
         let suspends = state.withLock { $0.outcome.suspend(caller) }
-        if !suspends { caller.resume() }
+        if !suspends { caller.resumeHere() }
     }
 
     /// Cancels the request. The task may be cancelled before it is suspended, and before the engine knows the
@@ -71,9 +71,6 @@ extension LockRequest {
     }
 
     func finish(_ outcome: Outcome) {
-        let (caller, isCancelled) = state.withLock { ($0.outcome.fill(outcome), $0.isCancelled) }
-        guard let caller else { return }
-        // The task's other cancellation handlers may still run, and resuming it waits for them.
-        if isCancelled { SideThreads.run { caller.resume() } } else { caller.resume() }
+        state.withLock { $0.outcome.fill(outcome) }?.resume()
     }
 }

@@ -111,13 +111,13 @@ extension Lease {
                 }
             }
             guard let work else { return nil }
-            let removeHandler = signalLoss { _ in work.cancel() }
+            let handler = cancelAtLoss(work, orRelease: true)
             await withTaskCancellationHandler {
                 await work.value
             } onCancel: {
                 work.cancel()
             }
-            removeHandler()
+            state.removeLossHandler(handler)
             state.withLock { _ = $0.joinedBodies.remove(work) }
             return try outcome?.get()
         }

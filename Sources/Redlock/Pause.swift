@@ -13,11 +13,7 @@ final class Pause: Sendable {
 
     /// Returns at the end of the pause, at a shutdown, or when the task is cancelled. Call it once.
     func wait(on driver: Driver) async {
-        await withTaskCancellationHandler {
-            await over.wait { driver.post(.pause(self)) }
-        } onCancel: {
-            finish()
-        }
+        await over.waitCancellably(or: {}, { driver.post(.pause(self)) })
         if Task.isCancelled { driver.post(.cancelPause(self)) }
     }
 

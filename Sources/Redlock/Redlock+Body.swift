@@ -19,7 +19,7 @@ extension Redlock {
                 let isInterrupted = Task.isCancelled || lease.loss != nil || kind.memory != nil && !lease.isValid
                 return EndedBody(value: value, end: isInterrupted ? .interrupted : .succeeded)
             }
-            lease.signalLoss { loss in if loss != nil { work.cancel() } }
+            lease.cancelAtLoss(work)
             return await withTaskCancellationHandler {
                 await work.result
             } onCancel: {

@@ -141,7 +141,8 @@ public final class Redlock: Sendable {
     ///
     /// Such a task sends its commands and gets its answers without waking another thread. So a cycle takes less time
     /// and less CPU (docs/performance.md has figures). **The task must neither block nor compute for long**: meanwhile
-    /// the coordinator receives no answers and extends no leases. The body of ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` is a
+    /// the coordinator receives no answers, extends no leases and reports no losses.
+    /// The body of ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` is a
     /// task of its own, and runs elsewhere. So does all code of actors: a task leaves the thread while it is on an actor.
     /// After ``shutdown()`` the tasks run on the global executor.
     public var taskExecutor: any TaskExecutor { driver.loop }

@@ -87,7 +87,7 @@ enum RunCommand {
         _ job: Job, under lease: Lease, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog
     ) async -> Outcome? {
         let watch = MainThread.start {
-            if let loss = await lease.waitForReportedLoss() { job.endBecauseLost(EventLog.words(loss.description)) }
+            if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.words(loss.description)) }
         }
         defer { watch.cancel() }
         do {

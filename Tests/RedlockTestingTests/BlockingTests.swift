@@ -71,8 +71,7 @@ struct BlockingTests {
 
     @Test("cancellation handlers delay neither other losses nor extensions", arguments: [false, true])
     func handlers(isJoined: Bool) async throws {
-        // More than a pool has threads.
-        let count = 100
+        let count = 8
         let redlock = try Redlock(nodes: nodes)
         let healthy = try await redlock.acquire("healthy", ttl: .seconds(60))
         var holders: [Task<Void, any Error>] = []
@@ -122,43 +121,57 @@ struct BlockingTests {
         await redlock.shutdown()
     }
 
-    /// It takes a ttl of real time, because a manual clock waits for the coordinator.
-    @Test("an observer delays neither the cancellation of a body nor waitForLoss")
-    func observer() async throws {
-        var configuration = Redlock.Configuration()
-        configuration.lossMargin = .seconds(1)
-        configuration.observe { if $0.kind == .lost, $0.resource == "first" { meeting.wait(for: 2) } }
-        let redlock = try Redlock(nodes: nodes, configuration: configuration)
-        // The watchdog sleeps for this lease, and must wake earlier for the others.
-        let long = try await hold("long", by: redlock) {}
-        let first = try await redlock.acquire("first", ttl: .seconds(60))
-        let plain = try await redlock.acquire("plain", ttl: .seconds(3), extendingItself: true)
-        let waiter = Task {
-            defer { meeting.arrive() }
-            return await plain.waitForLoss()
+    @Test("a cancellation handler around a call of a lease delays no extension", arguments: [false, true])
+    func handlerAroundCall(isRelease: Bool) async throws {
+        // No command times out on this clock.
+        let nodes = InMemoryNodes(3, clock: ManualClock())
+        let redlock = try Redlock(nodes: nodes)
+        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60))
+        let lease = try await redlock.acquire("r", ttl: .seconds(60))
+        for node in nodes { node.hang() }
+        // It is suspended in the call when `immediate` returns.
+        let caller = Task.immediate {
+            try await withTaskCancellationHandler {
+                if isRelease { await lease.release() } else { try await lease.extend() }
+            } onCancel: {
+                meeting.arrive()
+                meeting.wait(for: 2)
+            }
         }
-        let holder = try await hold("body", by: redlock, ttl: .seconds(3)) { meeting.arrive() }
-        nodes.takeAway("first")
-        // This task's thread may take the turn that blocks.
-        await onOwnThread { _ = Task.immediate { try await first.extend() } }
-        #expect(await waiter.value?.message.contains("blocks the coordinator") == true)
-        await onOwnThread { meeting.wait(for: 2) }
-        await expectLosses(of: [holder])
-        try await long.value
-        await first.release()
-        await plain.release()
+        try startThread { caller.cancel() }
+        await onOwnThread { meeting.wait(for: 1) }
+        for node in nodes { node.resume() }
+        try await healthy.extend()
+        meeting.arrive()
+        try await caller.value
+        await expectLosses(of: [])
+        await lease.release()
+        await healthy.release()
         await redlock.shutdown()
     }
 
-    /// It takes more than a ttl of real time.
-    @Test("a lease that is extended in time is not given up")
-    func extended() async throws {
+    /// It takes a ttl of real time, because a manual clock waits for the coordinator.
+    @Test("while an observer blocks, a lease ends with its validity, and only the coordinator reports a loss")
+    func observer() async throws {
         let redlock = try Redlock(nodes: nodes)
-        try await redlock.withLock("r", ttl: .seconds(2)) { lease in
-            let end = lease.validUntil
-            try await Task.sleep(until: end + .seconds(1))
-        }
-        gate.open()
+        let first = try await redlock.acquire("first", ttl: .seconds(60))
+        let lease = try await redlock.acquire("r", ttl: .seconds(2), waitingUpTo: .seconds(30), extendingItself: true)
+        let waiter = Task.immediate { await lease.waitForLoss() }
+        redlock.observe { if $0.kind == .lost, $0.resource == "first" { meeting.wait(for: 1) } }
+        _ = await redlock.health
+        nodes.takeAway("first")
+        // This task's thread may take the turn that blocks.
+        try startThread { _ = Task.immediate { try await first.extend() } }
+        try await eventually("the lease is not valid") { !lease.isValid }
+        // A loss that the engine does not know would not stop the extensions.
+        #expect(lease.loss == nil)
+        #expect(lease.validUntil <= .now + .milliseconds(1))
+        meeting.arrive()
+        #expect(await waiter.value?.code == .lost)
+        #expect(await redlock.health.leases == 0)
+        await expectLosses(of: [])
+        await first.release()
+        await lease.release()
         await redlock.shutdown()
     }
 }

@@ -93,9 +93,7 @@ struct ObserverTests {
         }
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
         let lease = try await redlock.acquire("r", ttl: .seconds(2), extendingItself: true)
-        await lease.waitForLoss()
-        // The coordinator adds its reason when it runs again.
-        let loss = await lease.lossOrLapse()
+        let loss = await lease.waitForLoss()
         #expect(loss?.message.contains("did not run for at least") == true, "\(loss?.message ?? "")")
         #expect(journal.events(.lost).first?.pause ?? .zero >= .seconds(2))
         await lease.release()

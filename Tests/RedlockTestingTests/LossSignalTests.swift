@@ -1,0 +1,61 @@
+import Redlock
+import RedlockTesting
+import Testing
+
+@Suite("The signal of a loss", .timeLimit(.minutes(1)))
+struct LossSignalTests {
+    /// A signal on another thread is often in time, so one round would show little.
+    private static let rounds = 100
+
+    private let clock = ManualClock()
+
+    /// On an actor, the body begins only after `withLock` has begun to watch the lease.
+    @Test("a body is cancelled when a manual clock has passed the loss") @MainActor
+    func body() async throws {
+        let nodes = InMemoryNodes(1, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        for _ in 0..<Self.rounds {
+            await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("job") { _ in
+                    nodes.takeAway("job")
+                    await clock.advance(by: .seconds(4))
+                    #expect(Task.isCancelled)
+                }
+            }
+        }
+        await redlock.shutdown()
+    }
+
+    @Test("waitForLoss has its answer when a manual clock has passed the loss")
+    func waiter() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))
+        for _ in 0..<Self.rounds {
+            let lease = try await redlock.acquire("job", ttl: .seconds(1))
+            let waiter = Task.immediate { await lease.waitForLoss() }
+            await clock.advance(by: .milliseconds(950))
+            waiter.cancel()
+            #expect(await waiter.value?.code == .lost)
+            await lease.release()
+        }
+        await redlock.shutdown()
+    }
+
+    @Test("waitForLoss returns the loss in a body that the loss cancels")
+    func waiterInBody() async throws {
+        let nodes = InMemoryNodes(1, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        await #expect(throws: RedlockError.self) {
+            try await redlock.withLock("job") { lease in
+                nodes.takeAway("job")
+                let waiter = Task.immediate { await lease.waitForLoss() }
+                await withTaskCancellationHandler {
+                    await clock.advance(by: .seconds(10))
+                } onCancel: {
+                    waiter.cancel()
+                }
+                #expect(await waiter.value?.code == .lost)
+            }
+        }
+        await redlock.shutdown()
+    }
+}
