@@ -59,6 +59,20 @@ enum Snippets {
         }
     }
 
+    final class Ledger {
+        var entries: [String] = []
+
+        nonisolated(nonsending) func add(_ entry: String) async throws { entries.append(entry) }
+    }
+
+    actor Bookkeeper {
+        let ledger = Ledger()
+
+        func book(_ entry: String, with redlock: Redlock) async throws {
+            try await redlock.withLock("ledger") { _ in try await ledger.add(entry) }
+        }
+    }
+
     struct InvoiceID: ResourceConvertible {
         let number: Int
         var lockResource: Resource { "invoice:\(number)" }

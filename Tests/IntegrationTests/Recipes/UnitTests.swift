@@ -130,6 +130,22 @@ struct UnitTests {
         #expect(!nodes.hasKey("job"))
     }
 
+    @Test("a job runs once a day, and again when the nodes have forgotten its slot")
+    func slots() async throws {
+        let clock = ManualClock()
+        let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))
+        // In production, the caller passes `try Slot.due(every: .seconds(86_400))`.
+        func report(for slot: Slot) async throws -> Bool {
+            try await redlock.once("report", slot: slot, rememberedFor: .seconds(60)) { _ in } != nil
+        }
+        #expect(try await report(for: Slot("today")))
+        #expect(try await !report(for: Slot("today")))
+        #expect(try await report(for: Slot("tomorrow")))
+        await clock.advance(by: .seconds(61))
+        #expect(try await report(for: Slot("today")))  // The nodes have forgotten it.
+        await redlock.shutdown()
+    }
+
     @Test("a function that takes a lease gets a real one")
     func lease() async throws {
         let nodes = InMemoryNodes(1)
