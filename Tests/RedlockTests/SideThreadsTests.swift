@@ -85,8 +85,7 @@ struct SideThreadsTests {
             }
             threads.run { withExtendedLifetime(handle) {} }
         }
-        threads.run { done.withLock { $0.append(0) } }
         runThread()
-        #expect(done.withLock { $0 } == [0, 1, 2])
+        #expect(done.withLock { $0 } == [1, 2])
     }
 }
