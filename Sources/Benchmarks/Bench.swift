@@ -85,6 +85,11 @@ struct Bench: Sendable {
                     {
                         kinds[load, default: []].append(result)
                     }
+                    guard round == 1 else { continue }
+                    report.holders = try await HolderCrowd(
+                        nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time
+                    )
+                    .run(upTo: options.memoryCount) { progress("\(prefix): beside \($0) holders") }
                 case .fencing where round == 1:
                     progress("fencing: one coordinator, then \(options.contenders) for one resource")
                     report.fencing = try await FencingUse(

@@ -22,6 +22,7 @@ extension BenchReport {
         if !singles.isEmpty { lines += [""] + singleLines }
         if !contended.isEmpty { lines += [""] + contendedLines }
         if !kinds.isEmpty { lines += [""] + kindLines }
+        if !holders.isEmpty { lines += [""] + holderLines }
         if let fencing {
             lines += [
                 "",
@@ -141,9 +142,15 @@ extension BenchReport {
                 })
     }
 
+    private var holderLines: [String] {
+        let rows = holders.map { [$0.kind.rawValue, "\($0.beside)", Self.text($0.median), Self.text($0.ratio)] }
+        return Columns.aligned([["one more", "beside holders", "p50", "to beside one"]] + rows)
+    }
+
     private var contendedLines: [String] {
         let header = [
             "contenders in", "number", "handoffs/s", "release to grant: p50", "p99", "in cycles", "fairness",
+            "in order",
             "commands/acquisition", "to uncontended",
         ]
         return Columns.aligned(
@@ -153,7 +160,8 @@ extension BenchReport {
                         row.figures.place.rawValue, "\(row.figures.contenders)",
                         Self.text(row.figures.handoffsPerSecond), Self.text(row.figures.releaseToGrantMedian),
                         Self.text(row.figures.releaseToGrantP99), Self.text(row.releaseToGrantInCycles),
-                        Self.text(row.figures.fairness), Self.text(row.figures.commandsPerAcquisition),
+                        Self.text(row.figures.fairness), Self.text(row.figures.inOrder, 3),
+                        Self.text(row.figures.commandsPerAcquisition),
                         Self.text(row.commandsToUncontended),
                     ]
                 })
@@ -191,6 +199,7 @@ extension BenchReport {
         if !singles.isEmpty { object.add("single", singles.map(\.json)) }
         object.add("contended", contended.map(\.json))
         if !kinds.isEmpty { object.add("kinds", kinds.map(\.json)) }
+        if !holders.isEmpty { object.add("holders", holders.map(\.json)) }
         if let fencing {
             var figures = JSONObject()
             figures.add("grants_alone", fencing.alone.grants)
@@ -328,6 +337,7 @@ extension BenchReport.Contended {
         object.add("release_to_grant_in_cycles", releaseToGrantInCycles)
         object.add("uncontended_cycle_p50_us", uncontendedCycle)
         object.add("fairness_jain", figures.fairness)
+        object.add("in_order", figures.inOrder)
         object.add("commands_per_acquisition", figures.commandsPerAcquisition)
         object.add("commands_to_uncontended", commandsToUncontended)
         return object

@@ -66,6 +66,7 @@ struct BenchReport: Sendable {
     var singles: [Single] = []
     var contended: [Contended] = []
     var kinds: [Kind] = []
+    var holders: [HolderCrowd.Row] = []
     var fencing: FencingFigures?
     var memory: MemoryFigures?
     var leases: Crowd.Leases?

@@ -30,8 +30,9 @@ extension Contention {
                 for (contender, child) in started.enumerated() {
                     while let line = try await child.line(), line != "done" {
                         let numbers = line.split(separator: " ").compactMap { Int64($0) }
-                        guard numbers.count == 2 else { throw BenchError("a contender failed: \(line)") }
-                        holdings.append(Holding(contender: contender, granted: numbers[0], released: numbers[1]))
+                        guard numbers.count == 3 else { throw BenchError("a contender failed: \(line)") }
+                        holdings.append(
+                            Holding(contender: contender, asked: numbers[0], granted: numbers[1], released: numbers[2]))
                     }
                 }
                 return holdings
@@ -55,7 +56,7 @@ extension Contention {
             let contention = Contention(nodes: nodes, resource: resource, contenders: 1, time: .zero)
             let holdings = try await contention.contend(redlock, as: 0, until: end)
             await redlock.shutdown()
-            for holding in holdings { put("\(holding.granted) \(holding.released)") }
+            for holding in holdings { put("\(holding.asked) \(holding.granted) \(holding.released)") }
             put("done")
             return 0
         } catch {

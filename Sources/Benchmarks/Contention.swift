@@ -23,6 +23,7 @@ struct Contention: Sendable {
     /// The time in which one lease was held, on the machine's monotonic clock, in nanoseconds.
     struct Holding: Sendable {
         var contender: Int
+        var asked: Int64 = 0
         var granted: Int64
         /// When its release was requested.
         var released: Int64
@@ -71,10 +72,12 @@ struct Contention: Sendable {
     func contend(_ redlock: Redlock, as contender: Int, until end: Int64) async throws -> [Holding] {
         var holdings: [Holding] = []
         while Stopwatch.nanoseconds < end, !Task.isCancelled {
+            let asked = Stopwatch.nanoseconds
             guard let lease = try await lease(redlock, until: end) else { break }
             let granted = Stopwatch.nanoseconds
             try? await Task.sleep(for: Self.work)
-            holdings.append(Holding(contender: contender, granted: granted, released: Stopwatch.nanoseconds))
+            holdings.append(
+                Holding(contender: contender, asked: asked, granted: granted, released: Stopwatch.nanoseconds))
             await lease.release()
         }
         return holdings
@@ -106,6 +109,8 @@ struct ContentionFigures: Sendable {
     var acquisitions: Int
     /// Jain's fairness index of the acquisitions.
     var fairness: Double
+    /// The share of the grants that passed no request which had come more than the time of one hold earlier.
+    var inOrder: Double
     /// The commands of all contenders to all nodes.
     var commandsPerAcquisition: Double
 
@@ -113,9 +118,15 @@ struct ContentionFigures: Sendable {
         self.place = place
         self.contenders = contenders
         let holdings = outcome.holdings
-        let inOrder = holdings.sorted { $0.granted < $1.granted }
+        let grants = holdings.sorted { $0.granted < $1.granted }
+        var (earliest, passing) = (Int64.max, 0)
+        for holding in grants.reversed() {
+            if holding.asked - Contention.work.nanoseconds > earliest { passing += 1 }
+            earliest = min(earliest, holding.asked)
+        }
+        inOrder = 1 - Double(passing) / Double(max(grants.count, 1))
         var gaps = Samples()
-        for (earlier, later) in zip(inOrder, inOrder.dropFirst()) where earlier.contender != later.contender {
+        for (earlier, later) in zip(grants, grants.dropFirst()) where earlier.contender != later.contender {
             gaps.add(later.granted - earlier.released)
         }
         let sorted = gaps.sorted()
@@ -138,6 +149,7 @@ struct ContentionFigures: Sendable {
         releaseToGrantMedian = middle(\.releaseToGrantMedian)
         releaseToGrantP99 = middle(\.releaseToGrantP99)
         fairness = middle(\.fairness)
+        inOrder = middle(\.inOrder)
         commandsPerAcquisition = middle(\.commandsPerAcquisition)
     }
 }

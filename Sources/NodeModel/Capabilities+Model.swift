@@ -1,6 +1,13 @@
 package import RedlockCore
 
 extension Capabilities {
+    /// The command as a node of the store sees it.
+    package func received(_ command: Command) -> Command {
+        var command = command
+        if !hasAllModes { command.line = nil }
+        return command
+    }
+
     /// What a node of the store says where ``StoredKeys`` gives this answer.
     package func reported(_ answer: Answer, to command: Command) -> Answer {
         switch answer {

@@ -20,6 +20,8 @@ package struct StoredKeys: Sendable {
             self.expiresAt = expiresAt
             self.origin = origin
         }
+
+        package var isReserved: Bool { if case .reserved = form { true } else { false } }
     }
 
     /// What the value is.
@@ -30,6 +32,8 @@ package struct StoredKeys: Sendable {
         case marker
         /// Rows for holders that share the resource. The token is nobody's.
         case rows(Heading)
+        /// The key is kept for the first request of the line. The token is nobody's.
+        case reserved(Rank)
     }
 
     /// Which holders have rows in a key.
@@ -38,18 +42,13 @@ package struct StoredKeys: Sendable {
         case permits(UInt16)
     }
 
-    /// A holder of a resource that others can hold too, or a writer that waits for readers.
+    /// A holder of a resource that others can hold too.
     package struct Row: Hashable, Sendable {
-        package enum Role: Hashable, Sendable {
-            case reader
-            case writer
-            case permit(UInt16)
-        }
-
         package var token: Token
         /// In milliseconds of the node's wall clock. The row counts until the clock reads more.
         package var expiresAt: Int64
-        package var role: Role
+        /// Nil for a reader.
+        package var permit: UInt16?
     }
 
     /// Where a key came from. Redis does not store it; the simulator's history needs it.
@@ -77,7 +76,7 @@ package struct StoredKeys: Sendable {
         case raised(Entry)
         case created
         case deleted(Entry)
-        /// A release of a lock that others can hold too made room for others.
+        /// A release deleted the row of a holder.
         case freed
         /// A release left the lock or a marker in the key.
         case left
@@ -105,8 +104,14 @@ package struct StoredKeys: Sendable {
         /// Readers and writers do not see each other.
         package var readersIgnoreWriters = false
         package var writersIgnoreReaders = false
-        /// A writer that waits is not noted, so new readers are let in.
-        package var writersAreNotNoted = false
+        /// New readers are let in although a writer waits.
+        package var readersPassWriters = false
+        /// No request gets a place in a line.
+        package var keepsNoLine = false
+        /// A free key is not reserved for the first request.
+        package var reservesNothing = false
+        /// Only a release calls a request.
+        package var callsNobody = false
         /// A node counts the holders of permits, and any of them will do.
         package var countsPermits = false
         /// Every random key is free, so each permit is.
@@ -130,11 +135,9 @@ package struct StoredKeys: Sendable {
         var extend = false
         var acquireFenced = false
         var raise = false
-        var contend = false
-        var once = false
         var leave = false
         var rows = false
-        var several = false
+        var locks = false
     }
 
     /// The values of a resource, and the floor, before a change.
@@ -149,6 +152,8 @@ package struct StoredKeys: Sendable {
     package internal(set) var keys: [Entry?]
     /// The rows of each key that has them, in the order of the value.
     package internal(set) var rows: [[Row]]
+    /// The line of each resource. A change of it is not recorded: a node that loses any write loses its lines.
+    package internal(set) var lines: [Line]
     /// The fencing number that was accepted last for each resource; zero for none.
     package internal(set) var numbers: [Int64]
     /// The lower bound for a resource without a number: at or above every deleted number.
@@ -169,10 +174,13 @@ package struct StoredKeys: Sendable {
 
     /// Changes since ``forgetChanges()``, oldest first.
     package private(set) var changes: [Change] = []
+    /// Messages on the channels of resources since ``forgetMessages()``, oldest first.
+    package internal(set) var published: [(resource: Int, message: Channel.Message)] = []
 
     package init(resources: Int = 0) {
         keys = Array(repeating: nil, count: resources)
         rows = Array(repeating: [], count: resources)
+        lines = Array(repeating: Line(), count: resources)
         numbers = Array(repeating: 0, count: resources)
         numberedAt = Array(repeating: 0, count: resources)
     }
@@ -183,10 +191,18 @@ package struct StoredKeys: Sendable {
     @inline(__always)
     package static func wall(_ reading: Int64) -> Int64 { reading / nanosecondsPerMillisecond }
 
-    /// The key of a resource, unless it has expired. Like Redis' `keyIsExpired`, a key expires after its expiry, not at it.
+    /// Redis deletes an expired key when a command touches it. If the clock is set back later, the key stays deleted.
+    @inline(__always)
+    mutating func dropExpired(_ resource: Int, at reading: Int64) {
+        let wall = Self.wall(reading)
+        if keys[resource]?.expiresAt ?? wall < wall { forget(resource) }
+        if lines[resource].expiresAt < wall, !lines[resource].waiters.isEmpty { lines[resource] = Line() }
+    }
+
+    /// The key of a resource, unless it has expired or is only reserved. Like Redis' `keyIsExpired`, a key expires after its expiry, not at it.
     @inline(__always)
     package func live(_ resource: Int, at reading: Int64) -> Entry? {
-        guard let entry = keys[resource], Self.wall(reading) <= entry.expiresAt else { return nil }
+        guard let entry = keys[resource], Self.wall(reading) <= entry.expiresAt, !entry.isReserved else { return nil }
         return entry
     }
 
@@ -194,6 +210,7 @@ package struct StoredKeys: Sendable {
     package mutating func addResource() -> Int {
         keys.append(nil)
         rows.append([])
+        lines.append(Line())
         numbers.append(0)
         numberedAt.append(0)
         return keys.count - 1
@@ -204,6 +221,8 @@ package struct StoredKeys: Sendable {
 
 extension StoredKeys {
     package mutating func forgetChanges() { changes.removeAll(keepingCapacity: true) }
+
+    package mutating func forgetMessages() { published.removeAll(keepingCapacity: true) }
 
     /// Records the values before a change. Called before every change of a key, a number or the floor.
     mutating func recordChange(_ resource: Int) {
@@ -218,6 +237,7 @@ extension StoredKeys {
     package mutating func undo(_ change: Change) {
         keys[change.resource] = change.before
         rows[change.resource] = change.rows
+        lines[change.resource] = Line()
         numbers[change.resource] = change.number
         floor = change.floor
         keys[change.resource]?.origin.connection = 0
@@ -230,10 +250,11 @@ extension StoredKeys {
         keys[resource] = nil
     }
 
-    /// Deletes a key and its number.
+    /// Deletes a key, its number and its line.
     package mutating func forgetWithNumber(_ resource: Int) {
         forget(resource)
         numbers[resource] = 0
+        lines[resource] = Line()
     }
 
     /// Deletes everything, as `FLUSHALL` does.
@@ -241,6 +262,8 @@ extension StoredKeys {
         for resource in keys.indices { forgetWithNumber(resource) }
         floor = 0
     }
+
+    package mutating func forgetLines() { lines = lines.map { _ in Line() } }
 
     package mutating func forgetNumber(_ resource: Int) {
         recordChange(resource)
@@ -300,45 +323,36 @@ extension StoredKeys {
     ) -> (answer: Answer, effect: Effect) {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
         if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
-        let current = live(resource, at: reading)
-        // Redis deletes an expired key when a command touches it. If the clock is set back later, the key stays deleted.
-        if current == nil, keys[resource] != nil { forget(resource) }
+        if command.usesLine, !command.mode.hasRows {
+            return execute(command, on: [resource], origin: origin, subscribers: subscribers, at: reading)
+        }
+        dropExpired(resource, at: reading)
         guard knows(command) else { return (Self.unknownScript, .nothing) }
-        let wall = Self.wall(reading)
+        let (current, wall) = (keys[resource], Self.wall(reading))
         guard let verb = command.verb else {
             precondition(command.operation != .ask(.identity), "the keys do not know their server")
-            return (
-                command.operation == .announce ? .granted : .key(report(resource, current, wall, subscribers)), .nothing
-            )
+            guard command.operation == .announce else { return (.key(report(resource, wall, subscribers)), .nothing) }
+            published.append((resource, .released))
+            return (.granted, .nothing)
         }
-        if command.mode.hasRows {
-            return executeOnRows(command, origin, resource, current, subscribers: subscribers, wall)
-        }
+        if command.mode.hasRows { return executeOnRows(command, origin, resource, subscribers: subscribers, wall) }
         func entry(_ milliseconds: Int64) -> Entry {
             Entry(token: command.token, expiresAt: wall + milliseconds, origin: origin)
         }
         switch verb {
-        case .take(let milliseconds, .plain):
-            return set(entry(milliseconds), resource, over: current) { _ in .refused() }
-        case .take(let milliseconds, .contended):
-            if let error = memoryError { return (.error(error), .nothing) }
-            let (current, left) = awaitReaders(entry(milliseconds), resource, current, wall)
-            if let left { return (.refused(milliseconds: left), .nothing) }
-            return set(entry(milliseconds), resource, over: current) {
-                .refused(
-                    command.mode == .once && $0.form == .marker ? .done : .holder, milliseconds: $0.expiresAt - wall)
-            }
+        case .take(let milliseconds, .plain): return set(entry(milliseconds), resource, over: current)
+        case .take(_, .contended): preconditionFailure("it uses the line")
         case .take(let milliseconds, .numbered(let number)):
-            return acquireFenced(entry(milliseconds), number: number, resource, over: current, wall)
+            return acquireFenced(command, entry(milliseconds), number: number, resource, over: current, wall)
         case .raise(let number): return raise(command, to: number, resource, current, wall)
         case .extend(let milliseconds): return extend(entry(milliseconds), resource, current)
-        case .repair(let milliseconds): return repair(entry(milliseconds), resource, current)
+        case .repair(let milliseconds): return repair(entry(milliseconds), resource, held(resource))
         case .release(.nothing): return release(command, resource, current, subscribers: subscribers)
         case .release(.marker(0)):
             guard current?.form == .marker, current?.token == command.token else { return (.missing, .nothing) }
             forget(resource)
             return (.granted, .left)
-        case .release(let remains): return leave(remains, entry(remains.milliseconds), resource, current)
+        case .release(let remains): return leave(remains, entry(remains.milliseconds), resource, held(resource))
         }
     }
 
@@ -351,10 +365,9 @@ extension StoredKeys {
             return script
         }
         if command.mode.hasRows { return knows(&scripts.rows) }
-        if command.mode == .several { return knows(&scripts.several) }
+        if command.mode == .several || command.usesLine { return knows(&scripts.locks) }
         return switch command.verb {
-        case .take(_, .plain), .repair, nil: true
-        case .take(_, .contended): command.mode == .once ? knows(&scripts.once) : knows(&scripts.contend)
+        case .take(_, .plain), .take(_, .contended), .repair, nil: true
         case .take(_, .numbered): knows(&scripts.acquireFenced)
         case .raise: knows(&scripts.raise)
         case .extend: knows(&scripts.extend)
@@ -363,21 +376,26 @@ extension StoredKeys {
     }
 
     /// The value is without labels, because this model stores none.
-    private func report(_ resource: Int, _ current: Entry?, _ wall: Int64, _ subscribers: Int) -> KeyReport {
-        var report =
-            current.map {
-                KeyReport(stored: value(of: $0, resource).utf8, remaining: .milliseconds($0.expiresAt - wall))
-            } ?? KeyReport()
+    private func report(_ resource: Int, _ wall: Int64, _ subscribers: Int) -> KeyReport {
+        var report = KeyReport()
+        if let entry = keys[resource] {
+            let live = rows[resource].filter { $0.expiresAt >= wall }
+            let listed = live.suffix(Limits.reportedRows).map { StoredValue.Row(token: $0.token) }
+            report = KeyReport(
+                stored: value(of: entry).utf8, rows: listed, remaining: .milliseconds(entry.expiresAt - wall))
+            if case .rows = report.value { report.rowCount = live.count }
+        }
+        report.line = lines[resource].waiters.prefix(Limits.reportedLine).filter { $0.counts(at: wall) }.map(\.entry)
         report.fencingNumber = numbers[resource] > 0 ? numbers[resource] : nil
         report.subscribers = subscribers
         return report
     }
 
     private mutating func set(
-        _ entry: Entry, _ resource: Int, over current: Entry?, refusal: (Entry) -> Answer
+        _ entry: Entry, _ resource: Int, over current: Entry?
     ) -> (answer: Answer, effect: Effect) {
-        if let current {
-            guard defects.setsOverOthers else { return (refusal(current), .nothing) }
+        guard current == nil || defects.setsOverOthers && current?.isReserved == false else {
+            return (.refused(), .nothing)
         }
         recordChange(resource)
         keys[resource] = entry
@@ -429,9 +447,11 @@ extension StoredKeys {
     ) -> (answer: Answer, effect: Effect) {
         guard let current else { return (.missing, .nothing) }
         if current.token != command.token || current.form != .lock {
-            guard defects.deletesWithoutCheck else { return (.missing, .nothing) }
+            guard defects.deletesWithoutCheck, !current.isReserved else { return (.missing, .nothing) }
         }
         forget(resource)
+        if command.notice == .node { published.append((resource, .free)) }
+        if command.notice == .everywhere { published.append((resource, .released)) }
         return (.released(subscribers: command.notice == .nothing ? 0 : subscribers), .deleted(current))
     }
 
@@ -521,7 +541,7 @@ extension StoredKeys {
         numberedAt[resource] = wall
     }
 
-    private mutating func expireNumber(_ resource: Int, _ wall: Int64) {
+    mutating func expireNumber(_ resource: Int, _ wall: Int64) {
         guard defects.expiresNumbers, numbers[resource] > 0, wall > numberedAt[resource] + 28 * 86_400_000 else {
             return
         }
@@ -530,13 +550,10 @@ extension StoredKeys {
 
     /// Sets the key if it does not exist, and accepts the number if it is higher.
     private mutating func acquireFenced(
-        _ entry: Entry, number: Int64, _ resource: Int, over current: Entry?, _ wall: Int64
+        _ command: Command, _ entry: Entry, number: Int64, _ resource: Int, over current: Entry?, _ wall: Int64
     ) -> (answer: Answer, effect: Effect) {
-        if current?.form == .rows(.readers), let error = memoryError { return (.error(error), .nothing) }
-        let (current, left) = awaitReaders(entry, resource, current, wall)
-        if let left { return (.refused(milliseconds: left), .nothing) }
         if let current {
-            guard defects.setsOverOthers else {
+            guard defects.setsOverOthers, !current.isReserved else {
                 return (.refused(milliseconds: max(current.expiresAt - wall, 0)), .nothing)
             }
         }
@@ -546,10 +563,8 @@ extension StoredKeys {
         if let error = memoryError { return (.error(error), .nothing) }
         recordChange(resource)
         keys[resource] = entry
-        if defects.countsGrants {
-            numbers[resource] += 1
-            return (.tooLow(numbers[resource]), .set(over: current))
-        }
+        if command.notice != .nothing { published.append((resource, .taken(.milliseconds(entry.expiresAt - wall)))) }
+        if defects.countsGrants { return (count(resource), .set(over: current)) }
         guard accepts(number, resource) else { return (.tooLow(highest(resource)), .set(over: current)) }
         store(number, resource, wall)
         return (.granted, .set(over: current))
@@ -571,6 +586,12 @@ extension StoredKeys {
         recordChange(resource)
         store(number, resource, wall)
         return (.granted, .numbered(owner: current))
+    }
+
+    /// For a defect.
+    mutating func count(_ resource: Int) -> Answer {
+        numbers[resource] += 1
+        return .tooLow(numbers[resource])
     }
 
     private func accepts(_ number: Int64, _ resource: Int) -> Bool {

@@ -373,6 +373,12 @@ extension Driver {
             client.lease?.lost(
                 RedlockError(
                     .lost, loss.message, resource: client.resource, votes: votes(loss.votes, after: loss.pause)))
+        case .stepsDown(let lock):
+            // To its holder it is a loss: the work has to end. But the lease is extended until the release.
+            guard let client = clients[lock] else { return }
+            let message =
+                "the leader steps down: a hand-over was requested, or a candidate with a higher priority waits"
+            client.lease?.lost(RedlockError(.lost, message, resource: client.resource))
         case .remembered(let lock, let nodes, let isQuorum):
             clients[lock]?.lease?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
         case .released(let lock):

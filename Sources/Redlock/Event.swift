@@ -15,7 +15,8 @@ extension Redlock {
                 self.rawValue = rawValue
             }
 
-            /// The request waits behind others of this process. ``Event/position`` is its place in line.
+            /// The request waits behind others. ``Event/position`` is its place in line. It comes when the request queues behind others of
+            /// this process, and again whenever the nodes name another place among the requests of all processes.
             public static let queued = Kind(rawValue: "queued")
             /// An attempt began: all nodes are being asked. ``Event/attempt`` is its number.
             public static let attempt = Kind(rawValue: "attempt")
@@ -97,7 +98,7 @@ extension Redlock {
         public var request = 0
         /// The ``Lease/id`` in events about a lease, from `acquired` on. `redlock status` prints it too.
         public var lease: String?
-        /// The place in line behind requests of the same process, from 1: the next one. Only in ``Kind/queued``; else 0.
+        /// The place in line, from 1: the next one. Another process counts with its first request. Only in ``Kind/queued``; else 0.
         public var position = 0
         /// The time since the request, in ``Kind/acquired``, ``Kind/retry`` and ``Kind/refused``.
         public var waited: Duration?

@@ -8,7 +8,7 @@ public struct Term: Sendable {
     /// A number that is higher than those of all earlier terms, of any process. Send it along with what the leader does, so that
     /// others can refuse an earlier leader that was paused. From 1 to 2^53 - 1.
     public let fencingToken: Int64
-    /// Counts the terms of this call of ``Redlock/lead(_:ttl:pause:candidacy:isolation:_:)``, from 1.
+    /// Counts the terms of this call of ``Redlock/lead(_:ttl:priority:pause:candidacy:isolation:_:)``, from 1.
     public let number: Int
 }
 
@@ -37,6 +37,9 @@ extension Redlock {
     ///   - resource: What the leader does, as the name of a lock.
     ///   - ttl: How long nobody leads after the leader's machine dies: within ``Configuration/ttlLimits``. Default
     ///     10 s.
+    ///   - priority: 0 to 100; default 0. Candidates lead by priority, and then in the order in which they came. A leader steps
+    ///     down when a candidate with a higher priority waits: `body` is cancelled, as at a loss, and the lock is kept until it has ended. More than 0 needs Redis or
+    ///     Valkey nodes.
     ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero to 366 days;
     ///     default 1 s. A random time of up to half of it is added.
     ///   - candidacy: Ends the wait for the next term when it is withdrawn, and lets a term that runs go on. Default: one that
@@ -46,7 +49,8 @@ extension Redlock {
     /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled; or
     ///   ``RedlockError`` with the code `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func lead(
-        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10), pause: Duration = .seconds(1),
+        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10), priority: Int = 0,
+        pause: Duration = .seconds(1),
         candidacy: Candidacy = Candidacy(), isolation: isolated (any Actor)? = #isolation,
         _ body: (Term) async throws -> Void
     ) async throws {
@@ -57,17 +61,19 @@ extension Redlock {
         }
         driver.candidates.withLock { $0 += 1 }
         defer { driver.candidates.withLock { $0 -= 1 } }
+        let kind = LockKind.leader(priority: priority)
         var number = 1
         var delay = Duration.zero
-        while let lease = try await candidacy.standBy({ [delay] in try await self.elect(resource, ttl, after: delay) })
-        {
+        while let lease = try await candidacy.standBy({ [delay] in
+            try await self.elect(resource, kind, ttl, after: delay)
+        }) {
             guard let token = lease.fencingToken else { preconditionFailure("a leader has no fencing token") }
             let term = Term(lease: lease, fencingToken: token, number: number)
             do {
                 let ended: Void? = try await run(
                     // The candidacy may have been withdrawn while the lock was granted.
                     { _ in if !candidacy.isWithdrawn { try await body(term) } },
-                    under: lease, .leader, isolation: isolation)
+                    under: lease, kind, isolation: isolation)
                 guard ended != nil else {
                     // The lease was over before the body could begin.
                     await lease.release()
@@ -82,12 +88,33 @@ extension Redlock {
         }
     }
 
+    /// Asks the leader to step down, so that the next candidate leads. For a rolling update, or before a machine is stopped.
+    ///
+    /// The request stands first in the line. A leader, in ``lead(_:ttl:priority:pause:candidacy:isolation:_:)`` or
+    /// `redlock run --forever`, ends its work and releases the lock. This call gets the lock, and releases it at once. Unlike
+    /// ``breakLock(_:token:ifHolder:)``, it never lets two work at the same time. If no other candidate waits, or the old leader
+    /// has the highest priority, that one leads again after its pause. It needs Redis or Valkey nodes.
+    ///
+    /// - Parameters:
+    ///   - resource: What the leader does, as the name of a lock.
+    ///   - wait: How long the leader may take to end its work. Default 30 s.
+    /// - Throws: ``RedlockError`` with the code `heldByAnother` if the lock was not released in time. Only a leader steps down.
+    ///   Other codes are those of ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``.
+    public func handOver(_ resource: some ResourceConvertible, waitingUpTo wait: Duration = .seconds(30))
+        async throws(RedlockError)
+    {
+        let ttl = min(max(.seconds(10), configuration.ttlLimits.lowerBound), configuration.ttlLimits.upperBound)
+        await (try await acquire(resource, .handOver, ttl: ttl, waitingUpTo: wait)).release()
+    }
+
     /// Pauses, and then waits for the leader's lock, however long that takes.
-    private func elect(_ resource: Resource, _ ttl: Duration, after delay: Duration) async throws -> Lease {
+    private func elect(_ resource: Resource, _ kind: LockKind, _ ttl: Duration, after delay: Duration) async throws
+        -> Lease
+    {
         if delay > .zero { await Pause(until: driver.clock.now() + Nanoseconds(delay)).wait(on: driver) }
         var wait = Wait(deadline: .distantFuture, attemptsLeft: nil)
         do throws(RedlockError) {
-            return try await acquire(resource, .leader, ttl: ttl, &wait, extendingItself: true)
+            return try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: true)
         } catch {
             throw error.code == .cancelled ? CancellationError() : error as any Error
         }

@@ -19,7 +19,8 @@ public struct LockKind: Hashable, Sendable {
         case permit(of: Int)
         case minimumHold(Duration)
         case once(rememberedFor: Duration)
-        case leader
+        case candidate(priority: Int, isLeader: Bool)
+        case handOver
     }
 
     private let form: Form
@@ -29,7 +30,7 @@ public struct LockKind: Hashable, Sendable {
 
     /// Any number of readers, and no exclusive holder beside them.
     ///
-    /// A writer that waits keeps new readers out, so it gets its turn when those before it are done. There is no upgrade: a
+    /// Readers and writers take turns in the order in which they came. A resource can have 100,000 readers. There is no upgrade: a
     /// reader must release before it asks for the exclusive lock. A reader has no fencing token.
     public static var shared: LockKind { LockKind(form: .shared) }
 
@@ -65,8 +66,18 @@ public struct LockKind: Hashable, Sendable {
         LockKind(form: .once(rememberedFor: memory))
     }
 
-    /// An exclusive lock with a fencing token and without a maximum hold, whatever the configuration says.
-    static var leader: LockKind { LockKind(form: .leader) }
+    /// An exclusive lock that steps down for a higher priority.
+    package static func candidate(priority: Int) -> LockKind {
+        LockKind(form: .candidate(priority: priority, isLeader: false))
+    }
+
+    /// The same with a fencing token and without a maximum hold, whatever the configuration says.
+    static func leader(priority: Int) -> LockKind { LockKind(form: .candidate(priority: priority, isLeader: true)) }
+
+    /// An exclusive lock with a priority above that of all candidates.
+    static var handOver: LockKind { LockKind(form: .handOver) }
+
+    package static let priorities = 0...100
 
     /// The numbers of permits that a resource may have.
     package static let permits = 1...Limits.permits
@@ -94,6 +105,8 @@ extension LockKind {
             problem = "the number of permits is \(count); it must be from 1 to \(Limits.permits)"
         case .minimumHold(let minimum) where !(.zero...Self.longest).contains(minimum):
             problem = "the minimum hold is \(minimum); it must be from zero to 366 days"
+        case .candidate(let priority, _) where !Self.priorities.contains(priority):
+            problem = "the priority is \(priority); it must be from 0 to \(Self.priorities.upperBound)"
         default: return
         }
         throw RedlockError(.invalidArgument, problem, resource: resource)
@@ -109,7 +122,13 @@ extension LockKind {
         case .permit(let count): (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
         case .once: (request.mode, hasFencing) = (.once, false)
-        case .leader: (request.maximumHold, hasFencing) = (nil, true)
+        case .candidate(let priority, let isLeader):
+            (request.priority, request.stepsDown) = (UInt8(priority), true)
+            if isLeader { (request.maximumHold, hasFencing) = (nil, true) }
+        case .handOver:
+            (request.priority, hasFencing) = (.max, false)
+            // As a list of one name it does not queue behind a leader or a candidate of this process.
+            (request.mode, request.key) = (.several, NameList.joined([request.key]))
         }
     }
 

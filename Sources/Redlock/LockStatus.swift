@@ -28,7 +28,7 @@ public struct LockStatus: Hashable, Sendable {
         public static let leftover = State(rawValue: "leftover")
         /// Nobody holds the lock, and nobody can acquire it until keys expire: several attempts share the nodes.
         public static let split = State(rawValue: "split")
-        /// Nobody holds the lock. A writer can acquire it, but readers are refused, because a writer waits or did so a moment ago.
+        /// Nobody holds the lock, and the nodes keep it for the first request of ``LockStatus/line``.
         public static let reserved = State(rawValue: "reserved")
         /// Too few nodes answered.
         public static let unclear = State(rawValue: "unclear")
@@ -71,11 +71,21 @@ public struct LockStatus: Hashable, Sendable {
         public let isForeign: Bool
     }
 
+    /// A request that waits for the lock.
+    public struct Waiter: Hashable, Sendable {
+        /// How its client names itself; see ``Owner/name``.
+        public let name: String
+        /// What it waits for: `exclusive`, `shared` or `permits`.
+        public let kind: Kind
+        /// From 0 to 255. It goes before all requests with a lower one.
+        public let priority: Int
+    }
+
     /// What one node says.
     public struct Node: Hashable, Sendable {
         /// The endpoint, without user and password.
         public let node: String
-        /// Whose key the node has: several for readers and permits, or the writers that wait if no reader is left; empty for no key.
+        /// Whose key the node has: several for readers and permits, at most 256; empty for no key.
         public let owners: [Owner]
         /// The first of them; nil for no key.
         public var owner: Owner? { owners.first }
@@ -95,10 +105,16 @@ public struct LockStatus: Hashable, Sendable {
     public let resource: Resource
     /// What the nodes say together.
     public let state: State
-    /// The holder; in the states `leftover`, `split` and `unclear`, the client with keys on most nodes; in `reserved`, a writer.
+    /// The holder; in the states `leftover`, `split` and `unclear`, the client with keys on most nodes.
     public let owner: Owner?
-    /// Everybody who holds the lock, beside each other if it is for readers or has permits. Empty if nobody does.
+    /// Everybody who holds the lock, beside each other if it is for readers or has permits. Empty if nobody does. Of more
+    /// than 256 readers it has only some.
     public let holders: [Owner]
+    /// The number of all holders.
+    public let holderCount: Int
+    /// The requests that wait, in the order in which they get the lock: the first of each process, and at most 64. Empty on stores
+    /// other than Redis and Valkey.
+    public let line: [Waiter]
     /// What the nodes have keys of; `exclusive` if they have none.
     public let kind: Kind
     /// The number of permits that the resource has; nil if it has none.
@@ -110,10 +126,10 @@ public struct LockStatus: Hashable, Sendable {
     ///
     /// - `held`: until a quorum of keys is gone. The holder's own validity ends a little earlier.
     /// - `split`: until somebody can acquire the lock.
-    /// - `reserved`: until a reader can.
+    /// - `reserved`: until the first request is passed over, unless that renews its place.
     /// - `leftover`: until the last key of ``owner`` is gone.
     public let remaining: Duration?
-    /// Whether new readers are refused because a writer waits, or did so within the last 3 s.
+    /// Whether new readers are refused because a writer waits.
     public let hasWaitingWriter: Bool
     /// Each node, in the order of the list.
     public let nodes: [Node]
@@ -150,12 +166,14 @@ extension LockStatus {
             }
         owner = report.value.map { Owner($0) }
         holders = report.holders.map { Owner($0) }
+        holderCount = report.holderCount
+        line = report.line.map { Waiter($0) }
         (kind, permits) =
             switch report.key {
             case .rows(permits: nil, _): (.shared, nil)
             case .rows(let permits, _): (.permits, permits)
             case .done: (.done, nil)
-            case .lock, .other, nil: (.exclusive, nil)
+            case .lock, .reserved, .other, nil: (.exclusive, nil)
             }
         hasWaitingWriter = report.hasWaitingWriter
         self.keys = report.nodes.count
@@ -165,7 +183,7 @@ extension LockStatus {
             case .success(let key):
                 Node(
                     node: names[index],
-                    owners: (key.value.map { $0.holders.isEmpty ? $0.writers : $0.holders } ?? []).map { Owner($0) },
+                    owners: (key.value?.holders ?? []).map { Owner($0) },
                     remaining: key.value == nil ? nil : Self.duration(key.remaining), fencingToken: key.fencingNumber,
                     waiting: key.subscribers, revision: key.revision, failure: nil)
             case .failure(let error):
@@ -185,8 +203,20 @@ extension LockStatus.Owner {
         case .lock(let token, let label), .done(let token, let label):
             self.init(token: token.description, name: label, isForeign: false)
         case .other(let bytes): self.init(token: StoredValue.cut(bytes), name: "", isForeign: true)
-        case .rows: preconditionFailure("it has several owners")
+        case .rows, .reserved: preconditionFailure("it has not one owner")
         }
+    }
+}
+
+extension LockStatus.Waiter {
+    init(_ entry: LineEntry) {
+        let kind: LockStatus.Kind =
+            switch entry.want {
+            case .whole: .exclusive
+            case .share: .shared
+            case .permit: .permits
+            }
+        self.init(name: entry.label, kind: kind, priority: Int(entry.rank.priority))
     }
 }
 
@@ -204,6 +234,15 @@ extension LockStatus.Owner: CustomStringConvertible {
     package static let shownDigits = 12
 }
 
+extension LockStatus.Waiter: CustomStringConvertible {
+    /// The name, and what is unusual about the request: `web-3 pid=4711 (reader, priority 2)`.
+    public var description: String {
+        let remarks = (kind == .shared ? ["reader"] : []) + (priority > 0 ? ["priority \(priority)"] : [])
+        return (name.isEmpty ? "a client without a name" : name.printable)
+            + (remarks.isEmpty ? "" : " (\(remarks.joined(separator: ", ")))")
+    }
+}
+
 extension LockStatus: CustomStringConvertible {
     /// One line: `'invoice:42' is held by web-3 pid=4711 (token 9f86d081884c) for another 7.2 s, on 4 of 5 nodes`.
     public var description: String {
@@ -218,7 +257,7 @@ extension LockStatus: CustomStringConvertible {
             "'\(resource)' is held by \(who) \(time ?? "for ever: its keys have no expiry"), on \(of)"
                 + (hasWaitingWriter ? "; a writer waits, so new readers are refused" : "")
         case .reserved:
-            "nobody holds '\(resource)', but readers are refused \(time ?? "for ever"): a writer waits, or has just given up: \(who)"
+            "nobody holds '\(resource)'; it is reserved for \(line.first?.description ?? "a client that waits")"
         case .free: "'\(resource)' is free"
         case .leftover where kind == .done:
             "'\(resource)' is free; only \(of) remember that its work is done, by \(who)"
@@ -236,9 +275,9 @@ extension LockStatus: CustomStringConvertible {
     }
 
     private var holdersInWords: String {
-        let names = holders.listed(\.description)
+        let names = holders.listed(of: holderCount, \.description)
         return switch kind {
-        case .shared: (holders.count == 1 ? "a reader: " : "\(holders.count) readers: ") + names
+        case .shared: (holderCount == 1 ? "a reader: " : "\(holderCount) readers: ") + names
         case .permits: "\(holders.count) of \(permits ?? 0) permits: \(names)"
         default: names
         }
@@ -253,8 +292,8 @@ extension LockStatus: CustomStringConvertible {
 
 extension [LockStatus.Owner] {
     /// The first few, and how many more there are.
-    package func listed(_ text: (Element) -> String) -> String {
-        let shown = 3
+    package func listed(of total: Int? = nil, _ text: (Element) -> String) -> String {
+        let (shown, count) = (Swift.min(3, count), total ?? count)
         return prefix(shown).map(text).joined(separator: ", ") + (count > shown ? " and \(count - shown) more" : "")
     }
 }

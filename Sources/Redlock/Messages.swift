@@ -39,6 +39,8 @@ extension Refusal {
         switch (reason, ahead, changedHands) {
         case (.unavailable, nil, _) where votes.allSatisfy { $0 == .failed(.overloaded) }:
             "this process asks for more than the nodes answer in time, so they were not asked"
+        case (.heldByAnother, nil, _) where aheadInLine > 0:
+            "another client holds the lock or is about to, and \(aheadInLine == 1 ? "one that came earlier waits" : "\(aheadInLine) that came earlier wait") for it"
         case (.heldByAnother, .holder, false):
             "this process itself holds the lock: this task or another of its tasks acquired it earlier"
         case (.heldByAnother, .holder, true):

@@ -22,7 +22,12 @@ final class Acquisition {
     /// Returns the exit code.
     func run(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
         guard !ProcessStart.lacksOutput else { return fail("standard output is closed") }
-        let work = MainThread.start { try await self.acquire(resource, ttl: ttl, wait: wait) }
+        return try await untilSignal { try await self.acquire(resource, ttl: ttl, wait: wait) }
+    }
+
+    /// Runs work that waits for a lock. A signal cancels it, and ends the program once no key is left.
+    func untilSignal(_ body: @escaping @MainThread @Sendable () async throws -> Int32) async throws -> Int32 {
+        let work = MainThread.start { try await body() }
         MainLoop.shared.handleSignals { signal in
             if signal.number == SIGTSTP { _ = ProcessStart.stop(withGroup: false) }
             guard ![SIGCHLD, SIGWINCH, SIGTSTP].contains(signal.number) else { return }

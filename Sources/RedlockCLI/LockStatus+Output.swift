@@ -39,7 +39,9 @@ extension LockStatus {
         }
         let style: Console.Style = state == .held || state == .free ? .good : state == .unclear ? .bad : .warning
         let header = ["node", "left", "fencing", "waiting"] + (hasRevisions ? ["revision"] : []) + ["token", "holder"]
+        let waiters = line.enumerated().map { [String($0 + 1), $1.description] }
         return Self.table(header, rows) + "\n\n"
+            + (line.isEmpty ? "" : Self.table(["place", "in line"], waiters) + "\n\n")
             + Console.styled("\(self).", style)
     }
 
@@ -60,7 +62,11 @@ extension LockStatus {
         owner?.add(to: &object)
         if kind != .exclusive { object.add("kind", kind.rawValue) }
         if let permits { object.add("permits", permits) }
-        if kind == .shared || kind == .permits { object.add("holders", holders.map(\.json)) }
+        if kind == .shared || kind == .permits {
+            object.add("holders", holders.map(\.json))
+            object.add("holder_count", holderCount)
+        }
+        if !line.isEmpty { object.add("line", line.map(\.json)) }
         if let remaining { object.add("remaining_us", remaining.microseconds) }
         if let fencingToken { object.add("fencing_token", Int(fencingToken)) }
         object.add("waiting", waiting)
@@ -110,6 +116,16 @@ extension LockStatus.Owner {
         object.add("token", token)
         if !name.isEmpty { object.add("holder", name) }
         if isForeign { object.add("foreign", true) }
+    }
+}
+
+extension LockStatus.Waiter {
+    fileprivate var json: JSONObject {
+        var object = JSONObject()
+        if !name.isEmpty { object.add("holder", name) }
+        object.add("kind", kind.rawValue)
+        object.add("priority", priority)
+        return object
     }
 }
 

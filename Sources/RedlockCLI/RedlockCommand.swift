@@ -7,7 +7,8 @@ package enum RedlockCommand {
         "redlock", summary: "a lock over independent Redis nodes", version: version,
         notes: "Exit codes, environment and the lines of --json: docs/command.md.",
         [
-            RunCommand.subcommand, StatusCommand.subcommand, BreakCommand.subcommand, DoctorCommand.subcommand,
+            RunCommand.subcommand, StatusCommand.subcommand, BreakCommand.subcommand, HandOverCommand.subcommand,
+            DoctorCommand.subcommand,
             TicketCommands.acquire, TicketCommands.extend, TicketCommands.release, CarryOverCommand.subcommand,
             ForgetNumbersCommand.subcommand,
             BenchLauncher.notLaunched,

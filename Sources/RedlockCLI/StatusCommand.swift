@@ -156,6 +156,6 @@ extension LockStatus {
     fileprivate var change: String {
         let tokens = (holders.isEmpty ? owner.map { [$0] } ?? [] : holders).map(\.token).sorted()
         return
-            "\(resource) \(state.rawValue) \(kind.rawValue) \(tokens) \(keys) \(answers) \(waiting) \(hasWaitingWriter)"
+            "\(resource) \(state.rawValue) \(kind.rawValue) \(tokens) \(keys) \(answers) \(waiting) \(hasWaitingWriter) \(line)"
     }
 }

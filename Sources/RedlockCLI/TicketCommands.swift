@@ -39,7 +39,7 @@ enum TicketCommands {
     private static let ticketNote = "TICKET is what `redlock acquire` printed, or - to read it from standard input."
 
     /// Options of `redlock run`, with these besides those that all clients have.
-    private static func options(_ others: [String]) -> [Option] {
+    static func options(_ others: [String]) -> [Option] {
         RunOptions.options.filter { option in
             let isForNodes = Nodes.options.contains { $0.name == option.name }
             return isForNodes || ClientOptions.names.contains(option.name) || others.contains(option.name)
@@ -116,7 +116,7 @@ enum TicketCommands {
 
     /// - Parameter conflict: The exit code if the lock is held; nil for a subcommand that does not wait for one.
     @MainThread
-    private static func using(
+    static func using(
         _ arguments: Arguments, _ configuration: Redlock.Configuration, conflict: Int32? = nil,
         _ body: (Redlock, EventLog) async throws -> Int32
     ) async throws -> Int32 {

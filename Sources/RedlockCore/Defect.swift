@@ -27,6 +27,11 @@ package enum Defect: String, Sendable, CaseIterable {
     case lastComeFirstServed = "last-come-first-served"
     case overdueWaitersStay = "overdue-waiters-stay"
 
+    // Lines
+    case rankOfLatestAttempt = "rank-of-latest-attempt"
+    case placeOutlivesRequest = "place-outlives-request"
+    case permitSoughtLate = "permit-sought-late"
+
     // Repair, risk and deadlines
     case repairWinsExtension = "repair-wins-extension"
     case repairAfterLoss = "repair-after-loss"

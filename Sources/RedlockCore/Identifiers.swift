@@ -53,6 +53,8 @@ enum Purpose: Hashable, Sendable {
     case repair(LockID, round: UInt32)
     case release(LockID)
     case survey(SurveyID)
+    /// A leader asks who stands in the line.
+    case challenge(LockID)
     /// Nobody counts its vote.
     case none
 }

@@ -79,6 +79,8 @@ package enum CallerAnswer: Sendable {
     /// it is valid only until this instant, which may have come.
     case doubted(LockID, validUntil: Instant)
     case lost(LockID, Loss)
+    /// A request with a higher priority waits, so the holder is to end its work and release. The lease stays held. Sent once.
+    case stepsDown(LockID)
     /// These nodes are known to have the marker, or the rest of the minimum hold. ``released(_:)`` follows. If it comes without
     /// this answer, the release was to leave nothing.
     case remembered(LockID, by: NodeSet, isQuorum: Bool)
@@ -96,7 +98,7 @@ package enum Report: Sendable {
     case vote(LockID, node: Int, Vote)
     /// A fencing number was too low; this one is offered to these nodes.
     case raised(LockID, number: Int64, nodes: NodeSet)
-    /// The request is queued behind this many requests of its process.
+    /// The request is queued behind this many requests of its process, or stands behind so many in the lines, with the holder.
     case queued(LockID, behind: Int)
     /// `waited`: the time since the request.
     case refused(LockID, Refusal, retryAt: Instant?, waited: Nanoseconds)

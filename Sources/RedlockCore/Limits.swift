@@ -10,8 +10,28 @@ package enum Limits {
     /// Attempts that a request may make for different permits after the end of its wait.
     package static let permitTries: UInt32 = 4
 
-    /// How long a node keeps readers out for a writer that waits: longer than the pauses between two of its attempts.
-    package static let writerNotice = Nanoseconds.seconds(3)
+    /// Readers of one resource at the same time. A node refuses more, with an error.
+    package static let readers = 100_000
+
+    /// Requests in the line of one resource, which has one for each process that waits. Further requests wait behind all of these,
+    /// in no order.
+    package static let line = 4_096
+
+    /// Requests in a line that a reader or a request for a permit may pass, because they do not exclude it.
+    package static let passedInLine = 64
+
+    /// Readers or holders of permits, and requests in a line, that a node lists when it is asked about a key.
+    package static let reportedRows = 256
+    package static let reportedLine = 64
+
+    /// The longest that a request stays behind a reservation while the line does not move.
+    package static let longestReservation = Nanoseconds.seconds(60)
+
+    /// By how much the nodes' clocks may be set before a request takes a new rank.
+    package static let rankError = Nanoseconds.seconds(1)
+
+    /// The longest hold after which a release does not look for a line, unless this process knows of one.
+    package static let briefHold = Nanoseconds.milliseconds(100)
 
     /// The longest time of a marker or a minimum hold that is copied from another node: a leap year and a day.
     package static let copiedRemains = Nanoseconds.seconds(367 * 86_400)
@@ -53,7 +73,7 @@ package enum Limits {
     /// Requests that an engine serves at the same time: waiting, held or being released.
     package static let locks = 1 << 24
 
-    /// Grants in a row of one process on one resource while others wait. After that, it lets the others go first.
+    /// Grants in a row of one process on one resource while others wait, on stores without lines. After that, it lets the others go first.
     package static let grantsInARow = 4
 
     /// Resources that one process subscribes to. Requests for further resources do not hear of releases, and retry by

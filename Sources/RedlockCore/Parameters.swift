@@ -9,6 +9,8 @@ package struct Parameters: Sendable {
     package var nodeTimeout: Nanoseconds = .milliseconds(100)
     /// Nodes whose links send a command only after the answers to earlier ones. See ``Capabilities/isPipelined``.
     package var unpipelined = NodeSet()
+    /// Whether nodes keep a line of the requests that wait; see ``Rank``.
+    package var hasLines = false
     /// How long a node may take to be connected and greeted.
     package var connectTimeout: Nanoseconds = .seconds(1)
     /// How long a connection with unanswered commands may stay silent before it is closed and dialled again.

@@ -14,6 +14,10 @@ package struct AcquireRequest: Hashable, Sendable {
     /// leaves the rest of this time on the nodes.
     package var minimumHold: Nanoseconds?
     package var mode: Mode
+    /// In a line it goes before all requests with a lower priority.
+    package var priority: UInt8 = 0
+    /// Whether its holder is asked to release when a request with a higher priority waits.
+    package var stepsDown = false
     /// If a fencing token is wanted, the reading from which its proposals are made; otherwise nil.
     package var wallClock: WallClockReading?
 
@@ -111,6 +115,15 @@ package struct Refusal: Hashable, Sendable {
         case lostHolder
     }
 
+    /// Where a request that will try again stands in the nodes' lines.
+    enum Standing: Hashable, Sendable {
+        case everywhere
+        /// Only on the arbiter, or nowhere. New clients can pass it.
+        case notEverywhere
+        /// The same, and readers hold the resource. They do not ask the arbiter first.
+        case behindReaders
+    }
+
     package var reason: Reason
     package var attempts: Int
     /// The votes of the last attempt. If the request made no attempt, those of the attempt ahead of it.
@@ -119,6 +132,10 @@ package struct Refusal: Hashable, Sendable {
     package var ahead: Ahead?
     /// Whether this process acquired the lock for another request after this one had come.
     package var changedHands = false
+    /// Nil if the attempt did not consult the lines.
+    var standing: Standing?
+    /// How many requests of other processes are ahead in the lines.
+    package var aheadInLine = 0
     /// Whether another permit of the resource is free.
     package var hasFreePermit = false
     /// The position of the name that another client holds, if the request was for several; nil if it is not known.

@@ -170,6 +170,30 @@ package struct Rules: Sendable {
     /// Whether queued requests whose wait is over get their answer as soon as no attempt is under way.
     package var answersOverdueWaiters: Bool { defect != .overdueWaitersStay }
 
+    // MARK: Lines
+
+    /// The arrival by which a request is ranked: when it was made, however often it was refused since.
+    func arrival(_ made: Nanoseconds, waited: Nanoseconds) -> Nanoseconds {
+        defect == .rankOfLatestAttempt ? made + waited : made
+    }
+
+    /// How long a node keeps the place of a request that it does not hear from: longer than any pause between two attempts.
+    func stay(fallback: Nanoseconds) -> Nanoseconds { fallback * 2 }
+
+    /// How long a node waits for a request that it has called: the call takes one way, and the take another.
+    func grace(nodeTimeout: Nanoseconds) -> Nanoseconds { nodeTimeout * 2 }
+
+    /// The range of the pause before a request asks for a permit that a node has called free. The first time it asks at once, however
+    /// long it has waited. Then the range doubles, because others may go for the same permit.
+    ///
+    /// - Parameter missed: Refusals in a row that named a free permit, from 1.
+    func permitWindow(roundTrip: Nanoseconds, missed: UInt8) -> Nanoseconds {
+        roundTrip * (defect == .permitSoughtLate ? 1_023 : (1 << Int64(missed - 1)) - 1)
+    }
+
+    /// Whether a request that ends without the lock leaves the lines at once.
+    var leavesLineAtEnd: Bool { defect != .placeOutlivesRequest }
+
     // MARK: Repair
 
     /// Whether nodes without the key may be given it: only for a lease that a quorum confirmed in the last round.

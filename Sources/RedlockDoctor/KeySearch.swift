@@ -119,6 +119,7 @@ package struct KeySearch: Sendable {
             || key.elementsEqual(Command.floorKey.utf8)
         return key.starts(with: prefix) && key.count > keyPrefix.count && key.count <= Limits.resourceBytes
             && !(isNumber && skipsNumbers)
+            && !Command.SideKey.allCases.contains { key.reversed().starts(with: $0.suffix.utf8.reversed()) }
     }
 
     private func question(_ cursor: String) -> [[UInt8]] {

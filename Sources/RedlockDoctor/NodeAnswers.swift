@@ -54,7 +54,7 @@ package struct NodeAnswers: Sendable {
     package var cluster: Reply?
     /// The fencing numbers of the named resources, and the floor; empty if no resource was named.
     package var numbers: [Reply] = []
-    /// The answers to GET and PTTL of the key of each named resource.
+    /// The answers to GET, PTTL and ``Script/report`` of the key of each named resource.
     package var locks: [Reply] = []
     /// Nil for a connection without TLS.
     package var tls: TLSPeer?

@@ -59,7 +59,9 @@ enum Probe {
         }
         let keys = resources.map { Command.numberKey(of: $0) } + [[UInt8](Command.floorKey.utf8)]
         let numbers = resources.isEmpty ? [] : try ask(keys.map { [[UInt8]("GET".utf8), $0] }, &connection)
-        let questions = resources.flatMap { key in ["GET", "PTTL"].map { [[UInt8]($0.utf8), key] } }
+        let questions = resources.flatMap { key in
+            [["GET"], ["PTTL"], ["EVAL", Script.report, "1"]].map { $0.map { [UInt8]($0.utf8) } + [key] }
+        }
         let locks = questions.isEmpty ? [] : try ask(questions, &connection)
         var cluster: Reply?
         if case .text(let server)? = replies.first, InfoText(server).mode == "cluster" {

@@ -53,6 +53,12 @@ package struct Right: Hashable, Sendable {
         Right("+pexpire", .vote, "extend", failedVote, ["PEXPIRE", key, "1"]),
         Right("+eval", .vote, "send a new script", failedVote, ["EVAL", script, "1", key]),
         Right("+evalsha", .vote, "run a script by its digest", failedVote, ["EVALSHA", scriptDigest, "1", key]),
+        Right(
+            "+@sortedset", .comfort, "keep a line of the clients that wait, and the ends of readers and permits",
+            "Clients get locks in no order, and readers and permits fail.", ["ZCARD", key]),
+        Right(
+            "+@hash", .comfort, "keep the names of readers and holders of permits", "Readers and permits fail.",
+            ["HGET", key, "doctor"]),
         Right("+publish", .comfort, "announce a release", byTheClock, ["PUBLISH", channel, "0"]),
         Right("+pubsub|numsub", .comfort, "ask whether other clients wait", byTheClock, ["PUBSUB", "NUMSUB", channel]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.

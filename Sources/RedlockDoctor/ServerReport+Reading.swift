@@ -20,9 +20,10 @@ extension ServerReport {
         access = Self.access(answers)
         if mode == .cluster { cluster = Cluster(answers.cluster, replicas: replicas ?? 0) }
         readNumbers(answers.numbers)
-        locks = stride(from: 0, to: answers.locks.count - 1, by: 2).map { index in
+        locks = stride(from: 0, to: answers.locks.count - 2, by: 3).map { index in
             // Nobody asked for the number and the subscribers.
-            let answer = Answer([answers.locks[index], answers.locks[index + 1], .null, .null], to: .key)
+            let answer = Answer(
+                [answers.locks[index], answers.locks[index + 1], .null, .null, answers.locks[index + 2]], to: .key)
             return if case .key(let report) = answer { report } else { nil }
         }
         security = Security(answers)

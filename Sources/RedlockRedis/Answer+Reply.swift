@@ -12,7 +12,8 @@ extension Answer {
         case (.take(_, .numbered(let offer)), .pair(1, let number)) where number == offer: self = .granted
         case (.raise(let offer), .pair(1, let number)) where number == offer: self = .granted
         case (.take(_, .numbered), .pair(2, let highest)), (.raise, .pair(2, let highest)): self = .tooLow(highest)
-        case (.take(_, .numbered), .pair(let code, let time)) where code <= 0: self = Self.taken(code, time)
+        case (.take(_, .numbered), .pair(let code, _)) where code != Reply.done:
+            self = Self.refusal(reply) ?? .failed(NodeError(reply))
         case (.raise, .pair(0, -2)), (.extend, .integer(0)), (.release, .integer(0)): self = .missing
         case (.raise, .pair(0, _)): self = .refused()
         // The number of subscribers plus 1, or -1 if the node does not report it.
@@ -27,9 +28,9 @@ extension Answer {
     /// Reads why a script did not take a key; nil if the reply does not say that.
     private static func refusal(_ reply: Reply) -> Answer? {
         switch reply {
-        case .integer(let time): return taken(0, time)
         case .pair(Reply.done, let time): return .refused(.done, milliseconds: time)
-        case .pair(let code, let time) where code < 0: return taken(code, time)
+        case .pair(let code, let time) where code <= 0 || code == Reply.readers || code > Reply.line + 1:
+            return taken(code, time)
         case .list(let parts):
             guard parts.count == 2, case .integer(let time) = parts[0], case .text(let free) = parts[1],
                 free.allSatisfy({ $0 == "0" || $0 == "1" })
@@ -42,10 +43,17 @@ extension Answer {
     }
 
     /// - Parameters:
-    ///   - code: 0 for a lock of one name; -1 for the first of several.
+    ///   - code: 0 for a lock of one name; -1 for the first of several; or a code of ``Reply``.
     ///   - time: What `PTTL` returned.
     private static func taken(_ code: Int64, _ time: Int64) -> Answer {
-        let obstacle: Obstacle = (-Int64(Limits.names)..<0).contains(code) ? .name(UInt8(-1 - code)) : .holder
+        let obstacle: Obstacle =
+            switch code {
+            case -Int64(Limits.names)..<0: .name(UInt8(-1 - code))
+            case Reply.readers: .readers
+            case Reply.line...:
+                .line(ahead: Int(min((code - Reply.line) / 2, Int64(Limits.line))), isReserved: code % 2 == 1)
+            default: .holder
+            }
         return time == -1 ? .refused(obstacle, remaining: .forever) : .refused(obstacle, milliseconds: time)
     }
 
@@ -71,7 +79,7 @@ extension Answer {
         return .clock(microseconds: Int64(seconds) * 1_000_000 + microseconds)
     }
 
-    /// - Parameter replies: To `GET`, `PTTL`, `GET` of the number, and `PUBSUB NUMSUB`. The last two may fail.
+    /// - Parameter replies: To `GET`, `PTTL`, `GET` of the number, `PUBSUB NUMSUB`, and ``Script/report``. The last three may fail.
     private static func key(of replies: [Reply]) -> Answer {
         let value: String?
         switch replies[0] {
@@ -82,15 +90,33 @@ extension Answer {
         }
         guard case .integer(let time) = replies[1], time >= -2 else { return .failed(NodeError(replies[1])) }
         var report = KeyReport()
+        let beside = beside(replies[4])
         if let value, time != -2 {
             report = KeyReport(
-                stored: value.utf8, remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time))
+                stored: value.utf8, rows: beside.rows,
+                remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time))
+            if case .rows = report.value { report.rowCount = beside.count }
         }
+        report.line = beside.line
         if case .text(let text) = replies[2] { report.fencingNumber = Int64(text) }
         if case .list(let pair) = replies[3], pair.count == 2, case .integer(let count) = pair[1] {
             report.subscribers = Int(count)
         }
         return .key(report)
+    }
+
+    /// Reads the reply of ``Script/report``, and skips what is malformed.
+    private static func beside(_ reply: Reply) -> (count: Int, rows: [StoredValue.Row], line: [LineEntry]) {
+        guard case .list(let parts) = reply, parts.count == 3, case .integer(let count) = parts[0],
+            case .text(let rows) = parts[1], case .text(let line) = parts[2]
+        else { return (0, [], []) }
+        let holders = rows.utf8.split(separator: 0x0a).compactMap { StoredValue([UInt8]($0)).owner }
+        let entries = line.utf8.split(separator: 0x0a).compactMap { text -> LineEntry? in
+            let words = text.split(separator: 0x20, maxSplits: 2).map { StoredValue.cut($0) }
+            guard words.count >= 2, let rank = Rank(words[0]) else { return nil }
+            return LineEntry(rank: rank, want: Want(words[1]), label: words.count > 2 ? words[2] : "")
+        }
+        return (Int(clamping: count), holders.map { StoredValue.Row(token: $0.token, label: $0.label) }, entries)
     }
 }
 
@@ -100,7 +126,7 @@ extension Question {
         switch self {
         case .clock: 1
         case .identity: NodeFactsReader.questions.count
-        case .key: 4
+        case .key: 5
         }
     }
 }

@@ -43,8 +43,7 @@ package struct CommandFormatter {
 
     private mutating func spell(_ command: Command) -> WireCommand {
         begin()
-        guard !command.mode.hasRows else { return spellRows(command) }
-        guard command.mode != .several else { return spellSeveral(command) }
+        guard !command.usesLine, !command.mode.hasRows, command.mode != .several else { return spellWithLine(command) }
         switch command.operation {
         case .verb(let verb): return spell(verb, of: command)
         case .ask(let question): return spell(question, command.key)
@@ -70,14 +69,7 @@ package struct CommandFormatter {
         case .raise(let number):
             addScript(Script.raise, Script.raiseDigest, command, withNumber: true)
             add(String(number))
-        case .take(let milliseconds, .contended):
-            switch command.mode {
-            case .exclusive: addScript(Script.contend, Script.contendDigest, command)
-            case .once: addScript(Script.once, Script.onceDigest, command)
-            case .shared, .permit, .several: preconditionFailure("spelled elsewhere")
-            }
-            add(String(milliseconds))
-            if command.notice == .nothing { add("quietly") }
+        case .take(_, .contended): preconditionFailure("it uses the line")
         case .extend(let milliseconds):
             addScript(Script.extend, Script.extendDigest, command)
             add(String(milliseconds))
@@ -102,38 +94,18 @@ package struct CommandFormatter {
         case .key:
             let commands = [
                 (["GET"], key), (["PTTL"], key), (["GET"], Command.numberKey(of: key)),
-                (["PUBSUB", "NUMSUB"], Channel.name(of: key)),
+                (["PUBSUB", "NUMSUB"], Channel.name(of: key)), (["EVAL", Script.report, "1"], key),
             ]
             return WireCommand(
                 bytes: commands.flatMap { words, key in format(words.map { [UInt8]($0.utf8) } + [key]).bytes })
         }
     }
 
-    /// Formats a command on a key that has a row for each holder.
-    private mutating func spellRows(_ command: Command) -> WireCommand {
-        let (verb, milliseconds): (String, Int64) =
-            switch command.verb {
-            case .take(let ttl, _): ("acquire", ttl)
-            case .extend(let ttl): ("extend", ttl)
-            case .repair(let ttl): ("repair", ttl)
-            case .release(.nothing): ("release", 0)
-            case .raise, .release, nil:
-                preconditionFailure("\(command.operation) has no form for \(command.mode)")
-            }
-        addScript(Script.rows, Script.rowsDigest, command)
-        add(command.mode.heading)
-        add(verb)
-        add(String(milliseconds))
-        if case .permit(let permit, _) = command.mode { add(String(permit)) } else { add("r") }
-        if command.notice == .nothing { add("quietly") }
-        return end()
-    }
-
-    /// Formats a command on several keys.
-    private mutating func spellSeveral(_ command: Command) -> WireCommand {
+    /// Formats a command for one of the scripts that begin with ``Script/line``.
+    private mutating func spellWithLine(_ command: Command) -> WireCommand {
         let (verb, milliseconds, number): (String, Int64, Int64?) =
             switch command.operation {
-            case .verb(.take(let ttl, let take)): ("acquire", ttl, take.number)
+            case .verb(.take(let ttl, let take)): (command.mode == .once ? "once" : "acquire", ttl, take.number)
             case .verb(.raise(let number)): ("raise", 0, number)
             case .verb(.extend(let ttl)): ("extend", ttl, nil)
             case .verb(.repair(let ttl)): ("repair", ttl, nil)
@@ -142,22 +114,37 @@ package struct CommandFormatter {
             case .verb(.release), .ask:
                 preconditionFailure("\(command.operation) has no form for \(command.mode)")
             }
-        add(command.spelling == .digest ? "EVALSHA" : "EVAL")
-        add(command.spelling == .digest ? Script.severalDigest : Script.several)
-        let names = command.names
-        add(String(names.count * (number == nil ? 1 : 2)))
-        for name in names { add(name) }
-        if number != nil { for name in names { add(Command.numberKey(of: name)) } }
-        if command.setsKey { addValue(command) } else { add(command.token) }
-        add(String(milliseconds))
-        add(verb)
-        add(number.map { String($0) } ?? "")
-        if command.isTake {
-            if command.notice != .nothing { add(String(milliseconds)) }
-        } else if command.isRelease || command.operation == .announce {
+        addScriptAndKeys(command, withNumbers: number != nil)
+        let line = command.line ?? LinePlace()
+        if command.setsKey || line.stay > 0 { addValue(command) } else { add(command.token) }
+        // So the release of a lock that nobody waited for is no longer than a plain one.
+        guard !command.isBareRelease else {
             addNoticeOfRelease(command)
+            return end()
         }
+        if command.notice == .nothing { add("") } else { addNoticeOfRelease(command) }
+        add(verb)
+        add(String(milliseconds))
+        if case .permit(let permit, _) = command.mode {
+            add(String(permit))
+        } else {
+            add(number.map { String($0) } ?? "")
+        }
+        for word in ["\(Want(command.mode))", "\(line.rank)", "\(line.stay)", "\(line.grace)"] { add(word) }
+        if line.isAdmitted { add("admitted") }
         return end()
+    }
+
+    private mutating func addScriptAndKeys(_ command: Command, withNumbers: Bool) {
+        let (source, digest) =
+            command.mode.hasRows ? (Script.rows, Script.rowsDigest) : (Script.locks, Script.locksDigest)
+        var keys = command.names
+        if withNumbers { keys += keys.map(Command.numberKey) }
+        if command.mode.hasRows { keys += [Command.SideKey.ends, .holders].map { $0.beside(command.key) } }
+        add(command.spelling == .digest ? "EVALSHA" : "EVAL")
+        add(command.spelling == .digest ? digest : source)
+        add(String(keys.count))
+        for key in keys { add(key: key) }
     }
 
     private mutating func addNoticeOfRelease(_ command: Command) {
@@ -265,4 +252,9 @@ package struct WireCommand {
     package func append(to buffer: inout [UInt8]) {
         buffer.append(copying: bytes)
     }
+}
+
+extension Command {
+    /// Whether it releases an exclusive lock and looks for a line, in which its request never stood.
+    var isBareRelease: Bool { isRelease && line == LinePlace() && !mode.hasRows }
 }

@@ -17,7 +17,7 @@ final class CommandLayout {
     /// The properties that commands with the same layout share.
     struct Form: Equatable {
         private enum Shape {
-            case set, contend, extend, release
+            case set, extend, release, releaseToLine
         }
 
         private let shape: Shape
@@ -29,9 +29,9 @@ final class CommandLayout {
             guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
             switch command.operation {
             case .verb(.take(let time, .plain)): (shape, milliseconds) = (.set, time)
-            case .verb(.take(let time, .contended)): (shape, milliseconds) = (.contend, time)
             case .verb(.extend(let time)): (shape, milliseconds) = (.extend, time)
-            case .verb(.release(.nothing)): (shape, milliseconds) = (.release, 0)
+            case .verb(.release(.nothing)) where command.isBareRelease: (shape, milliseconds) = (.releaseToLine, 0)
+            case .verb(.release(.nothing)) where command.line == nil: (shape, milliseconds) = (.release, 0)
             case .verb, .announce, .ask: return nil
             }
             notice = command.notice

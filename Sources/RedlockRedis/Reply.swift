@@ -26,6 +26,10 @@ extension Reply {
 
     /// The first number of a script's reply that says that the work is done.
     static let done: Int64 = 3
+    /// The same for readers that hold the resource.
+    static let readers: Int64 = 4
+    /// The same for requests that are ahead in the line. Twice their number is added to it, and 1 if nobody holds the resource.
+    static let line: Int64 = 16
 
     /// The meaning of the reply on a subscription connection; nil if it has none.
     var push: Push? {

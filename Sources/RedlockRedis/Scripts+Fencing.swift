@@ -15,7 +15,6 @@ extension Script {
     /// `{2, highest}` if the lock is set but the number is too low.
     package static let acquireFenced = """
         local left=redis.call('pttl',KEYS[1]) \
-        if left~=-2 then \(writer) end \
         if left~=-2 then return {0,left} end \
         local offer=tonumber(ARGV[3]) \
         \(number) \
@@ -25,7 +24,7 @@ extension Script {
         redis.call('set',KEYS[2],ARGV[3]) \
         return {1,offer}
         """
-    package static let acquireFencedDigest = "a5d99fb9f67cc60f9dee7d84345780fc68beb3c7"
+    package static let acquireFencedDigest = "2eda13eac59b5717745a42f3410ec6e9d65a4c21"
 
     /// Accepts the number if the lock is ours and the number is higher than the node's. ARGV: the token, the number.
     /// Returns the same as ``acquireFenced``, and `{0, -2}` if the lock is free.

@@ -26,20 +26,6 @@ package enum Script {
         """
     package static let releaseDigest = "99cf82e2d577002a68b7a16dad1242ffe127502f"
 
-    /// Sets the key if it is free, and publishes the ttl in milliseconds on its channel, unless there is a third
-    /// argument. ARGV: the token with the label, the ttl. If another lock has the key, returns its remaining time in milliseconds, or -1 if it has no expiry.
-    package static let contend = """
-        local done=redis.call('set',KEYS[1],ARGV[1],'NX','PX',ARGV[2]) \
-        if not done then \
-        local left=redis.call('pttl',KEYS[1]) \
-        \(writer) \
-        if left~=-2 then return left end \
-        done=redis.call('set',KEYS[1],ARGV[1],'PX',ARGV[2]) end \
-        if not ARGV[3] then redis.pcall('publish','redlock:'..KEYS[1],ARGV[2]) end \
-        return done
-        """
-    package static let contendDigest = "1b617f49849b29d747563ddc73372ac407322b54"
-
     /// Raises the expiry if the key holds our token. Returns 1 if the key now lives at least that long, 0 if there is
     /// no key, and -1 if another lock has it.
     package static let extend = """
@@ -51,12 +37,13 @@ package enum Script {
         """
     package static let extendDigest = "04ed6f1c3a3f4286a8cc4818e9460bde115c449a"
 
-    /// Sets the key if it is free, and raises the expiry if it holds our token. Returns 1 if the key is ours for at
+    /// Sets the key if it is free or reserved, and raises the expiry if it holds our token. Returns 1 if the key is ours for at
     /// least that long, and -1 if another lock has it. SET NX would not do: it fails also if the key is ours, from a
     /// SET whose reply was lost. ARGV: the token with the label, and the ttl.
     package static let repair = """
         \(owner) \
-        if not owner then redis.call('set',KEYS[1],ARGV[1],'PX',ARGV[2]) return 1 end \
+        if not owner or string.find(owner,'^\(StoredValue.reservedPrefix)') \
+        then redis.call('set',KEYS[1],ARGV[1],'PX',ARGV[2]) return 1 end \
         if owner~=string.sub(ARGV[1],1,\(Token.digits)) then return -1 end \
         if redis.call('pttl',KEYS[1])<tonumber(ARGV[2]) then redis.call('pexpire',KEYS[1],ARGV[2]) end \
         return 1

@@ -180,15 +180,14 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
                     answers.append(
                         .identity(state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)))
                 case .command(let command, let key):
-                    let (answer, message) = state.nodes[node].execute(command, on: key, now, client: client)
-                    answers.append(
-                        command.verb == nil ? state.labelled(answer, key, node) : answer)
-                    if let message, !state.nodes[node].subscribers.isEmpty {
-                        for name in command.names {
-                            let channel = Channel.name(of: name)
-                            let listeners = state.nodes[node].subscribers[channel]?.compactMap(\.links) ?? []
-                            if !listeners.isEmpty { messages.append((message, name, listeners)) }
-                        }
+                    var published: [(message: Channel.Message, name: [UInt8])] = []
+                    let answer = state.nodes[node].execute(command, on: key, now, client: client) {
+                        published.append(($0, $1))
+                    }
+                    answers.append(command.verb == nil ? state.labelled(answer, key, node) : answer)
+                    for (message, name) in published {
+                        let listeners = state.nodes[node].subscribers[Channel.name(of: name)]?.compactMap(\.links) ?? []
+                        if !listeners.isEmpty { messages.append((message, name, listeners)) }
                     }
                 case .subscribe(let isWanted, let channel):
                     state.nodes[node].subscribe(isWanted, self, to: channel)
@@ -259,7 +258,7 @@ extension InMemoryNodes.State {
         case .rows(let permits, var rows) where !rows.isEmpty:
             rows[rows.count - 1].label = label
             report.value = .rows(permits: permits, rows)
-        case .rows, .other, nil: break
+        case .rows, .reserved, .other, nil: break
         }
         return .key(report)
     }

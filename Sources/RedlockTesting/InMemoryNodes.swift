@@ -245,6 +245,11 @@ extension InMemoryNode {
         read { $0.subscribers[Channel.name(of: key.bytes)]?.count { $0.links != nil } ?? 0 }
     }
 
+    /// The number of requests in the line of a key.
+    package func lineLength(of key: Resource) -> Int {
+        read { node in node.resources[ResourceKey(bytes: key.bytes)].map { node.stored.lines[$0].waiters.count } ?? 0 }
+    }
+
     /// The fencing number of a key; nil if there is none.
     package func fencingNumber(of key: Resource) -> Int64? {
         read { node in
@@ -391,43 +396,41 @@ extension InMemoryNodes.Node {
                 durability: keepsKeys ? .everyWrite : .no))
     }
 
-    /// Executes a command. Returns its answer, and the message to publish with the links to get it.
+    /// Executes a command, and returns its answer.
     ///
     /// - Parameters:
     ///   - key: The command's key, hashed once for all nodes.
     ///   - client: The number of the client's label.
+    ///   - publish: Gets each message with the name that it is about, if the node has subscribers.
     mutating func execute(
-        _ command: Command, on key: ResourceKey, _ now: InMemoryNodes.Moment, client: UInt32 = 0
-    ) -> (answer: Answer, message: Channel.Message?) {
-        guard !command.key.isEmpty else {
-            return (stored.execute(command, on: -1, at: now.wall + clockLead).answer, nil)
+        _ command: Command, on key: ResourceKey, _ now: InMemoryNodes.Moment, client: UInt32 = 0,
+        publish: (Channel.Message, [UInt8]) -> Void = { _, _ in }
+    ) -> Answer {
+        let (origin, reading) = (StoredKeys.Origin(connection: client), now.wall + clockLead)
+        guard !command.key.isEmpty else { return stored.execute(command, on: -1, at: reading).answer }
+        defer {
+            stored.forgetChanges()
+            stored.forgetMessages()
         }
-        guard command.mode != .several else { return execute(command, now, client) }
-        let resource = resource(of: key)
-        var listening = 0
-        if !subscribers.isEmpty, command.isRelease || command.verb == nil {
-            listening = self.listening(to: command.key)
+        guard command.mode == .several else {
+            let resource = resource(of: key)
+            let counts = !subscribers.isEmpty && (command.isRelease || command.verb == nil)
+            let listening = counts ? listening(to: command.key) : 0
+            let answer = stored.execute(command, on: resource, origin: origin, subscribers: listening, at: reading)
+                .answer
+            if !subscribers.isEmpty { for (_, message) in stored.published { publish(message, command.key) } }
+            tidy(resource, key)
+            return answer
         }
-        let (answer, effect) = stored.execute(
-            command, on: resource, origin: StoredKeys.Origin(connection: client), subscribers: listening,
-            at: now.wall + clockLead)
-        stored.forgetChanges()
-        tidy(resource, key)
-        return (answer, Channel.Message(publishedBy: command, effect))
-    }
-
-    /// Executes a command for several names.
-    private mutating func execute(
-        _ command: Command, _ now: InMemoryNodes.Moment, _ client: UInt32
-    ) -> (answer: Answer, message: Channel.Message?) {
         let names = command.names
         let resources = names.map { resource(of: ResourceKey(bytes: $0)) }
-        let (answer, effect) = stored.execute(
-            command, on: resources, origin: StoredKeys.Origin(connection: client),
-            subscribers: names.reduce(0) { $0 + listening(to: $1) }, at: now.wall + clockLead)
-        stored.forgetChanges()
-        for (name, resource) in zip(names, resources) { tidy(resource, ResourceKey(bytes: name)) }
-        return (answer, Channel.Message(publishedBy: command, effect))
+        let listening = names.reduce(0) { $0 + self.listening(to: $1) }
+        let answer = stored.execute(command, on: resources, origin: origin, subscribers: listening, at: reading).answer
+        for (name, resource) in zip(names, resources) {
+            for (about, message) in stored.published where about == resource { publish(message, name) }
+            tidy(resource, ResourceKey(bytes: name))
+        }
+        return answer
     }
 
     private func listening(to key: [UInt8]) -> Int {
@@ -450,9 +453,11 @@ extension InMemoryNodes.Node {
         return resource
     }
 
-    /// A resource without key and number is forgotten.
+    /// A resource without key, number and line is forgotten.
     mutating func tidy(_ resource: Int, _ key: ResourceKey) {
-        guard stored.keys[resource] == nil, stored.numbers[resource] == 0 else { return }
+        guard stored.keys[resource] == nil, stored.numbers[resource] == 0, stored.lines[resource].waiters.isEmpty else {
+            return
+        }
         resources[key] = nil
         free.append(resource)
     }

@@ -39,14 +39,14 @@ private func replies(in text: String) -> [Reply] {
         }
     }
     let given = text.split(separator: "|", omittingEmptySubsequences: false).map(reply)
-    return (0..<16).map { given[$0 % given.count] }
+    return (0..<20).map { given[$0 % given.count] }
 }
 
 private func show(_ text: String) { precondition(text == text.printable, "not printable: \(text.printable)") }
 
 private func readKeys(_ replies: [Reply]) {
     let results = (0..<4).map { node in
-        let answer = Answer(Array(replies.dropFirst(4 * node).prefix(4)), to: .key)
+        let answer = Answer(Array(replies.dropFirst(5 * node).prefix(5)), to: .key)
         guard case .key(let report) = answer else { return Result<KeyReport, Vote.Failure>.failure(.timedOut) }
         return .success(report)
     }
@@ -66,7 +66,7 @@ private func examine(_ replies: [Reply]) {
         dialledAt: Instant(nanoseconds: 1), answeredAt: Instant(nanoseconds: 2), facts: Array(replies[..<4]),
         info: Array(replies[4..<7]), rights: Right.all.map { _ in replies[7] },
         clock: [.init(sentAt: 1_796_094_000_000_000, roundTrip: .milliseconds(1), reply: replies[8])])
-    (answers.cluster, answers.numbers, answers.locks) = (replies[9], Array(replies[10..<12]), Array(replies[12..<14]))
+    (answers.cluster, answers.numbers, answers.locks) = (replies[9], Array(replies[10..<12]), Array(replies[12..<15]))
     var expected = Expectations()
     expected.resources = [[1]]
     let server = ServerReport(answers, Parameters(nodes: 2))

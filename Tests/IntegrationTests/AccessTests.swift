@@ -82,10 +82,24 @@ struct AccessTests {
     /// Without PING and CLIENT SETNAME a node still counts as connected. Refused commands would only fill the node's log.
     @Test(
         "Each of the rights is needed",
-        arguments: rights.filter { !["+ping", "+client|setname"].contains($0) && !notifications.contains($0) })
+        arguments: rights.filter {
+            !["+ping", "+client|setname"].contains($0) && !$0.hasPrefix("+@") && !notifications.contains($0)
+        })
     func needed(_ right: String) async throws {
         let (cluster, urls) = try await cluster(Self.rules + ["-" + right.dropFirst()])
         #expect(try await !works(cluster, urls, wait: .seconds(1)), "it works without \(right)")
+    }
+
+    @Test("Readers need sorted sets and hashes, and exclusive locks do not", arguments: ["", "-@sortedset", "-@hash"])
+    func beside(rule: String) async throws {
+        let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
+        #expect(try await works(cluster, urls))
+        #expect(try await wakes(cluster, urls))
+        let redlock = try Redlock.patient(urls)
+        let reader = try? await redlock.acquire("lock:s", .shared, ttl: .seconds(30))
+        #expect((reader != nil) == rule.isEmpty)
+        await reader?.release()
+        await redlock.shutdown()
     }
 
     @Test("Keys outside the rules are refused")

@@ -13,7 +13,7 @@ struct OperatorTests {
     func hostileValues() async throws {
         let cluster = try await startCluster(nodes: 1)
         let values = [
-            "redlock:shared\n\(Int64.min) \(token) r", "redlock:permits 70000\n1 \(token) 0",
+            "redlock:readers", "redlock:permits 70000 0",
             "x\n\nforged\(Unicode.Scalar(0xfdd1)!)",
             "\(token) x\nforged\t\u{202e}", "\(token) " + String(repeating: "\u{301}", count: 30_000),
             String(repeating: "x", count: 300_000), token,
@@ -71,12 +71,18 @@ struct OperatorTests {
         let other = String(repeating: "b", count: 40)
         let end = (time(nil) + 600) * 1_000
         let values = [
-            "redlock:shared\n\(end) \(token) r", "redlock:permits 2\n\(end) \(token) 1", token, "redlock:done \(token)",
+            "redlock:readers", "redlock:permits 2 10", token, "redlock:done \(token)",
         ]
+        for (key, row) in [("k0", "r"), ("k1", "1")] {
+            cluster.onAll("ZADD", "{\(key)}:redlock-ends", "\(end)", token)
+            cluster.onAll("HSET", "{\(key)}:redlock-holders", token, row)
+        }
         for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
         // A client has passed the marker on, and the first node is wrong about the kind of lock and its holder.
         cluster.nodes[0].command("SET", "k3", "redlock:done \(other)")
-        cluster.nodes[0].command("SET", "k2", values[0] + " liar", "PX", "600000")
+        cluster.nodes[0].command("SET", "k2", values[0], "PX", "600000")
+        cluster.nodes[0].command("ZADD", "{k2}:redlock-ends", "\(end)", token)
+        cluster.nodes[0].command("HSET", "{k2}:redlock-holders", token, "r liar")
         try await cluster.expect("$R status $LOOK k3", saying: "3 of 3 nodes remember")
         try await cluster.expect("$R status $LOOK k2", saying: "is held by a client without a name")
         let command = "$R break $LOOK --token \(token.prefix(12))"
@@ -85,16 +91,46 @@ struct OperatorTests {
         cluster.onAll("ACL", "SETUSER", "default", "-del")
         try await cluster.expect("\(command) k2", exits: 69)
         cluster.onAll("ACL", "SETUSER", "default", "+del")
+        cluster.nodes[0].command("ZADD", "{k2}:redlock-ends", "\(end)", token)
         try await cluster.expect("\(command) k0 k1 k2 k3")
         #expect(TestNodes(cluster).map(\.keyCount) == [0, 0, 0])
     }
 
-    @Test("A lock is not free while a writer's note keeps readers out")
+    @Test("status shows who waits, in order, and for whom a free lock is reserved")
     func reserved() async throws {
         let cluster = try await startCluster(nodes: 1)
-        cluster.onAll("SET", "r", "redlock:shared\n\((time(nil) + 600) * 1_000) \(token) w web-3", "PX", "600000")
-        try await cluster.expect("$R status $LOOK r", exits: 2, saying: "readers are refused", "web-3")
-        try await cluster.expect("$R break $LOOK --token \(token) r", saying: "'r' is free")
+        let end = (time(nil) + 600) * 1_000
+        cluster.onAll("SET", "r", "redlock:reserved fd00000000000020", "PX", "600000")
+        for entry in [
+            "ff00000000000010 \(end) 700000 200 r web-4\n\u{1b}", "fd00000000000020 \(end) 700000 200 x web-3", "junk",
+        ] {
+            cluster.onAll("ZADD", "{r}:redlock-line", "0", entry)
+        }
+        try await cluster.expect(
+            "$R status $LOOK r", exits: 2, saying: "1      web-3 (priority 2)", "2      web-4 \\u{1b} (reader)",
+            "reserved for web-3")
+        try await cluster.expect(
+            "$R status $LOOK --json r", exits: 2,
+            saying: #""line":[{"holder":"web-3","kind":"exclusive","priority":2},"#)
+    }
+
+    @Test("A command that runs forever steps down for a higher priority, and on request")
+    func handOver() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        try await cluster.expect(
+            """
+            log=$(mktemp)
+            lead() { exec $R run --forever --trust-durable --node-timeout 10s $2 r -- sh -c "echo $1 >>$log; exec sleep 600"; }
+            await() { for _ in $(seq 600); do eval "$1" && return; sleep 0.1; done; echo "never: $1"; }
+            lead abroad & one=$!; await 'grep -q abroad $log'
+            lead home --priority=1 & two=$!; await 'grep -q home $log'
+            await '$R status $LOOK r | grep -q "in line"'
+            $R hand-over --trust-durable --node-timeout 10s r; code=$?
+            await '[ $(wc -l <$log) = 4 ]'; kill $one $two; wait; echo $(cat $log); rm $log; exit $code
+            """, saying: "the leader steps down", "abroad home abroad home")
+        try await cluster.expect(
+            "$ACQUIRE --ttl 60s s; $R hand-over --trust-durable --node-timeout 10s --wait 100ms s", exits: 75)
+        try await cluster.expect("$R run --priority 1 r -- true", exits: 64, saying: "needs --forever")
     }
 
     @Test("release deletes by token, also on nodes in quarantine, with other settings, and twice")

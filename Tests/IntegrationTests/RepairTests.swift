@@ -91,6 +91,10 @@ struct RepairTests {
         try await eventually("all keys") { !cluster.values(of: "resource").contains(nil) }
         try await first.extend()
         await first.release()
+        // A lease that is held for longer has another script for its release.
+        try await redlock.withLock("resource", waitingUpTo: .seconds(60)) { _ in
+            try await Task.sleep(for: .milliseconds(150))
+        }
         try await eventually("all have executed the release") { !cluster.hasKey("resource") }
         for node in cluster.nodes { node.command("CONFIG", "RESETSTAT") }
 

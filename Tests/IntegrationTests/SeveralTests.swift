@@ -64,7 +64,7 @@ struct SeveralTests {
         #expect(!cluster.hasKey("a"))
     }
 
-    @Test("Readers of one name keep a writer of several out, and it keeps out new readers of that name")
+    @Test("Readers of one name keep a writer of several out")
     func readers() async throws {
         let nodes = try await startNodes(3, on: .redis)
         let (reader, writer) = (try nodes.patient(), try nodes.patient())
@@ -73,10 +73,6 @@ struct SeveralTests {
                 try await writer.acquire(["a", "b"], ttl: .seconds(10))
             }
             #expect(error?.code == .heldByAnother)
-            let other = await #expect(throws: RedlockError.self) {
-                try await writer.withLock("b", .shared, ttl: .seconds(10)) { _ in }
-            }
-            #expect(other?.code == .heldByAnother)
         }
         try await writer.withLock(["a", "b"], ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in }
         await reader.shutdown()

@@ -106,8 +106,8 @@ struct SharedLockTests {
     func ownExpiry() async throws {
         let cluster = try await startCluster(nodes: 3)
         // A reader that died: its row has a second left.
-        let dead = "redlock:shared\n\((time(nil) + 2) * 1_000) \(String(repeating: "d", count: 40)) r"
-        for node in cluster.nodes { node.command("SET", "r", dead, "PX", "600000") }
+        cluster.onAll("SET", "r", "redlock:readers", "PX", "600000")
+        cluster.onAll("ZADD", "{r}:redlock-ends", "\((time(nil) + 2) * 1_000)", String(repeating: "d", count: 40))
         let redlock = try Redlock.patient(cluster.urls)
         let lease = try await redlock.withLock("r", .shared, ttl: .seconds(10)) { lease in
             try await Task.sleep(for: .seconds(3))

@@ -132,7 +132,9 @@ struct StatusTests {
         await redlock.shutdown()
         guard case .string(let commands) = node.command("INFO", "commandstats") else { return }
         for command in ["set", "eval", "evalsha", "del", "pexpire", "publish"] {
-            #expect(!commands.contains("cmdstat_\(command):"), "\(command)")
+            #expect(
+                !commands.contains("cmdstat_\(command):") || commands.contains("cmdstat_\(command):calls=0,"),
+                "\(command)")
         }
         // Without that right, the node says so.
         node.command("ACL", "SETUSER", "looker", "-get")

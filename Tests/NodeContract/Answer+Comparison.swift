@@ -21,12 +21,30 @@ extension Answer {
         case .key(let report):
             let form =
                 if case .rows(let permits, _) = report.value { "rows of \(permits ?? 0)" } else {
-                    report.value?.isMarker == true ? "marker" : "lock"
+                    report.value?.isMarker == true ? "marker" : report.value == .reserved ? "reserved" : "lock"
                 }
-            let tokens = [report.value?.holders, report.value?.writers].map { ($0 ?? []).map { $0.owner?.token } }
+            let tokens = (report.value?.holders ?? []).map { $0.owner?.token.description ?? "" }.sorted()
+            let line = report.line.map { "\($0.rank) \($0.want)" }
             return
-                "key(\(form), \(tokens), number \(report.fencingNumber ?? -1), subscribers \(report.subscribers ?? -1))"
+                "key(\(form), \(tokens) of \(report.rowCount), line \(line), number \(report.fencingNumber ?? -1), subscribers \(report.subscribers ?? -1))"
         default: return "\(self)"
+        }
+    }
+}
+
+extension Channel.Message {
+    var time: Nanoseconds {
+        switch self {
+        case .taken(let time), .turn(_, let time, _): time
+        case .released, .free, .wanted: .zero
+        }
+    }
+
+    var withoutTime: Channel.Message {
+        switch self {
+        case .taken: .taken(.zero)
+        case .turn(let rank, _, let isEverywhere): .turn(rank, .zero, isEverywhere: isEverywhere)
+        case .released, .free, .wanted: self
         }
     }
 }

@@ -96,7 +96,7 @@ final class Comparison {
         for (command, (real, model)) in zip(commands, zip(answers, expected.map(\.answer))) {
             let names = command.names.map { String(decoding: $0, as: UTF8.self) }
             let words =
-                "\(command.operation) \(command.mode) \(command.notice) \(names) \(command.token.description.dropFirst(16).prefix(4))"
+                "\(command.operation) \(command.mode) \(command.notice) \(command.line.map { "\($0)" } ?? "") \(names) \(command.token.description.dropFirst(16).prefix(4))"
             let isInTime = (model.time - slack...model.time + slack + overtime + renewal).contains(real.time)
             try require(
                 real.comparable == model.comparable && isInTime,
@@ -105,7 +105,7 @@ final class Comparison {
             let name = command.verb.map { "\($0)" } ?? "\(command.operation)"
             seen.insert("\(name.prefix { $0 != "(" }) \(real.comparable.prefix { $0 != "(" })")
         }
-        try hear(expected.compactMap(\.message))
+        try hear(expected.flatMap(\.messages), slack: slack)
         return true
     }
 
@@ -206,7 +206,7 @@ extension Comparison {
     }
 
     /// Waits for the messages of one batch. One that should not have been sent shows with the next.
-    private func hear(_ messages: [Channel.Message]) throws {
+    private func hear(_ messages: [Channel.Message], slack: Nanoseconds) throws {
         // PostgreSQL sends equal messages of one transaction once.
         var distinct: Set<Channel.Message> = []
         let expected = messages.filter { distinct.insert($0).inserted || subject.capabilities != .postgreSQL }
@@ -215,6 +215,9 @@ extension Comparison {
             guard case .pushes(let pushes) = try next(of: links[2]) else { continue }
             for case .message(let message, story.names[0]) in pushes { heard.append(message) }
         }
-        try require(heard == expected, "the subscriber hears \(heard), and by the model \(expected)")
+        let isSame = heard.elementsEqual(expected) {
+            $0.withoutTime == $1.withoutTime && abs(($0.time - $1.time).count) <= slack.count
+        }
+        try require(isSame, "the subscriber hears \(heard), and by the model \(expected)")
     }
 }

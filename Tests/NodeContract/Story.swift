@@ -20,20 +20,25 @@ struct Story {
         for _ in names { _ = model.addResource() }
     }
 
-    /// When keys and rows end, in milliseconds of the server's clock.
-    var expiries: [Int64] { model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt) }
+    /// When keys, rows and places in lines end, in milliseconds of the server's clock.
+    var expiries: [Int64] {
+        model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt)
+            + model.lines.flatMap { $0.waiters.map(\.endsAt) + [$0.expiresAt] }.filter { $0 > 0 }
+    }
 
-    /// Returns the model's answer, and the message that the subscriber gets.
-    mutating func execute(_ command: Command, at wall: Nanoseconds) -> (answer: Answer, message: Channel.Message?) {
-        if let refusal = store.refusal(of: command) { return (refusal, nil) }
+    /// Returns the model's answer, and the messages that the subscriber gets.
+    mutating func execute(_ command: Command, at wall: Nanoseconds) -> (answer: Answer, messages: [Channel.Message]) {
+        if let refusal = store.refusal(of: command) { return (refusal, []) }
+        let command = store.received(command)
         let resources = command.names.map { names.firstIndex(of: $0) ?? -1 }
         let subscribers = resources.contains(0) ? 1 : 0
-        let (answer, effect) =
+        model.forgetMessages()
+        let (answer, _) =
             command.mode == .several
             ? model.execute(command, on: resources, subscribers: subscribers, at: wall.count)
             : model.execute(command, on: resources[0], subscribers: subscribers, at: wall.count)
-        let message = subscribers > 0 && store.hasChannels ? Channel.Message(publishedBy: command, effect) : nil
-        return (store.reported(answer, to: command), message)
+        let messages = model.published.filter { $0.resource == 0 && store.hasChannels }.map(\.message)
+        return (store.reported(answer, to: command), messages)
     }
 }
 
@@ -47,7 +52,18 @@ extension Story {
         guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
         var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
         if Bool.random(using: &random) { command.spelling = .source }
+        if command.isTake || command.verb == .release() { command.line = place(&random) }
         return command
+    }
+
+    /// One of a few ranks, so that requests come again.
+    private func place(_ random: inout SplitMix64) -> LinePlace? {
+        let number = Int64.random(in: 0..<8, using: &random)
+        guard number > 1 else { return number == 0 ? nil : LinePlace() }
+        return LinePlace(
+            rank: Rank(priority: number == 7 ? 1 : 0, arrival: .seconds(number)),
+            stay: random.choose([0, 6_500, 30_500, 30_500]),
+            grace: 2_500, isAdmitted: random.next() % 6 == 0)
     }
 
     /// A take has a fresh token, as each attempt has.

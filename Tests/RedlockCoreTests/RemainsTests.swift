@@ -218,10 +218,11 @@ import Testing
         #expect(CarryOver([1], [endless], lists: [], longestTTL: .seconds(60)) == .nothing)
     }
 
-    @Test("The note of a writer on one node does not reserve a lock")
-    func oneNote() {
-        let note = KeyReport(value: StoredValue([UInt8]("redlock:shared\n1 \(Token(number: 1)) w".utf8)))
-        #expect(LockReport([note] + keys("..")).state == .free)
+    @Test("A reservation on one node does not reserve a lock")
+    func oneReservation() {
+        let reserved = KeyReport(value: .reserved)
+        #expect(LockReport([reserved] + keys("..")).state == .free)
+        #expect(LockReport([reserved, reserved] + keys(".")).state == .reserved)
     }
 
     @Test("The token of a slot deletes all of its markers, and an old token only its own")

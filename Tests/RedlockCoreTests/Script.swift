@@ -662,6 +662,7 @@ extension Script {
         case .detached(let lock, let isForgotten):
             // For its holder here, that is the end of the lease.
             if isForgotten { accounts[lock]!.released += 1 }
+        case .stepsDown: complain("a step down, although no request has asked for that")
         case .surveyed(let id, let answers):
             if surveys[Int(id.number)] != nil { complain("a survey is answered twice") }
             if answers.count != nodes.count { complain("a survey of \(answers.count) nodes") }

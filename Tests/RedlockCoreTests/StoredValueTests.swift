@@ -26,21 +26,20 @@ import Testing
         #expect(value("\(token)") == .lock(token, label: ""))
         #expect(value("\(token) web-3 pid=7") == .lock(token, label: "web-3 pid=7"))
         #expect(value("redlock:done \(token) web-3") == .done(token, label: "web-3"))
-        for text in ["", "foreign", "\(token)x", "redlock:shared \(token)", "redlock:permits x\n", "redlock:done"] {
+        for text in ["", "foreign", "\(token)x", "redlock:readers \(token)", "redlock:permits x\n", "redlock:done"] {
             #expect(value(text) == .other([UInt8](text.utf8)), "\(text)")
         }
     }
 
-    @Test("Rows of readers and of permits are holders, except for expired rows and those of waiting writers")
+    @Test("A key for several holders has its rows beside it, and is foreign without them")
     func rows() {
-        let (one, two, three) = (Token(number: 1), Token(number: 2), Token(number: 3))
-        let rows = "9000 \(one) r web-1 pid=7\n4000 \(two) r\n9500 \(three) w"
-        let shared = value("redlock:shared\n\(rows)")
-        #expect(shared.holders == [.lock(one, label: "web-1 pid=7"), .lock(two, label: "")])
-        // The key lasts for as long as its last row, so the clock reads 5,000.
-        #expect(shared.current(.milliseconds(4_500)).holders == [.lock(one, label: "web-1 pid=7")])
-        guard case .rows(permits: 10, _) = value("redlock:permits 10\n9000 \(one) 3") else {
-            return #expect(Bool(false))
+        let row = StoredValue.Row(token: Token(number: 1), label: "web-1")
+        func stored(_ text: String, _ rows: [StoredValue.Row]) -> StoredValue? {
+            KeyReport(stored: text.utf8, rows: rows, remaining: .seconds(1)).value
         }
+        #expect(stored("redlock:readers", [row])?.holders == [.lock(row.token, label: "web-1")])
+        #expect(stored("redlock:permits 3 011", [row]) == .rows(permits: 3, [row]))
+        #expect(stored("redlock:readers", []) == .other([UInt8]("redlock:readers".utf8)))
+        #expect(stored("redlock:reserved \(Rank.last)", [row])?.holders == [])
     }
 }

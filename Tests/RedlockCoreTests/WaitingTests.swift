@@ -323,7 +323,12 @@ import Testing
 
     @Test(
         "Every message is read back from its payload",
-        arguments: [Channel.Message.free, .taken(.milliseconds(300_000)), .released])
+        arguments: [
+            Channel.Message.free, .taken(.milliseconds(300_000)), .released,
+            .wanted(Rank(priority: 3, arrival: .seconds(1))),
+            .turn(Rank(arrival: .seconds(1)), .milliseconds(200), isEverywhere: true),
+            .turn(.last, .zero, isEverywhere: false),
+        ])
     func messageRoundTrip(message: Channel.Message) {
         #expect(Channel.Message(message.payload) == message)
     }

@@ -66,8 +66,10 @@ struct DiagnosisTests {
         expected.resources = [[UInt8]("r".utf8)]
         func finding(_ keys: [(value: String, milliseconds: Int64)?]) -> Finding? {
             let diagnosis = Self.diagnose(3, expected) { index, answers in
-                answers.lock =
-                    keys[index].map { [.text($0.value), .integer($0.milliseconds)] } ?? [.null, .integer(-2)]
+                guard let key = keys[index] else { return answers.lock = [.null, .integer(-2), .null] }
+                // The rows follow the value.
+                let parts = key.value.split(separator: "\n", maxSplits: 1).map { Reply.text(String($0)) }
+                answers.lock = [parts[0], .integer(key.milliseconds), .list([.integer(0), parts.last!, .text("")])]
             }
             return diagnosis.findings.first { [.lockHeld, .lockSplit, .lockNeverEnds].contains($0.code) }
         }
@@ -85,15 +87,15 @@ struct DiagnosisTests {
         let endless = finding([key("a", -1), key("a", -1), key("a", -1)])
         #expect(endless?.code == .lockNeverEnds && endless?.change.contains("redlock break") == true)
         func rows(_ heading: String, _ digits: String) -> (value: String, milliseconds: Int64) {
-            let lines = digits.map { "9000 \(String(repeating: $0, count: 40)) r host-\($0)" }
+            let lines = digits.map { "\(String(repeating: $0, count: 40)) host-\($0)" }
             return ("\(heading)\n\(lines.joined(separator: "\n"))", 9_000)
         }
-        let readers = finding([rows("redlock:shared", "ab"), rows("redlock:shared", "ab"), nil])
+        let readers = finding([rows("redlock:readers", "ab"), rows("redlock:readers", "ab"), nil])
         #expect(readers?.code == .lockHeld)
         #expect(
             readers?.seen == "'r' is held by 2 readers, among them host-a, for another 9 s unless it is extended")
         #expect(readers?.change.contains("redlock break --token aaaaaaaaaaaa 'r'") == true)
-        let permits = finding([rows("redlock:permits 4", "a"), rows("redlock:permits 4", "a"), nil])
+        let permits = finding([rows("redlock:permits 4 0111", "a"), rows("redlock:permits 4 0111", "a"), nil])
         #expect(permits?.seen.hasPrefix("'r' is held by host-a, for another 9 s") == true)
         let marker = ("redlock:done " + key("a", 0).value, 9_000 as Int64)
         #expect(

@@ -5,7 +5,7 @@ import Testing
 /// What the replies of Redis mean. Tests/NodeContract has the replies that a real server gives.
 @Suite struct AnswerTests {
     private func report(_ replies: [Reply]) throws -> KeyReport {
-        switch Answer(replies, to: .key) {
+        switch Answer(replies + [.null], to: .key) {
         case .key(let report): return report
         case .failed(let error): throw error.failure
         default: throw CancellationError()
@@ -18,8 +18,8 @@ import Testing
         reader.expect([.announce, .announce, .ask(.key)])
         var answers = try [.integer(0), .integer(0), .null, .integer(-2)].map { try reader.read($0) }
         reader.expect([.verb(.release())])
-        answers += try [.null, .null, .integer(3)].map { try reader.read($0) }
-        #expect(answers == [.granted, .granted, nil, nil, nil, .key(KeyReport()), .released(subscribers: 2)])
+        answers += try [.null, .null, .null, .integer(3)].map { try reader.read($0) }
+        #expect(answers == [.granted, .granted, nil, nil, nil, nil, .key(KeyReport()), .released(subscribers: 2)])
         #expect(throws: ReplyReader.ProtocolError.self) { try reader.read(.ok) }
     }
 
@@ -38,8 +38,9 @@ import Testing
     @Test("Times and positions in a refusal are limited, whatever the server says")
     func refusals() {
         let table: [(Reply, Answer)] = [
-            (.integer(-1), .refused(remaining: .forever)), (.integer(.min), .refused(remaining: .zero)),
-            (.integer(.max), .refused(milliseconds: Nanoseconds.forever.count / 1_000_000)),
+            (.pair(0, -1), .refused(remaining: .forever)), (.pair(0, .min), .refused(remaining: .zero)),
+            (.pair(.max, 5), .refused(.line(ahead: Limits.line, isReserved: true), milliseconds: 5)),
+            (.pair(0, .max), .refused(milliseconds: Nanoseconds.forever.count / 1_000_000)),
             (.pair(-32, 5), .refused(.name(31), milliseconds: 5)), (.pair(-33, 5), .refused(milliseconds: 5)),
             (.pair(.min, 5), .refused(milliseconds: 5)),
             (.list([.integer(5), .text("0x")]), .failed(.invalid, "an array")),
@@ -65,7 +66,7 @@ import Testing
             (.announce, .integer(1), .granted), (.announce, .integer(0), .granted),
             (.announce, .null, violation("a null")),
             (.verb(.take(milliseconds: 1, .contended)), .ok, .granted),
-            (.verb(.take(milliseconds: 1, .contended)), .integer(7), .heldByAnother),
+            (.verb(.take(milliseconds: 1, .contended)), .pair(0, 7), .heldByAnother),
             (.verb(.take(milliseconds: 1, .contended)), .null, violation("a null")),
             (acquire, .push(.refused("")), violation("a message of a channel")),
             (.verb(.release()), .integer(-2), violation("the number -2")),

@@ -89,25 +89,35 @@ import Testing
         #expect(bytes(command) == "*3\r\n$7\r\nPUBLISH\r\n$9\r\nredlock:k\r\n$8\r\nreleased\r\n")
     }
 
-    @Test(
-        "A script that announces nothing has one more argument",
-        arguments: [
-            Command.Operation.verb(.take(milliseconds: 250, .contended)), .verb(.take(milliseconds: 250, .numbered(7))),
-        ])
-    func quietNotice(operation: Command.Operation) {
+    @Test("A script that announces nothing has one more argument")
+    func quietNotice() {
+        let operation = Command.Operation.verb(.take(milliseconds: 250, .numbered(7)))
         let loud = bytes(Command(operation, key: [UInt8]("k".utf8), token: token))
         let quiet = bytes(Command(operation, key: [UInt8]("k".utf8), token: token, notice: .nothing))
         #expect(quiet.hasSuffix("$7\r\nquietly\r\n"))
         #expect(!loud.contains("quietly"))
     }
 
-    @Test("An acquire under contention sends the digest of its script")
+    @Test("An acquire under contention sends the digest of its script, and its place in the line")
     func contend() {
-        let command = Command(.verb(.take(milliseconds: 250, .contended)), key: [UInt8]("k".utf8), token: token)
-        #expect(
-            bytes(command)
-                == "*6\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.contendDigest)\r\n$1\r\n1\r\n"
-                + "$1\r\nk\r\n$40\r\n\(digits)\r\n$3\r\n250\r\n")
+        let place = LinePlace(rank: Rank(arrival: .microseconds(16)), stay: 2_200, grace: 200)
+        let command = Command(
+            .verb(.take(milliseconds: 250, .contended)), key: [UInt8]("k".utf8), token: token, line: place)
+        let words = [
+            "EVALSHA", Script.locksDigest, "1", "k", digits, "0", "acquire", "250", "", "x", "ff00000000000100", "2200",
+            "200",
+        ]
+        #expect(bytes(command) == "*13\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined())
+    }
+
+    @Test("A release that looks for a line, although nobody is known to wait, is no longer than a plain one")
+    func bareRelease() {
+        for notice in [Command.Notice.nothing, .everywhere] {
+            let plain = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token, notice: notice)
+            var looking = plain
+            looking.line = LinePlace()
+            #expect(bytes(looking) != bytes(plain) && bytes(looking).utf8.count == bytes(plain).utf8.count)
+        }
     }
 
     @Test("A subscription names the key's channel")

@@ -8,9 +8,9 @@ import Testing
     func digests() throws {
         let cluster = try LocalCluster(nodes: 1)
         for (source, digest) in [
-            (Script.release, Script.releaseDigest), (Script.contend, Script.contendDigest),
-            (Script.extend, Script.extendDigest), (Script.once, Script.onceDigest), (Script.leave, Script.leaveDigest),
-            (Script.rows, Script.rowsDigest), (Script.several, Script.severalDigest),
+            (Script.release, Script.releaseDigest), (Script.extend, Script.extendDigest),
+            (Script.leave, Script.leaveDigest),
+            (Script.rows, Script.rowsDigest), (Script.locks, Script.locksDigest),
         ] {
             #expect(cluster.nodes[0].command("SCRIPT", "LOAD", source) == .string(digest))
         }
@@ -19,11 +19,9 @@ import Testing
     @Test("A node refuses a permit that the resource does not have")
     func permitBeyond() throws {
         let cluster = try LocalCluster(nodes: 1)
-        let head = [
-            "EVAL", Script.rows, "1", "r", String(repeating: "a", count: 40), "redlock:permits 2\n", "acquire", "60000",
-        ]
-        for (slot, keys) in [("2", 0), ("1", 1)] {
-            cluster.nodes[0].command(head + [slot])
+        let head = ["EVAL", Script.rows, "3", "r", "e", "h", String(repeating: "a", count: 40), "", "acquire", "60000"]
+        for (permit, keys) in [("2", 0), ("1", 3)] {
+            cluster.nodes[0].command(head + [permit, "2"])
             #expect(cluster.nodes[0].command("DBSIZE") == .integer(.init(keys)))
         }
     }
@@ -31,8 +29,7 @@ import Testing
     @Test(
         "A script is one line of ASCII",
         arguments: [
-            Script.release, Script.contend, Script.extend, Script.repair, Script.once, Script.leave, Script.rows,
-            Script.several,
+            Script.release, Script.extend, Script.repair, Script.leave, Script.rows, Script.locks, Script.report,
         ])
     func scriptText(source: String) {
         #expect(source.utf8.allSatisfy { (0x20..<0x7f).contains($0) })

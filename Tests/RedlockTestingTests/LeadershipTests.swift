@@ -13,15 +13,69 @@ struct LeadershipTests {
 
     /// Leads until it is cancelled.
     private static func campaign(
-        _ name: String, _ redlock: Redlock, _ signs: AsyncStream<(Sign, Int64)>.Continuation
+        _ name: String, _ redlock: Redlock, _ signs: AsyncStream<(Sign, Int64)>.Continuation, priority: Int = 0
     ) -> Task<Void, any Error> {
         Task {
-            try await redlock.lead("scheduler", ttl: .seconds(10), pause: .zero) { term in
+            try await redlock.lead("scheduler", ttl: .seconds(10), priority: priority, pause: .zero) { term in
                 signs.yield((.began(name, term: term.number), term.fencingToken))
                 await term.lease.waitForLoss()
                 signs.yield((.ended(name), term.fencingToken))
             }
         }
+    }
+
+    @Test(
+        "a leader steps down for a higher priority, and ends its work before that one begins", .timeLimit(.minutes(1)))
+    func priority() async throws {
+        let nodes = InMemoryNodes(3)
+        let processes = try (0..<3).map { _ in try Redlock(nodes: nodes) }
+        let (stream, signs) = AsyncStream.makeStream(of: (Sign, Int64).self)
+        var iterator = stream.makeAsyncIterator()
+        var tasks = [Self.campaign("abroad", processes[0], signs, priority: 1)]
+        #expect(await iterator.next()?.0 == .began("abroad", term: 1))
+        let holder = nodes.holder(of: "scheduler")
+        tasks.append(Self.campaign("equal", processes[1], signs, priority: 1))
+        await nodes.wait { $0.allSatisfy { $0.lineLength(of: "scheduler") == 1 } }
+        #expect(try await processes[0].status(of: "scheduler").owner?.token == holder)
+        tasks.append(Self.campaign("home", processes[2], signs, priority: 2))
+        #expect(await iterator.next()?.0 == .ended("abroad"))
+        #expect(await iterator.next()?.0 == .began("home", term: 1))
+        for task in tasks { task.cancel() }
+        for process in processes { await process.shutdown() }
+    }
+
+    @Test("a hand-over ends the term, and the next in line leads", .timeLimit(.minutes(1)), arguments: [0, 1, 2])
+    func handOverOnRequest(asker: Int) async throws {
+        let nodes = InMemoryNodes(3)
+        let processes = try (0..<3).map { _ in try Redlock(nodes: nodes) }
+        let (stream, signs) = AsyncStream.makeStream(of: (Sign, Int64).self)
+        var iterator = stream.makeAsyncIterator()
+        var tasks = [Self.campaign("one", processes[0], signs)]
+        #expect(await iterator.next()?.0 == .began("one", term: 1))
+        tasks.append(Self.campaign("two", processes[1], signs))
+        await nodes.wait { $0.allSatisfy { $0.lineLength(of: "scheduler") == 1 } }
+        try await processes[asker].handOver("scheduler")
+        #expect(await iterator.next()?.0 == .ended("one"))
+        #expect(await iterator.next()?.0 == .began("two", term: 1))
+        for task in tasks { task.cancel() }
+        for process in processes { await process.shutdown() }
+    }
+
+    @Test("a holder that is no leader does not step down, and a priority has a range")
+    func noLeader() async throws {
+        let nodes = InMemoryNodes(3)
+        let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
+        let lease = try await one.acquire("r", ttl: .seconds(60))
+        for process in [one, two] {
+            let error = await #expect(throws: RedlockError.self) {
+                try await process.handOver("r", waitingUpTo: .milliseconds(50))
+            }
+            #expect(error?.code == .heldByAnother && lease.isValid)
+        }
+        let error = await #expect(throws: RedlockError.self) { try await two.lead("r", priority: 101) { _ in } }
+        #expect(error?.code == .invalidArgument)
+        await lease.release()
+        for process in [one, two] { await process.shutdown() }
     }
 
     @Test("one process leads at a time; when it is cancelled, the next leads with a higher token")

@@ -184,6 +184,21 @@ struct JudgeTests {
                     story.command(.verb(.take(milliseconds: 2_000, .contended)), .partlySet, attempt, 0, 1, at: 110)
                 }
             }
+        case .overtaking:
+            pair { story, isBroken in
+                story.schedule.options.retryDelay = HistoryStory.time(1)
+                story.schedule.options.retryJitter = 0
+                story.ask(isBroken ? 0 : 1, at: 1_000)
+                story.ask(isBroken ? 1 : 0, at: 1_120)
+                story.grant(1, story.attempt(1, at: 1_240), at: 1_250, until: 3_000)
+                story.add(.refused(caller: 0, attempts: 1), at: 1_260)
+            }
+        case .idle:
+            pair { story, isBroken in
+                story.schedule.options.uses = [.permits]
+                story.ask(0, at: 100)
+                story.grant(0, story.attempt(0, at: isBroken ? 1_000 : 110), at: isBroken ? 1_010 : 120, until: 2_000)
+            }
         case .passing:
             pair(workersPerClient: 2) { story, isBroken in
                 story.schedule.options.uses = [.shared]

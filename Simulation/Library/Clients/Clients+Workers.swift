@@ -267,7 +267,7 @@ extension Clients {
             tell(worker, "released", &timeline)
             think(worker, &timeline)
         // Nobody waits for the answer to an operator.
-        case .surveyed: break
+        case .surveyed, .stepsDown: break
         case .detached:
             timeline.record(.strayAnswer(client: client, "answered what nobody asked"))
         }

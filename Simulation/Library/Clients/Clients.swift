@@ -79,6 +79,9 @@ struct Clients {
         parameters.unpipelined = NodeSet(first: view).filter {
             !options.store(ofNode: nodes[$0]).capabilities.isPipelined
         }
+        // Clients of other libraries know no lines.
+        parameters.hasLines =
+            client >= options.foreignClients && nodes.contains { options.store(ofNode: $0).capabilities.hasAllModes }
         parameters.connectTimeout = Nanoseconds(options.connectTimeout)
         parameters.silenceTimeout = Nanoseconds(options.asSeen(by: client).silenceTimeout)
         parameters.driftPartsPerMillion = options.drift(of: client)

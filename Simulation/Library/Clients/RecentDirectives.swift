@@ -57,6 +57,7 @@ extension CallerAnswer {
         case .remembered(_, let nodes, _): "remembered by \(nodes.count) nodes"
         case .released: "released"
         case .surveyed: "surveyed"
+        case .stepsDown: "steps down"
         case .detached: "detached"
         }
     }

@@ -16,12 +16,13 @@ extension Cluster {
             (answer, effect) = (refusal, .nothing)
         } else {
             (answer, effect) = nodes[node].execute(
-                lasting(command, on: node), attempt: attempt, connection: network.connections[place].serial,
+                lasting(misplaced(store.capabilities.received(command), on: node), on: node), attempt: attempt,
+                connection: network.connections[place].serial,
                 subscribers: command.isRelease ? countSubscribers(command, on: node, &network) : 0,
                 at: timeline.now)
             answer = store.capabilities.reported(answer, to: command)
         }
-        publish(command, effect, from: place, &network, &timeline)
+        publish(from: place, &network, &timeline)
         if store == .redis { occupy(node, isWrite: effect.isWrite, at: timeline.now) }
         timeline.mix(
             UInt64(truncatingIfNeeded: answer.code),
@@ -31,6 +32,17 @@ extension Cluster {
         }
         record(command, answer, effect, attempt, place, &network, &timeline)
         return answer
+    }
+
+    /// The command as a node takes it whose lines are wrong.
+    private mutating func misplaced(_ command: Command, on node: Int) -> Command {
+        guard node >= options.nodes - options.lyingLines, let rank = command.line?.rank else { return command }
+        if nodes[node].memoryRandom.chance(perMille: 100) { nodes[node].stored.forgetLines() }
+        guard nodes[node].memoryRandom.chance(perMille: 200) else { return command }
+        var command = command
+        let error = Nanoseconds(nodes[node].memoryRandom.within(-options.wait...options.wait))
+        command.line?.rank = Rank(arrival: rank.arrival + error)
+        return command
     }
 
     /// Lets the node work on a command before it takes the next one.
@@ -48,19 +60,17 @@ extension Cluster {
         SimulatedNode.resources(of: command).reduce(0) { $0 + subscribers(to: $1, on: node, &network).count }
     }
 
-    /// Publishes the effect of a command on the key's channel. Clients of other libraries do not publish.
-    private mutating func publish(
-        _ command: Command, _ effect: StoredKeys.Effect, from place: Int, _ network: inout Network,
-        _ timeline: inout Timeline
-    ) {
-        guard let message = Channel.Message(publishedBy: command, effect) else { return }
+    /// Publishes the messages of the last command. Clients of other libraries do not publish.
+    private mutating func publish(from place: Int, _ network: inout Network, _ timeline: inout Timeline) {
         let node = network.connections[place].node
-        guard network.connections[place].client >= options.foreignClients else { return }
-        guard !nodes[node].stored.defects.tellsNobody, let delay = noticeDelay(message, on: node) else { return }
-        for resource in SimulatedNode.resources(of: command) {
+        defer { nodes[node].stored.forgetMessages() }
+        guard network.connections[place].client >= options.foreignClients, !nodes[node].stored.defects.tellsNobody
+        else { return }
+        for (resource, message) in nodes[node].stored.published {
+            guard let delay = noticeDelay(message, on: node) else { continue }
             for subscriber in subscribers(to: resource, on: node, &network)
             where !network.connections[subscriber].isClosedByClient {
-                if message == .free || message == .released { timeline.mark(.releaseHeard) }
+                if message.isRelease { timeline.mark(.releaseHeard) }
                 network.send(
                     .push(.message(message, key: SimulatedNode.key(of: resource))), over: subscriber, after: delay,
                     &timeline)
@@ -84,7 +94,7 @@ extension Cluster {
                 isPartlySet(command, on: node) ? .partlySet : historyEffect(of: command, answer, effect),
                 attempt: attempt,
                 client: client, node: node, resource: resource, connection: network.connections[place].serial,
-                key: resource < 0 ? nil : nodes[node].keys[resource].map { $0.record }))
+                key: resource < 0 ? nil : nodes[node].key(resource).map { $0.record }))
         guard resource >= 0 else { return }
         timeline.trace(
             .execute, client: client, node: node, resource: resource, attempt: attempt,
@@ -97,7 +107,7 @@ extension Cluster {
     private func isPartlySet(_ command: Command, on node: Int) -> Bool {
         guard command.mode == .several, command.isTake else { return false }
         let resources = SimulatedNode.resources(of: command)
-        let count = resources.count { nodes[node].keys[$0]?.token == command.token }
+        let count = resources.count { nodes[node].key($0)?.token == command.token }
         return count > 0 && count < resources.count
     }
 
@@ -155,6 +165,7 @@ extension Answer {
         case .granted: "granted"
         case .tooLow(let highest): "granted, but it has the number \(highest)"
         case .refused(.done, _): "done"
+        case .refused(.line(let ahead), _): "refused, behind \(ahead) in the line"
         case .refused(_, let remaining): "refused" + (remaining.map { " for \($0.millisecondsRoundedUp) ms" } ?? "")
         case .missing: "missing"
         case .released: "released"

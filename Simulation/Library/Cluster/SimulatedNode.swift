@@ -99,7 +99,9 @@ package struct SimulatedNode: Sendable {
         command.mode == .several ? resources(of: command)[0] : resource(of: command.key)
     }
 
-    package var keys: [StoredKeys.Entry?] { stored.keys }
+    /// A reservation is nobody's key, so the history has none.
+    func key(_ resource: Int) -> StoredKeys.Entry? { stored.keys[resource].flatMap { $0.isReserved ? nil : $0 } }
+    package var keys: [StoredKeys.Entry?] { stored.keys.indices.map(key) }
     package var numbers: [Int64] { stored.numbers }
 
     /// The key's entry, unless it has expired.
@@ -144,7 +146,7 @@ extension SimulatedNode {
         guard !stored.changes.isEmpty else { return result }
         for change in stored.changes {
             if keepsJournal { journal.append((time, change)) }
-            if let before = change.before, stored.keys[change.resource] == nil {
+            if let before = change.before, !before.isReserved, key(change.resource) == nil {
                 freedAt[change.resource] = expiry(of: before, at: time) ?? time
             }
         }
@@ -199,7 +201,7 @@ extension SimulatedNode {
 
     /// Since when the key does not exist; nil while it exists.
     func freeSince(_ resource: Int, at time: Int64) -> Int64? {
-        guard let entry = stored.keys[resource] else { return freedAt[resource] }
+        guard let entry = key(resource) else { return freedAt[resource] }
         return expiry(of: entry, at: time)
     }
 

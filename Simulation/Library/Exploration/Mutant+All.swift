@@ -68,7 +68,7 @@ extension Mutant {
                 .releaseWhereGranted, "only nodes that granted get a release", killedBy: [.orphanKey]),
             without(
                 .noJitter, "the pause between attempts is not random", killedBy: [.livelock],
-                hunt: { $0.splitVotes() }),
+                hunt: { $0.splitVotesWithoutLines() }),
             without(
                 .lapsedLeaseExtended, "an expired lease can be extended", killedBy: [.resurrection],
                 hunt: { $0.pauseHolders() }),

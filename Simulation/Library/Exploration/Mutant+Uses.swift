@@ -48,7 +48,30 @@ extension Mutant {
                 hunt: { $0.use(as: .shared) }, { $0.writersIgnoreReaders = true }),
             onNode(
                 "waiting-writers-are-passed", "a node lets new readers in while a writer waits", killedBy: [.passing],
-                hunt: { $0.readAllTheTime() }, { $0.writersAreNotNoted = true }),
+                hunt: { $0.readAllTheTime() }, { $0.readersPassWriters = true }),
+            without(
+                .rankOfLatestAttempt, "a request is ranked by its latest attempt, not by its arrival",
+                killedBy: [.overtaking],
+                hunt: { $0.standInLine(for: .plain) }),
+            without(
+                .placeOutlivesRequest, "a request that is cancelled keeps its place in the lines", killedBy: [.idle],
+                hunt: {
+                    $0.standInLine(for: .plain)
+                    $0.options.cancelled = 500
+                }),
+            without(
+                .permitSoughtLate, "the longer a request has waited, the later it asks for a permit that is free",
+                killedBy: [.idle], hunt: { $0.standInLine(for: .permits) }),
+            onNode(
+                "no-line", "a node keeps no line", killedBy: [.overtaking], hunt: { $0.standInLine(for: .plain) },
+                { $0.keepsNoLine = true }),
+            onNode(
+                "nothing-is-reserved",
+                "a node leaves a free name to new clients, although a request for several is first",
+                killedBy: [.overtaking], hunt: { $0.standInLine(for: .several) }, { $0.reservesNothing = true }),
+            onNode(
+                "next-reader-is-not-called", "a node that lets a reader in does not call the reader behind it",
+                killedBy: [.idle], hunt: { $0.standInLine(for: .shared) }, { $0.callsNobody = true }),
             onNode(
                 "permits-are-counted", "a node counts the holders of permits, and a quorum of any nodes will do",
                 killedBy: [.permits], hunt: { $0.use(as: .permits) }, { $0.countsPermits = true }),
@@ -109,6 +132,21 @@ extension Schedule {
         options.fallbackDelay = min(options.fallbackDelay, WorldOptions.milliseconds(1_000))
         options.wait = max(options.wait, options.livenessBound * 8)
         healAt = options.livenessBound * 8
+        endAt = healAt
+    }
+
+    /// Lets several processes wait for long, without faults. A waiter that is passed over costs a second.
+    mutating func standInLine(for use: ResourceUse) {
+        if use == .several { lockTogether() } else { self.use(as: use) }
+        faults = []
+        (options.clients, options.workersPerClient, options.foreignClients, options.maximumAttempts) = (6, 1, 0, 0)
+        (options.delay, options.jitter) = (WorldOptions.milliseconds(1), 0)
+        (options.ttl, options.nodeTimeout) = (WorldOptions.milliseconds(5_000), WorldOptions.milliseconds(1_000))
+        (options.retryDelay, options.retryJitter) = (WorldOptions.milliseconds(20), WorldOptions.milliseconds(20))
+        (options.selfExtending, options.maximumHolds, options.lossMargin) = (1_000, 0, -1_000)
+        (options.hold, options.wait) = (WorldOptions.milliseconds(2_000), WorldOptions.milliseconds(60_000))
+        (options.fallbackDelay, options.think) = (WorldOptions.milliseconds(3_000), WorldOptions.milliseconds(2_000))
+        healAt = WorldOptions.milliseconds(60_000)
         endAt = healAt
     }
 

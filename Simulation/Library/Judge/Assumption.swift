@@ -22,7 +22,8 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         // A holder that relied on a node that lost its data lacks its key too.
         case .clockGuard: self == .memory || self == .uptime
         case .limits, .fencingRange, .ownership, .repair, .tokenReuse, .resurrection, .answers, .durations, .orphanKey,
-            .liveness, .livelock, .lostWakeUp, .polling, .order, .minimumHold, .once, .work, .allOrNone, .passing,
+            .liveness, .livelock, .lostWakeUp, .polling, .order, .overtaking, .idle, .minimumHold, .once, .work,
+            .allOrNone, .passing,
             .load, .progress, .canary:
             false
         }

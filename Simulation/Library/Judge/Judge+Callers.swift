@@ -18,8 +18,11 @@ extension Judge {
             callers[caller].isFailing = false
             callers[caller].hold = -1
             changed(request.resource)
+            judgeIdleness(after: caller)
         case .granted(let caller, let resource, let attempt, let validUntil, let token, let attempts):
             noteGrant(caller, resource, attempt, validUntil, token)
+            judgeOvertaking(by: caller)
+            judgeIdleness(after: caller)
             judgeAttempts(caller, attempts)
             judgeMaximumHold(caller)
             judgeAge(caller)
@@ -28,6 +31,7 @@ extension Judge {
         case .refused(let caller, let attempts):
             judgeAttempts(caller, attempts)
             noteRefusal(caller)
+            judgeIdleness(after: caller)
             judgeLoad(caller, "was refused a lock")
         case .extended(let caller, let validUntil):
             judged(.answers)
@@ -51,6 +55,7 @@ extension Judge {
         case .releasing(let caller):
             let hold = callers[caller].hold
             callers[caller].wasValid = hold >= 0 && holders.all[hold].isOpen && holders.all[hold].end > now
+            recordHandOver(by: caller)
             closeHold(hold, "released")
             callers[caller].phase = .releasing
             callers[caller].releaseAsked = now
@@ -59,6 +64,7 @@ extension Judge {
         case .released(let caller):
             if !isPlain(callers[caller].resource) { noteKept(caller) }
             noteReleased(caller)
+            judgeIdleness(after: caller)
         case .finished(let caller, let remembered): noteFinished(caller, remembered: remembered)
         case .work(let caller, let step): noteWork(step, of: caller)
         case .foundInvalid(let grant): holders.all[grant].foundInvalidAt = min(holders.all[grant].foundInvalidAt, now)

@@ -89,7 +89,7 @@ extension Judge {
     /// Whether one more client can hold the resource.
     func hasRoom(_ resource: Int) -> Bool {
         let count = holders.believers[resource].count
-        return options.use(of: resource) == .permits ? count < WorldOptions.permits : count == 0
+        return options.use(of: resource) == .permits ? count < options.permits : count == 0
     }
 
     /// Judges the number of holders that believe in a permit.
@@ -97,18 +97,18 @@ extension Judge {
         judged(.permits)
         let resource = holders.all[index].resource
         let others = holders.believers[resource].filter { $0 != index && holders.all[$0].end > now }
-        guard holders.all[index].end > now, others.count >= WorldOptions.permits else { return }
+        guard holders.all[index].end > now, others.count >= options.permits else { return }
         violate(
             .permits,
             "\(name(ofHold: index)) holds resource \(Format.letter(resource)) beside \(others.count) others, and it has "
-                + "\(WorldOptions.permits) permits")
+                + "\(options.permits) permits")
     }
 
     /// Judges a grant to a reader. It must not pass a writer that has waited for long: the writer had time to ask all nodes,
     /// which let no new readers in from then on.
     mutating func judgePassing(_ index: Int) {
         let hold = holders.all[index]
-        guard hold.mode == .shared, hold.attempt >= 0, options.ttl(of: hold.client) > 0 else { return }
+        guard hold.mode == .shared, hold.attempt >= 0, options.lyingLines == 0 else { return }
         let start = attempts[Int(hold.attempt)].start
         for caller in callers
         where caller.phase == .waiting && caller.resource == hold.resource && caller.request.mode == .exclusive {

@@ -62,7 +62,7 @@ extension Judge {
 
     /// Judges wake-ups while a resource is wanted and nobody believes in a lease of it.
     private mutating func judgeWakeUp(_ resource: Int) {
-        guard isPlain(resource) else { return }
+        guard isPlain(resource), options.lyingLines == 0 else { return }
         judged(.lostWakeUp)
         let since = waits[resource].triedAt
         let bound = options.wakeUpBound(hasFaults: !faults.isEmpty || options.rollout != nil) + setBack
@@ -134,7 +134,9 @@ extension Judge {
     /// to learn for how long the lock is held; when its subscription is complete; when it woke too late; when the keys
     /// could have expired but were extended; and at each fallback.
     mutating func judgePolling(_ index: Int) {
-        guard faults.isEmpty, options.rollout == nil, !options.scripted, isPlain(holders.all[index].resource) else {
+        guard faults.isEmpty, options.rollout == nil, !options.scripted, options.lyingLines == 0,
+            isPlain(holders.all[index].resource)
+        else {
             return
         }
         judged(.polling)

@@ -50,6 +50,7 @@ package struct Judge: Sendable {
     var writes: WriteRecords
     var waits: [Starvation]
     var uses: [UseRecords]
+    var turns: [Turns]
     /// By attempt. For look-up only.
     var works: [Int32: WorkRecord] = [:]
 
@@ -84,6 +85,7 @@ package struct Judge: Sendable {
         writes = WriteRecords(resources: resources)
         waits = Array(repeating: Starvation(), count: resources)
         uses = Array(repeating: UseRecords(), count: resources)
+        turns = Array(repeating: Turns(), count: resources)
         judgeOptions()
     }
 

@@ -58,6 +58,10 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case passing
     /// A later caller of a process was served before an earlier one.
     case order
+    /// Without any fault, a caller was served before one of another process that had come earlier, and that it excludes.
+    case overtaking
+    /// Without any fault, the caller that has waited longest could have had the lock, and nobody got it.
+    case idle
     /// A request was refused, or a lease was lost, although the nodes could have served all in time.
     case load
     /// An engine was due again and again and did nothing, or the world used too many steps. The run would not have
@@ -73,7 +77,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
 
     package var isLiveness: Bool {
         switch self {
-        case .liveness, .livelock, .orphanKey, .lostWakeUp, .polling, .order, .progress: true
+        case .liveness, .livelock, .orphanKey, .lostWakeUp, .polling, .order, .overtaking, .idle, .progress: true
         default: false
         }
     }

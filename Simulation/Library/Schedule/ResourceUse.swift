@@ -23,9 +23,6 @@ extension WorldOptions {
     /// The resource that stands for this one in what the judge is told. Of those that are locked together, it is the first.
     func judged(_ resource: Int) -> Int { use(of: resource) == .several ? together[0] : resource }
 
-    /// The number of permits of each resource that has any.
-    static let permits = 2
-
     /// The time from one slot of a job to the next, in nanoseconds.
     static let slotPeriod = milliseconds(3_600_000)
 
@@ -42,7 +39,7 @@ extension Randomness {
             guard chance(perMille: 500) else { return (.once, nil) }
             return (.exclusive, chance(perMille: 700) ? Nanoseconds(1 + below(options.memory)) : nil)
         case .shared: return (chance(perMille: 600) ? .shared : .exclusive, nil)
-        case .permits: return (.permit(0, of: UInt16(WorldOptions.permits)), nil)
+        case .permits: return (.permit(0, of: UInt16(options.permits)), nil)
         // Whoever wants one name asks for a plain lock.
         case .several: return (.exclusive, nil)
         }

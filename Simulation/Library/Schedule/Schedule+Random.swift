@@ -19,7 +19,10 @@ extension Schedule {
         fit(&options)
         healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun)
         // Some seeds have no faults, to judge promises that hold only without faults, such as the limit on polling.
-        if seed % Self.seedsForOneQuiet != 0 || profile == .fencing { addFaults(profile) }
+        // Order is such a promise, so the profile of the kinds of locks has more of them.
+        if seed % (profile == .modes ? Self.seedsForOneQuiet / 16 : Self.seedsForOneQuiet) != 0 || profile == .fencing {
+            addFaults(profile)
+        }
         endAt = max(healAt, lastChange) + options.livenessBound + options.livenessBound / 2
         if profile == .fencing { fence(as: FencingWorld(seed: seed)) }
     }
@@ -258,6 +261,9 @@ extension WorldOptions {
         var random = Randomness(seed: seed, .options, 4)
         resources = Int(random.within(1...4))
         uses = (0..<resources).map { _ in random.choose(ResourceUse.allCases) }
+        if random.chance(perMille: 125) { lyingLines = Int(random.within(1...Int64(nodes))) }
+        guard random.chance(perMille: 125) else { return }
+        (clients, workersPerClient, permits) = (16, 1, 8)
     }
 
     /// Draws separate settings for each client, in a third of the worlds.

@@ -34,6 +34,8 @@ extension WorldOptions {
             "other_extensions_per_mille": otherExtensions == 0 ? nil : .number(otherExtensions),
             "bodies_per_mille": bodies == 0 ? nil : .number(bodies),
             "uses": uses.isEmpty ? nil : .array(uses.map { .string($0.rawValue) }),
+            "permits": permits == Self().permits ? nil : JSON(permits),
+            "lying_lines": lyingLines == 0 ? nil : JSON(lyingLines),
             "window": window == 0 ? nil : JSON(window), "has_capacity": hasCapacity ? true : nil,
             "scripted": .bool(scripted),
         ])
@@ -78,6 +80,8 @@ extension WorldOptions {
         twoSites = try record.optionalBool("two_sites") ?? false
         selfExtending = try record.optionalNumber("self_extending_per_mille", 0...1_000) ?? selfExtending
         cancelled = try record.optionalNumber("cancelled_per_mille", 0...1_000) ?? cancelled
+        permits = Int(try record.optionalNumber("permits", 1...64) ?? Int64(permits))
+        lyingLines = Int(try record.optionalNumber("lying_lines", 0...15) ?? 0)
         window = Int(try record.optionalNumber("window", 0...64) ?? 0)
         hasCapacity = try record.optionalBool("has_capacity") ?? false
         scripted = try record.optionalBool("scripted") ?? false
@@ -129,6 +133,7 @@ extension WorldOptions {
         "visits_first", "think_us", "wait_us",
         "node_rates_ppb", "client_rates_ppb", "fenced_clients", "late_writes_per_mille", "wall_skew_us", "views",
         "rollout", "client_settings", "log_time_us", "maximum_hold_per_mille", "maximum_attempts_per_mille",
-        "other_extensions_per_mille", "bodies_per_mille", "uses", "window", "has_capacity", "scripted",
+        "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_lines", "window", "has_capacity",
+        "scripted",
     ]
 }

@@ -21,6 +21,10 @@ package struct WorldOptions: Hashable, Sendable {
     package var resources = 1
     /// How each resource is used. A resource without an entry is a plain lock.
     package var uses: [ResourceUse] = []
+    /// The number of permits of each resource that has any.
+    package var permits = 2
+    /// How many nodes, starting with the last, put requests at random places in their lines, and forget their lines.
+    package var lyingLines = 0
     /// What each node runs. A shorter list is repeated, and an empty one means Redis.
     package var stores: [NodeStore] = []
     /// How Redis nodes persist their keys.

@@ -48,6 +48,10 @@ package enum Obstacle: Hashable, Sendable {
     case otherPermits(Int)
     /// The permit is taken. For each permit, whether it is free.
     case permitTaken(free: [Bool])
+    /// Readers hold the resource.
+    case readers
+    /// So many requests are ahead in the line: at least one. `isReserved`: nobody holds the resource.
+    case line(ahead: Int, isReserved: Bool = false)
 }
 
 /// Why a node did not do what it was asked.

@@ -2,7 +2,7 @@
 package struct Capabilities: Hashable, Sendable {
     /// The name of the store, for messages.
     package let store: String
-    /// Whether it has every ``Mode``, and markers. Otherwise it has exclusive locks of one name.
+    /// Whether it has every ``Mode``, markers and lines. Otherwise it has exclusive locks of one name.
     package var hasAllModes = false
     package var shortestTTL = Nanoseconds.zero
     /// Whether it passes messages on to waiting clients, and counts these clients.
@@ -50,6 +50,9 @@ extension [Capabilities] {
     ///
     /// - Parameter lists: See ``Parameters/lists``.
     package func objection(to request: AcquireRequest, lists: [NodeSet]) -> String? {
+        guard request.priority == 0 || contains(where: \.hasAllModes) else {
+            return "\(self[0].store) keeps no line of waiters; a priority or a hand-over needs Redis or Valkey nodes"
+        }
         let objections = map { $0.objection(to: request.mode, ttl: request.ttl) }
         let able = NodeSet(first: count).filter { objections[$0] == nil }
         guard able.count < count, !Quorum(nodes: count, lists: lists).isMet(by: able) else { return nil }
@@ -58,9 +61,10 @@ extension [Capabilities] {
 }
 
 extension Parameters {
-    /// Adapts the parameters to the store of each node.
+    /// Adapts the parameters to the store of each node. Without stores, all nodes are Redis.
     package mutating func adapt(to stores: [Capabilities]) {
         unpipelined = NodeSet(first: stores.count).filter { !stores[$0].isPipelined }
+        hasLines = stores.isEmpty || stores.contains { $0.hasAllModes }
         nodeTimeout = nodeTimeout * (stores.map(\.roundTrips).max() ?? 1)
     }
 }

@@ -31,10 +31,15 @@ package struct Command: Hashable, Sendable {
     package var spelling: Spelling
     package var notice: Notice
     package var mode: Mode
+    /// For a release: nil if it leaves the line alone. For a take: nil is the same as the last rank. A plain take and a numbered
+    /// one without a place see only the key, and its reservation. A store without lines ignores it.
+    package var line: LinePlace?
 
     package init(
-        _ operation: Operation, key: [UInt8], token: Token, notice: Notice = .node, mode: Mode = .exclusive
+        _ operation: Operation, key: [UInt8], token: Token, notice: Notice = .node, mode: Mode = .exclusive,
+        line: LinePlace? = nil
     ) {
+        self.line = line
         self.mode = mode
         self.operation = operation
         self.key = key
@@ -95,6 +100,34 @@ extension Command {
     /// The prefix of a marker's value. The token of the client that set it follows, reversed. So an operator who
     /// breaks a lease a moment too late does not delete its marker.
     package static let markerPrefix = "redlock:done "
+
+    /// What a node keeps beside the key of a lock.
+    package enum SideKey: String, CaseIterable, Sendable {
+        /// A sorted set of the requests that wait.
+        case line
+        /// A sorted set of the tokens of readers, or of holders of permits, by the end of their locks.
+        case ends
+        /// A hash with the permit and the label of each of these tokens.
+        case holders
+
+        /// `{r}:redlock-line` for the resource `r`, in the same hash slot; see ``Command/numberKey(of:)``. The two forms differ in
+        /// their separators, so that the resources `r` and `{r}` share nothing.
+        package func beside(_ key: [UInt8]) -> [UInt8] {
+            key.contains(UInt8(ascii: "}")) ? key + "/\(suffix)".utf8 : [UInt8(ascii: "{")] + key + "}:\(suffix)".utf8
+        }
+
+        package var suffix: String { "redlock-\(rawValue)" }
+    }
+
+    /// Whether a node consults the line for it, and may call a request.
+    package var usesLine: Bool {
+        switch verb {
+        case .take(_, .plain): false
+        case .take(_, .contended): true
+        case .take(_, .numbered), .release(.nothing): line != nil || mode.hasRows || mode == .several
+        case .extend, .repair, .raise, .release, nil: false
+        }
+    }
 
     /// Sets or deletes the marker that has this token in its value.
     static func marker(_ token: Token, key: [UInt8], milliseconds: Int64) -> Command {

@@ -10,6 +10,10 @@ package struct KeyReport: Hashable, Sendable {
     package var subscribers: Int?
     /// The store's revision at which the key was last changed; nil if the store counts none.
     package var revision: Int64?
+    /// The number of readers or holders of permits. The value has at most ``Limits/reportedRows`` of them.
+    package var rowCount = 0
+    /// The first ``Limits/reportedLine`` requests that wait, in their order.
+    package var line: [LineEntry] = []
 
     package init(
         value: StoredValue? = nil, remaining: Nanoseconds = .zero, fencingNumber: Int64? = nil, subscribers: Int? = nil,
@@ -22,8 +26,12 @@ package struct KeyReport: Hashable, Sendable {
         self.revision = revision
     }
 
-    /// The report on a key with this value.
-    package init(stored bytes: some Sequence<UInt8>, remaining: Nanoseconds) {
-        self.init(value: StoredValue(Array(bytes)).current(remaining), remaining: remaining)
+    /// The report on a key with this value. Without its rows, a key for several holders counts as a value of another client.
+    package init(stored bytes: some Sequence<UInt8>, rows: [StoredValue.Row] = [], remaining: Nanoseconds) {
+        var value = StoredValue(Array(bytes))
+        if case .rows(let permits, _) = value {
+            value = rows.isEmpty ? .other(Array(bytes)) : .rows(permits: permits, rows)
+        }
+        self.init(value: value, remaining: remaining)
     }
 }

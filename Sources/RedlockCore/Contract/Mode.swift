@@ -11,7 +11,7 @@ package enum Mode: Hashable, Sendable {
     /// One holder at a time of several resources, of all of them or of none. The key is a ``NameList``.
     case several
 
-    /// Whether others can hold the resource beside a holder in this mode. The key then has a row for each holder.
+    /// Whether others can hold the resource beside a holder in this mode. A node then has a row for each holder, beside the key.
     package var hasRows: Bool {
         switch self {
         case .exclusive, .once, .several: false
@@ -29,18 +29,4 @@ package enum Mode: Hashable, Sendable {
         case .several: "a lock of several resources"
         }
     }
-
-    /// The first line of a key with rows. It names the mode. A line for each holder follows: the end of its
-    /// lock by the node's clock, in milliseconds since 1970, its token, its permit or an `r` for a reader, and its label if it
-    /// has one. A writer that waits for readers has a line too, with a `w`.
-    package var heading: String {
-        switch self {
-        case .exclusive, .once, .several: ""
-        case .shared: Self.sharedHeading
-        case .permit(_, let count): "\(Self.permitsHeading)\(count)\n"
-        }
-    }
-
-    package static let sharedHeading = "redlock:shared\n"
-    package static let permitsHeading = "redlock:permits "
 }

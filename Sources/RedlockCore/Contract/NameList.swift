@@ -5,7 +5,7 @@
 
 /// Names of resources as one key: each name with its length before it, in two bytes.
 package enum NameList {
-    /// - Parameter names: 2 to ``Limits/names`` different names, sorted, so that requests for the same names have the same key.
+    /// - Parameter names: 1 to ``Limits/names`` different names, sorted, so that requests for the same names have the same key.
     package static func joined(_ names: [[UInt8]]) -> [UInt8] {
         names.flatMap { [UInt8(truncatingIfNeeded: $0.count >> 8), UInt8($0.count & 0xff)] + $0 }
     }

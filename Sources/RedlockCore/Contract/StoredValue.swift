@@ -8,19 +8,30 @@ package enum StoredValue: Hashable, Sendable {
     case lock(Token, label: String)
     /// The marker of a client that has done the work.
     case done(Token, label: String)
-    /// Holders beside each other: readers, or holders of permits. See ``Mode/heading``.
+    /// Holders beside each other: readers, or holders of permits. The key only names the kind; the rows are beside it.
     case rows(permits: Int?, [Row])
+    /// Nobody holds the lock. The node keeps it for the first request of its line.
+    case reserved
     /// The value of another client.
     case other([UInt8])
 
-    /// One of the holders beside each other, or a writer that waits for readers.
+    /// One of the holders beside each other.
     package struct Row: Hashable, Sendable {
         package var token: Token
         package var label: String
-        /// By the node's clock, in milliseconds since 1970; not negative.
-        var end: Int64
-        var isWaiting = false
+
+        package init(token: Token, label: String = "") {
+            self.token = token
+            self.label = label
+        }
     }
+
+    /// The value while readers hold the resource.
+    package static let readers = "redlock:readers"
+    /// The number of permits follows, a space, and a digit for each permit: 1 if it is free, 0 if not.
+    package static let permitsPrefix = "redlock:permits "
+    /// The rank of the first request follows.
+    package static let reservedPrefix = "redlock:reserved "
 
     package init(_ bytes: [UInt8]) {
         let text = String(decoding: bytes, as: UTF8.self)
@@ -30,8 +41,12 @@ package enum StoredValue: Hashable, Sendable {
             let (token, label) = Self.owner(bytes.dropFirst(Command.markerPrefix.utf8.count))
         {
             self = .done(token, label: label)
-        } else if let rows = Self.rows(text) {
-            self = rows
+        } else if text == Self.readers {
+            self = .rows(permits: nil, [])
+        } else if let count = Self.permits(in: text) {
+            self = .rows(permits: count, [])
+        } else if text.utf8.starts(with: Self.reservedPrefix.utf8) {
+            self = .reserved
         } else {
             self = .other(bytes)
         }
@@ -48,56 +63,29 @@ package enum StoredValue: Hashable, Sendable {
         String(decoding: bytes.prefix(Limits.labelBytes), as: UTF8.self) + (bytes.count > Limits.labelBytes ? "…" : "")
     }
 
-    private static func rows(_ text: String) -> StoredValue? {
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-        let heading = "\(lines[0])\n"
-        var permits: Int?
-        if heading != Mode.sharedHeading {
-            guard heading.utf8.starts(with: Mode.permitsHeading.utf8),
-                let count = Int(lines[0].dropFirst(Mode.permitsHeading.count)), (1...Limits.permits).contains(count)
-            else { return nil }
-            permits = count
-        }
-        var rows: [Row] = []
-        for line in lines.dropFirst() {
-            let words = line.split(separator: " ", maxSplits: 3)
-            guard words.count >= 3, let end = Int64(words[0]), end >= 0, let token = Token([UInt8](words[1].utf8))
-            else {
-                return nil
-            }
-            let label = words.count > 3 ? cut(words[3].utf8) : ""
-            rows.append(Row(token: token, label: label, end: end, isWaiting: words[2] == "w"))
-        }
-        return rows.isEmpty ? nil : .rows(permits: permits, rows)
-    }
-
-    /// The value without rows whose time is over. The key lasts as long as the last of them.
-    ///
-    /// - Parameter remaining: How long the key lasts.
-    func current(_ remaining: Nanoseconds) -> StoredValue {
-        guard case .rows(let permits, let rows) = self, let last = rows.map(\.end).max() else { return self }
-        let now = last - remaining.millisecondsRoundedUp
-        return .rows(permits: permits, rows.filter { $0.end > now })
+    private static func permits(in text: String) -> Int? {
+        guard text.utf8.starts(with: permitsPrefix.utf8),
+            let count = Int(text.dropFirst(permitsPrefix.count).prefix { $0 != " " })
+        else { return nil }
+        return (1...Limits.permits).contains(count) ? count : nil
     }
 
     /// Whose key it is, one value for each holder.
-    package var holders: [StoredValue] { if case .rows = self { rows(waiting: false) } else { [self] } }
-
-    /// The writers for which the node keeps new readers out.
-    package var writers: [StoredValue] { rows(waiting: true) }
-
-    private func rows(waiting: Bool) -> [StoredValue] {
-        guard case .rows(_, let rows) = self else { return [] }
-        return rows.filter { $0.isWaiting == waiting }.map { .lock($0.token, label: $0.label) }
+    package var holders: [StoredValue] {
+        switch self {
+        case .rows(_, let rows): rows.map { .lock($0.token, label: $0.label) }
+        case .reserved: []
+        case .lock, .done, .other: [self]
+        }
     }
 
     package var isMarker: Bool { if case .done = self { true } else { false } }
 
-    /// The token and the label of one holder; nil for rows, and for the value of another client.
+    /// The token and the label of one holder; nil for rows, a reservation, and the value of another client.
     package var owner: (token: Token, label: String)? {
         switch self {
         case .lock(let token, let label), .done(let token, let label): (token, label)
-        case .rows, .other: nil
+        case .rows, .reserved, .other: nil
         }
     }
 }

@@ -25,6 +25,10 @@ struct ClockWatch: Sendable {
     /// compare with that.
     private var rise: (at: Instant, lowest: Figure)?
     private(set) var lastSample: Instant?
+    /// The best guess of the node's clock minus ours; nil before the first answer. Only ranks depend on it.
+    private(set) var offset: Nanoseconds?
+    /// When the node last answered a sample, with a time or an error.
+    var answeredAt = Instant(nanoseconds: Int64.min / 2)
     var isReportedUnreadable = false
     /// The run ID of the present server, if it is known, and when this client first met that server. A key that was
     /// granted before was granted by another server.
@@ -49,6 +53,12 @@ struct ClockWatch: Sendable {
         guard facts.uptime < .zero, runSetBack != facts.runID else { return false }
         runSetBack = facts.runID
         return true
+    }
+
+    /// Moves the guess into the bounds of a sample. So a sample that was read late does not spoil it.
+    mutating func estimate(wall: Nanoseconds, sentAt: Instant, at now: Instant) {
+        let (least, most) = (wall.count - now.nanoseconds, wall.count - sentAt.nanoseconds)
+        offset = Nanoseconds(min(max(offset?.count ?? least + (most - least) / 2, least), most))
     }
 
     /// Whether this client had met the present server by this instant.
@@ -120,7 +130,11 @@ extension NodeSession {
             clock.isReportedUnreadable = true
             batch.report(.unverified(node: node, error.text))
         }
-        guard case .clock(let wall) = answer, let jump = clock.detectJump(wall: wall, sentAt: sentAt, at: batch.moment)
+        clock.answeredAt = batch.now
+        guard case .clock(let wall) = answer else { return nil }
+        clock.estimate(wall: wall, sentAt: sentAt, at: batch.now)
+        guard batch.moment.parameters.watchesClocks,
+            let jump = clock.detectJump(wall: wall, sentAt: sentAt, at: batch.moment)
         else { return nil }
         var quarantine = Quarantine(.clockJumped(by: jump.by), since: batch.now, until: batch.now + jump.lasting)
         var isNews = true

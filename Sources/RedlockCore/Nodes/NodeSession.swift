@@ -359,6 +359,11 @@ extension NodeSession {
         return entry.command
     }
 
+    /// Begins to read a clock that is not watched, if that is due.
+    mutating func sampleUnwatched(at moment: borrowing Moment) -> Command? {
+        isResponsive && !isFull && clock.due <= moment.now ? beginSample(at: moment) : nil
+    }
+
     /// Plans the next look. A server that may not be asked is not asked again before the next connection.
     mutating func scheduleLook(after greeting: Greeting, at moment: borrowing Moment) {
         let isWanted = moment.parameters.looksAgain && moment.parameters.quarantine > .zero

@@ -78,6 +78,22 @@ extension Nodes {
     func quarantine(of node: Int, at now: Instant) -> Quarantine? { sessions[node].memory.quarantine(at: now) }
     func owedReleases(of node: Int) -> Int { sessions[node].owedCount }
 
+    /// What the nodes' clocks read at this instant, as the time since 1970; nil while a node's answer is missing or old. It is the
+    /// median, so that one wrong clock does not matter.
+    mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
+        for node in all where !batch.moment.parameters.watchesClocks {
+            if let sample = sessions[node].sampleUnwatched(at: batch.moment) {
+                batch.directives.append(.send(sample, to: node))
+            }
+        }
+        let read = all.filter(isResponsive)
+        guard read.allSatisfy({ batch.now - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 }) else {
+            return nil
+        }
+        let offsets = read.compactMap { sessions[$0].clock.offset }.sorted()
+        return offsets.isEmpty ? nil : Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
+    }
+
     /// All nodes but second names of a server.
     var distinct: NodeSet { all.filter { sessions[$0].twin == nil } }
 

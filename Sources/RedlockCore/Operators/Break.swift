@@ -16,11 +16,13 @@ package struct Break: Sendable {
         }
         let values = keys.compactMap { $0?.value }
         let held = tokens(LockReport(keys, lists: lists).holders)
-        let found = held.isEmpty ? tokens(values.flatMap { $0.holders + $0.writers }) : held
+        let found = held.isEmpty ? tokens(values.flatMap(\.holders)) : held
         guard found.count <= 1 else { throw AmbiguousToken() }
-        guard let token = found.first else { return nil }
+        // Of very many readers, the nodes list only some. A whole token needs no list.
+        let isListCut = keys.contains { $0?.rowCount ?? 0 > Limits.reportedRows }
+        guard let token = found.first ?? (isListCut ? Token(digits.utf8) : nil) else { return nil }
 
-        let entries = values.compactMap { value in (value.holders + value.writers).first { $0.owner?.token == token } }
+        let entries = values.compactMap { value in value.holders.first { $0.owner?.token == token } }
         let entry = entries.mostCommon { $0 }
         label = entry?.owner?.label ?? ""
         // Copies of the slot's marker have other tokens. An old marker that one node has kept stands only for itself.
@@ -30,11 +32,11 @@ package struct Break: Sendable {
             case .done(let marker, _) where isSlot || marker == token:
                 add(.marker(marker, key: key, milliseconds: 0))
             case .lock(token, _):
-                add(Command(.verb(.release()), key: key, token: token))
+                add(Command(.verb(.release()), key: key, token: token, line: LinePlace()))
             case .rows(let permits, _):
                 let mode = permits.map { Mode.permit(0, of: UInt16($0)) } ?? .shared
                 add(Command(.verb(.release()), key: key, token: token, mode: mode))
-            case .done, .lock, .other: break
+            case .done, .lock, .reserved, .other: break
             }
         }
     }

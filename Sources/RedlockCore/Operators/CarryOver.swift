@@ -57,7 +57,7 @@ extension KeyReport {
         switch value {
         case .done: remaining > .zero
         case .lock: remaining > longestTTL && remaining < .forever
-        case .rows, .other, nil: false
+        case .rows, .reserved, .other, nil: false
         }
     }
 }

@@ -13,7 +13,7 @@ package struct LockReport: Hashable, Sendable {
         case leftover
         /// The same, but too few nodes are free: nobody holds the lock, and nobody can acquire it until keys expire.
         case split
-        /// Nobody holds the lock, but readers are refused, because a writer waits or did so a moment ago.
+        /// Nobody holds the lock, and the nodes keep it for the first request of their line.
         case reserved
         /// Too few nodes answered.
         case unclear
@@ -34,6 +34,10 @@ package struct LockReport: Hashable, Sendable {
     package private(set) var remaining = Nanoseconds.zero
     /// Whether new readers are refused because of a writer.
     package private(set) var hasWaitingWriter = false
+    /// The number of holders. With very many, ``holders`` has only some of them.
+    package private(set) var holderCount = 0
+    /// The first requests that wait, as any of the nodes knows them.
+    package private(set) var line: [LineEntry] = []
 
     /// One client's keys, as each of the nodes has them.
     private struct Owner {
@@ -55,17 +59,20 @@ package struct LockReport: Hashable, Sendable {
         let all = NodeSet(first: keys.count)
         let answering = all.filter { keys[$0] != nil }
         let silent = all.subtracting(answering)
-        let owners = Self.owners(keys, \.holders)
+        let owners = Self.owners(keys)
         let taken = owners.reduce(NodeSet()) { $0.union($1.nodes) }
-        let reserving = all.filter { keys[$0]?.value?.writers.isEmpty == false }
+        let reserving = all.filter { keys[$0]?.value == .reserved }
         // A holder may have a quorum of the old list, and an attempt that is under way more nodes of a new one.
         let holders = owners.filter {
             quorum.isMetInOneList(by: $0.nodes) || $0.values[0].isMarker && quorum.isOutOfReach(without: $0.nodes)
         }
         self.holders = holders.compactMap(\.value)
-        hasWaitingWriter = !reserving.isEmpty && !quorum.isMet(by: answering.subtracting(reserving))
         state = .free
         name(holders.isEmpty ? owners : holders, keys)
+        let counts = keys.compactMap { $0?.rowCount }.filter { $0 > Limits.reportedRows }
+        holderCount = holders.isEmpty ? 0 : counts.max() ?? holders.count
+        for entry in keys.flatMap({ $0?.line ?? [] }).sorted(by: { $0.rank < $1.rank })
+        where entry.rank != line.last?.rank && line.count < Limits.reportedLine { line.append(entry) }
 
         /// How long it takes until the nodes that still have their key meet the condition.
         func time(until isOver: (NodeSet) -> Bool, of nodes: NodeSet) -> Nanoseconds {
@@ -74,15 +81,18 @@ package struct LockReport: Hashable, Sendable {
         }
         func leavesQuorum(_ nodes: NodeSet) -> Bool { quorum.isMet(by: answering.subtracting(nodes)) }
 
+        if case .rows(permits: nil, _) = key {
+            let writers = all.filter { keys[$0]?.line.contains { $0.want != .share } == true }
+            hasWaitingWriter = !writers.isEmpty && !leavesQuorum(writers)
+        }
         if !holders.isEmpty {
             (state, remaining) = (.held, time(until: { !quorum.isMetInOneList(by: $0) }, of: nodes))
         } else if !quorum.isMet(by: answering)
             || owners.contains(where: { quorum.isMetInOneList(by: $0.nodes.union(silent)) })
         {
             state = .unclear
-        } else if hasWaitingWriter {
-            name(Self.owners(keys, \.writers), keys)
-            (state, remaining) = (.reserved, time(until: leavesQuorum, of: reserving))
+        } else if leavesQuorum(taken), !leavesQuorum(taken.union(reserving)) {
+            (state, remaining) = (.reserved, time(until: leavesQuorum, of: taken.union(reserving)))
         } else if !leavesQuorum(taken) {
             (state, remaining) = (.split, time(until: leavesQuorum, of: taken))
         } else if !taken.isEmpty {
@@ -97,12 +107,12 @@ package struct LockReport: Hashable, Sendable {
         key = nodes.compactMap { keys[$0]?.value }.mostCommon(by: \.withoutRows)
     }
 
-    private static func owners(_ keys: [KeyReport?], _ values: (StoredValue) -> [StoredValue]) -> [Owner] {
+    private static func owners(_ keys: [KeyReport?]) -> [Owner] {
         var owners: [Owner] = []
         // For look-up only.
         var places: [StoredValue: Int] = [:]
         for (node, key) in keys.enumerated() {
-            for value in key?.value.map(values) ?? [] {
+            for value in key?.value?.holders ?? [] {
                 let place = places[value.identity] ?? owners.count
                 places[value.identity] = place
                 if place == owners.count { owners.append(Owner()) }
@@ -126,7 +136,7 @@ extension StoredValue {
         switch self {
         case .lock(let token, _): .lock(token, label: "")
         case .done: .done(Token(number: 0), label: "")
-        case .rows, .other: self
+        case .rows, .reserved, .other: self
         }
     }
 }

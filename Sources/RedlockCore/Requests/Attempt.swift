@@ -18,13 +18,23 @@ struct Attempt: Sendable {
     /// Nil until a node says more than its vote. It is one reference, because each makes every copy of an attempt slower.
     var storedRemarks: OnHeap<Remarks>?
 
-    /// Data that few attempts have: the details of refusals, and the lease that is adopted.
+    /// Data that few attempts have: the details of refusals, the place in the lines, and the lease that is adopted.
     struct Remarks: Sendable {
         /// On how many nodes each permit is free. Empty for a lock without permits.
         var freePermits: [UInt8] = []
         var objections = Objections()
         var adoption: Adoption?
+        var line: LineState?
+        /// The most requests that a node has ahead of this one.
+        var ahead = 0
+        var metReaders = false
+        /// Whether a node keeps a free key for another request.
+        var metReservation = false
+        var challenge: Challenge?
     }
+
+    /// Nil unless its takes consult the lines.
+    var line: LineState? { storedRemarks?.value.line }
 
     /// Nil unless it adopts a lease.
     var adoption: Adoption? { storedRemarks?.value.adoption }

@@ -312,14 +312,15 @@ extension LockMachine {
     ///
     /// - Parameter heldBack: Nodes that are asked after the arbiter, unless it refuses.
     mutating func beginAttempt(
-        at moment: inout Moment, fresh: Token, proposing number: Int64? = nil, heldBack: NodeSet = NodeSet()
+        at moment: inout Moment, fresh: Token, proposing number: Int64? = nil, heldBack: NodeSet = NodeSet(),
+        releasedPermit: UInt16? = nil
     ) {
         switch state {
         case .queued, .acquiring, .waiting: break
         case .held, .lost, .releasing, .ended: preconditionFailure("an attempt cannot begin when \(self)")
         }
         if case .permit(_, let count) = request.mode {
-            request.mode = .permit(choosePermit(of: count, at: &moment), of: count)
+            request.mode = .permit(choosePermit(of: count, released: releasedPermit, at: &moment), of: count)
         }
         var attempt = Attempt(
             number: attemptNumber + 1,
@@ -442,6 +443,7 @@ extension LockMachine {
         let votes = attempt?.tally.votes ?? [Vote](repeating: .notAsked, count: policy.parameters.nodes)
         var refusal = Refusal(reason: reason, attempts: Int(attemptNumber), votes: votes)
         refusal.hasFreePermit = readAttempt(\.hasFreePermit) ?? false
+        refusal.aheadInLine = readAttempt(\.remarks.ahead) ?? 0
         refusal.takenName = readAttempt(\.takenName) ?? nil
         return refusal
     }

@@ -37,6 +37,10 @@ extension Attempt {
         case (.otherPermits(let count), .permit): remarks.objections.add(.otherPermits(count), of: node, doneFor: nil)
         case (.permitTaken(let free), .permit(_, let count)) where free.count == count: countFreePermits(free)
         case (.name(let position), .several): takenName = takenName ?? position
+        case (.line(let ahead, let isReserved), _):
+            remarks.ahead = max(remarks.ahead, ahead)
+            if isReserved { remarks.metReservation = true }
+        case (.readers, _): remarks.metReaders = true
         default: break
         }
     }

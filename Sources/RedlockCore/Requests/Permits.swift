@@ -16,10 +16,24 @@ extension Attempt {
 extension LockMachine {
     /// Chooses the permit for the next attempt: at random among those that are free on the most nodes, as the last attempt
     /// learned; among all if it learned nothing.
-    func choosePermit(of count: UInt16, at moment: inout Moment) -> UInt16 {
+    ///
+    /// - Parameter released: A permit that this process has just released. A first attempt asks for that.
+    func choosePermit(of count: UInt16, released: UInt16?, at moment: inout Moment) -> UInt16 {
+        if let released, attemptNumber == 0 { return released }
         let free = readAttempt(\.remarks.freePermits) ?? []
         let most = free.max() ?? 0
         let choice = most > 0 ? free.indices.filter { free[$0] == most } : Array(0..<Int(count))
         return UInt16(choice[Int(moment.random() % UInt64(choice.count))])
+    }
+}
+
+extension Requests {
+    /// Returns the permit that this process released last, once, if it is one for this request.
+    mutating func takeReleasedPermit(for request: AcquireRequest) -> UInt16? {
+        guard case .permit(_, let count) = request.mode, case .permit(let permit, of: count)? = releasedPermit?.mode,
+            releasedPermit?.key == request.key
+        else { return nil }
+        releasedPermit = nil
+        return permit
     }
 }

@@ -53,8 +53,8 @@ extension Requests {
         precondition(!batch.isShuttingDown, "no attempt begins during the shutdown")
         var first = nodes.all
         // All at once if there is no time to ask twice, because the last refusal must contain the votes of all nodes.
-        if let arbiter = approach.asksFirst, !locks[place].request.mode.hasRows, nodes.isUsable(arbiter, at: batch.now),
-            locks[place].mayAskTwice(at: batch.moment)
+        if let arbiter = approach.asksFirst, locks[place].request.mode.hasArbiter(policy.parameters),
+            nodes.isUsable(arbiter, at: batch.now), locks[place].mayAskTwice(at: batch.moment)
         {
             first = NodeSet(arbiter)
         }
@@ -63,11 +63,16 @@ extension Requests {
         }
         let fresh = Token(using: &batch.moment.generator)
         let token = approach.takingOverFrom.map { policy.rules.handoverToken(released: $0, fresh: fresh) } ?? fresh
+        let isContended = approach.isContended || locks[place].request.mode != .exclusive
+        let line = isContended && policy.parameters.hasLines ? line(forAttemptOf: place, &nodes, &batch) : nil
+        let permit = releasedPermit == nil ? nil : takeReleasedPermit(for: locks[place].request)
         locks[place].beginAttempt(
-            at: &batch.moment, fresh: token, proposing: number, heldBack: nodes.all.subtracting(first))
+            at: &batch.moment, fresh: token, proposing: number, heldBack: nodes.all.subtracting(first),
+            releasedPermit: permit)
+        if let line { locks[place].changeAttempt { $0.remarks.line = line } }
         batch.report(.attempt(locks.lock(in: place), number: Int(locks[place].attemptNumber)))
         ask(
-            first, to: locks[place].request.take(number: number, isContended: approach.isContended), place, &nodes,
+            first, to: locks[place].request.take(number: number, isContended: isContended), place, &nodes,
             &waiting, &batch)
     }
 
@@ -77,17 +82,18 @@ extension Requests {
     ) {
         let purpose = Purpose.attempt(locks.lock(in: place), number: locks[place].attemptNumber)
         var silent = NodeSet()
+        var command = locks[place].command(verb)
         // Only the arbiter announces that its key was taken, because waiters that heard of the same release ask it first.
-        if case .take(_, let take) = verb, take != .plain, let arbiter = waiting.arbiter(for: place),
-            nodes.isUsable(arbiter, at: batch.now)
-        {
-            silent = targets.subtracting(NodeSet(arbiter))
+        if case .take(_, let take) = verb, take != .plain {
+            command.line = linePlace(forTakeOf: place, on: targets)
+            if let arbiter = waiting.arbiter(for: place), nodes.isUsable(arbiter, at: batch.now) {
+                silent = targets.subtracting(NodeSet(arbiter))
+            }
         }
-        var (asked, failed) = nodes.broadcast(
-            locks[place].command(verb), to: targets.subtracting(silent), purpose: purpose, &batch)
+        var (asked, failed) = nodes.broadcast(command, to: targets.subtracting(silent), purpose: purpose, &batch)
         if !silent.isEmpty {
-            let rest = nodes.broadcast(
-                locks[place].command(verb, notice: .nothing), to: silent, purpose: purpose, &batch)
+            command.notice = .nothing
+            let rest = nodes.broadcast(command, to: silent, purpose: purpose, &batch)
             asked = asked.union(rest.asked)
             failed += rest.failed
         }
@@ -146,6 +152,10 @@ extension Requests {
             waiting.measureRoundTrip(timeOfAttempt(place, at: batch.now))
             waiting.apply(grant.mode.hasRows ? .grantedBesideOthers : .granted, for: place, &batch)
             takeTurns(&nodes, &waiting, &batch)
+            if locks[place].request.stepsDown, policy.parameters.hasLines {
+                waiting.apply(.listen, for: place, &batch)
+                takeTurns(&nodes, &waiting, &batch)
+            }
         case .ask(let targets):
             // Only an attempt on a contended resource asks one node before the others.
             let verb = locks[place].request.take(number: locks[place].fencingNumber, isContended: true)
@@ -154,6 +164,7 @@ extension Requests {
             offer(raise, place, &nodes, &waiting, &batch)
         case .retry(var refusal):
             if refusal.reason == .heldByAnother { waiting.measureRoundTrip(timeOfAttempt(place, at: batch.now)) }
+            keepPlace(after: &refusal, place, &batch)
             plan(after: &refusal, isFinal: false, place, &nodes, &waiting, &batch)
             let again = locks[place].deadline(policy)
             batch.report(.refused(lock, refusal, retryAt: again, waited: waited))
@@ -208,10 +219,18 @@ extension Requests {
     }
 }
 
+extension Mode {
+    /// Whether an attempt may ask one node first. Holders beside each other do not split the votes. A request for several names
+    /// must reserve its free names on all nodes.
+    fileprivate func hasArbiter(_ parameters: Parameters) -> Bool {
+        !hasRows && (self != .several || !parameters.hasLines)
+    }
+}
+
 extension AcquireRequest {
     /// A plain take until there is contention, because it costs a node least.
     fileprivate func take(number: Int64?, isContended: Bool) -> Verb {
-        let take: Verb.Take = number.map { .numbered($0) } ?? (isContended || mode != .exclusive ? .contended : .plain)
+        let take: Verb.Take = number.map { .numbered($0) } ?? (isContended ? .contended : .plain)
         return .take(milliseconds: ttl.millisecondsRoundedUp, take)
     }
 }

@@ -3,11 +3,15 @@
 extension Requests {
     /// Releases every key that a refused attempt set or may still set. A failed adoption releases nothing: the lease may
     /// still be another's, or be adopted again.
-    func releaseAttempt(_ place: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+    mutating func releaseAttempt(_ place: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
         guard let attempt = locks[place].attempt, attempt.adoption == nil else { return }
-        let targets = policy.rules.nodesToRelease(
+        var targets = policy.rules.nodesToRelease(
             asked: attempt.asked, granted: attempt.tally.locked, repaired: NodeSet())
-        nodes.broadcast(locks[place].command(.release()), to: targets, purpose: .none, &batch)
+        var command = locks[place].command(.release())
+        if let line = line(forReleaseOfAttempt: place) {
+            (command.line, targets) = (line.place, targets.union(line.leaves))
+        }
+        nodes.broadcast(command, to: targets, purpose: .none, &batch)
     }
 
     /// Releases a lease.
@@ -60,11 +64,17 @@ extension Requests {
     ) -> NodeSet {
         let purpose = Purpose.release(locks.lock(in: place))
         var command = locks[place].command(.release())
+        command.line = linePlace(forReleaseOf: place, at: batch.now)
         // Each node announces whether it became free. Nobody in this process takes over.
-        if command.mode.hasRows { return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked }
+        if command.mode.hasRows {
+            if command.mode != .shared { releasedPermit = (command.key, command.mode) }
+            return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked
+        }
         let guards = locks[place].readHold(\.guarding.nodes) ?? NodeSet()
         let announcer = isValid ? nodes.announcer(among: guards, at: batch.now) : nil
         let handsOver = waiting.release(place, command.token, announcer: announcer, &batch)
+        // The take that follows calls the first of the line, if that is another request.
+        if handsOver { command.line = nil }
         guard let announcer else {
             command.notice = handsOver ? .nothing : .node
             return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked

@@ -14,6 +14,8 @@ struct Requests: Sendable {
     var pauses = Pauses()
     var clientClocks = ClientClocks()
     var surveys = Surveys()
+    /// The last release of a permit. A worker that asks again finds that permit free at its first try.
+    var releasedPermit: (key: [UInt8], mode: Mode)?
 
     var isHolding: Bool { locks.heldCount > 0 }
     var deadline: Instant { deadlines.first?.deadline ?? .distantFuture }
@@ -78,6 +80,7 @@ extension Requests {
         case .repair(let lock, let round): countRepair(vote, of: node, lock, round: round, &nodes, &waiting, &batch)
         case .release(let lock): countRelease(vote, of: node, lock, &nodes, &waiting, &batch)
         case .survey(let id): surveys.count(vote, answer, of: node, id, &batch)
+        case .challenge(let lock): countChallenge(answer, of: node, lock, &batch)
         case .none: break
         }
     }
@@ -123,7 +126,7 @@ extension Requests {
             return hold.value.extending?.number == round || hold.value.guarding.round == round
         case .repair:
             return false
-        case .release, .survey, .none:
+        case .release, .survey, .challenge, .none:
             return true
         }
     }

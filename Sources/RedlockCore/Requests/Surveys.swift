@@ -9,7 +9,7 @@ package struct Survey: Sendable {
 
     /// Deletes the key where it holds this token.
     package static func release(key: [UInt8], _ token: Token) -> Survey {
-        .send([Command(.verb(.release()), key: key, token: token)])
+        .send([Command(.verb(.release()), key: key, token: token, line: LinePlace())])
     }
 
     /// What one node answered.

@@ -47,6 +47,8 @@ struct Contention: Sendable {
     private var latestRefusal: Refusal?
     /// Refusals since the last grant.
     private var refusals: Int64 = 0
+    /// Refusals in a row that named a free permit.
+    private var missedPermits: UInt8 = 0
     /// Grants of this process since this contention was made. The count wraps around.
     private(set) var grants: UInt32 = 0
     /// Grants of this process in a row since it last let others go first.
@@ -105,6 +107,8 @@ extension Contention {
         case granted
         /// The front was granted the lock, and others can have the resource beside it. So the next request comes to the front.
         case grantedBesideOthers
+        /// The holder wants to hear who waits.
+        case listen
         /// The front was refused; `isFinal`: for good. `owned`: the nodes on which it had the key.
         case refused(Refusal, isFinal: Bool, owned: NodeSet, askedAt: Instant)
         /// The holder releases.
@@ -117,8 +121,8 @@ extension Contention {
         case announced(by: Int)
         /// Whether other processes are subscribed to the resource's channel.
         case rivals(Bool)
-        /// Another process sent this message on the channel at this node.
-        case heard(Channel.Message, node: Int)
+        /// This message came on the channel at this node. `ours`: the rank of the front.
+        case heard(Channel.Message, node: Int, ours: Rank? = nil)
         /// A vote on the front's attempt. `remaining`: how long another client's key still lives on the node.
         case voted(Vote, node: Int, remaining: Nanoseconds?, askedAt: Instant)
         /// Of several names, a node has the one at this position for another client.
@@ -185,10 +189,11 @@ extension Contention {
             guard case .waiting(let front, _) = state else { return }
             giveTurn(front, takingOverFrom: nil, at: moment)
         case .granted: becomeHeld(moment.policy)
+        case .listen: beginWatch(NodeSet(), moment.now, context, at: moment)
         case .grantedBesideOthers:
             guard case .acquiring = state else { return }
             latestRefusal = nil
-            refusals = 0
+            (refusals, missedPermits) = (0, 0)
             grants &+= 1
             vacate(.atOnce(takingOverFrom: nil))
         case .refused(let refusal, isFinal: false, let owned, let askedAt):
@@ -196,7 +201,7 @@ extension Contention {
         case .refused(let refusal, isFinal: true, _, _): passOnPlan(refusal, context, at: &moment)
         case .released(let token):
             guard case .held = state else { return }
-            vacate(succession(after: token, context))
+            vacate(succession(after: token, context, moment.policy))
         case .lost:
             lostLeases += 1
             guard case .held = state else { return }
@@ -211,7 +216,7 @@ extension Contention {
             planAgain(at: moment)
         case .announced(let node): watch?.value.arbiter = node
         case .rivals(let areThere): hasRivals = areThere
-        case .heard(let message, let node): hear(message, node, at: moment)
+        case .heard(let message, let node, let rank): hear(message, node, ours: rank, at: moment)
         case .voted(let vote, let node, let remaining, let askedAt):
             planByVote(vote, of: node, remaining, askedAt, at: moment)
         case .keptOut(let position): watch?.value.takenNames |= 1 << UInt32(position)
@@ -235,7 +240,7 @@ extension Contention {
             if deadline <= moment.now { endWait(index, moment.policy) }
             return
         }
-        promote(waiter, mustGiveWay ? .givingWay : .atOnce(takingOverFrom: nil), context, at: &moment)
+        promote(waiter, mustGiveWay(moment.policy) ? .givingWay : .atOnce(takingOverFrom: nil), context, at: &moment)
     }
 
     /// Takes a request out of the front or the queue. It may be in neither, if an earlier input has already moved it
@@ -273,7 +278,9 @@ extension Contention {
         switch succession {
         case .atOnce(let token):
             giveTurn(waiter, takingOverFrom: token, at: moment)
-        case .asPlanned(let plan):
+        case .asPlanned(var plan):
+            // The new front has no place in the lines yet.
+            if moment.parameters.hasLines { plan.latest = min(plan.latest, moment.now + moment.parameters.retryDelay) }
             state = .waiting(waiter, plan)
             answerOverdue(moment.policy)
             planAgain(at: moment)
@@ -295,9 +302,11 @@ extension Contention {
     }
 
     /// What follows a release: the next request of this process takes over, unless it has to let other processes go first.
-    private func succession(after token: Token, _ context: Context) -> Succession {
+    private func succession(after token: Token, _ context: Context, _ policy: Policy) -> Succession {
         guard !queue.isEmpty, !context.isShuttingDown else { return .atOnce(takingOverFrom: nil) }
-        return mustGiveWay ? .givingWay : .atOnce(takingOverFrom: token)
+        // The lines decide who is next.
+        if hasRivals, policy.parameters.hasLines { return .atOnce(takingOverFrom: nil) }
+        return mustGiveWay(policy) ? .givingWay : .atOnce(takingOverFrom: token)
     }
 }
 
@@ -307,6 +316,10 @@ extension Contention {
     private mutating func giveTurn(_ waiter: Waiter, takingOverFrom token: Token?, at moment: borrowing Moment) {
         let seemsFree = isFree(at: moment)
         var approach = Approach(takingOverFrom: token, isContended: token == nil && (waiter.hasTried || isWatched))
+        // If it came while the last holder had the lock, another process may have come before it.
+        if moment.parameters.hasLines, hasRivals || token != nil && waiter.grantsBefore == grants {
+            approach.isContended = true
+        }
         if token == nil, let arbiter = watch?.value.arbiterHeard {
             let isWorthIt = waiter.hasTried ? seemsFree : hasRivals || !seemsFree
             if isWorthIt, watch?.value.mayAskArbiterFirst == true { approach.asksFirst = arbiter }
@@ -318,6 +331,10 @@ extension Contention {
         steps.append(.attempt(place: waiter.place, approach))
     }
 
+    /// Whether the front is about to ask for a permit that a node called free. Its refusal then says nothing about the requests
+    /// behind it.
+    private var seeksPermit: Bool { missedPermits > 0 && missedPermits < Limits.permitTries }
+
     /// Whether a quorum of nodes is free, as far as is known.
     private func isFree(at moment: borrowing Moment) -> Bool {
         watch?.value.freeAt(moment.policy.quorum) ?? .distantFuture <= moment.now
@@ -327,7 +344,7 @@ extension Contention {
         guard case .acquiring(let front, _) = state else { return }
         state = .held(front)
         latestRefusal = nil
-        refusals = 0
+        (refusals, missedPermits) = (0, 0)
         grants &+= 1
         grantsInARow += 1
         watch?.value.easeBackOff()
@@ -350,7 +367,10 @@ extension Contention {
     /// Follows up a final refusal of the front: the next request waits in its place.
     private mutating func passOnPlan(_ refusal: Refusal, _ context: Context, at moment: inout Moment) {
         guard case .acquiring(_, let triesFree) = state else { return }
-        guard !queue.isEmpty else { return vacate(.atOnce(takingOverFrom: nil)) }
+        guard !queue.isEmpty, !refusal.hasFreePermit else {
+            missedPermits = 0
+            return vacate(.atOnce(takingOverFrom: nil))
+        }
         let plan = plan(after: refusal, triesFree, context, at: &moment)
         answerOverdue(moment.policy)
         vacate(.asPlanned(plan))
@@ -362,24 +382,29 @@ extension Contention {
     ) -> Plan {
         let random = moment.random()
         refusals = min(refusals + 1, 32)
-        latestRefusal = refusal
+        missedPermits = refusal.hasFreePermit ? min(missedPermits + 1, 20) : 0
+        latestRefusal = seeksPermit ? nil : refusal
         let retry = moment.policy.retryDelay(random: random)
         let fallback = moment.rules.fallbackDelay(moment.parameters.fallbackDelay, random: random)
         var plan = Plan(latest: moment.now + min(retry, fallback), followsWatch: false)
-        if refusal.hasFreePermit {
-            // The first time at once; then after random pauses, because others may go for the same places.
-            let window = context.roundTrip * ((1 << min(refusals - 1, 10)) - 1)
-            return Plan(latest: moment.now + moment.rules.wakeDelay(window, random: random), followsWatch: false)
-        }
         if refusal.reason == .heldByAnother {
             grantsInARow = 0
-            // The votes are split, or may be: retry soon, then less and less often.
-            let isSplit = refusal.votes.contains(where: \.isOurs) || watch?.value.forecast.knowsAnything != true
-            let pause = isSplit ? min(retry * (1 << min(refusals - 1, 20)), fallback) : fallback
-            plan = Plan(latest: moment.now + pause)
+            if refusal.standing != nil { hasRivals = true }
+            // The votes are split, or may be, or only the arbiter has its place: retry soon, then less and less often.
+            let isSoon =
+                refusal.votes.contains(where: \.isOurs) || watch?.value.forecast.knowsAnything != true
+                || refusal.standing == .notEverywhere
+            let pause = isSoon ? min(retry * (1 << min(refusals - 1, 20)), fallback) : fallback
+            plan = Plan(latest: moment.now + (refusal.standing == .behindReaders ? .zero : pause))
+        }
+        if missedPermits > 0 {
+            let window = moment.rules.permitWindow(roundTrip: context.roundTrip, missed: missedPermits)
+            plan.latest = min(plan.latest, moment.now + moment.rules.wakeDelay(window, random: random))
         }
         if watch?.value.isUnchecked == true { plan.latest = moment.now }
-        watch?.value.backOff(afterCollision: triesFree, window: context.wakeWindow, at: &moment)
+        // The first of a line need not hold back for the others.
+        let isFirst = refusal.standing != nil && refusal.aheadInLine == 0 && !triesFree
+        watch?.value.backOff(afterCollision: triesFree, window: isFirst ? .zero : context.wakeWindow, at: &moment)
         return plan
     }
 
@@ -411,7 +436,7 @@ extension Contention {
         } else if let latestRefusal {
             steps.append(
                 .refuse(place: place, Refusal(reason: latestRefusal.reason, attempts: 0, votes: latestRefusal.votes)))
-        } else if case .waiting = state {
+        } else if case .waiting = state, !seeksPermit {
             // This process lets others go first.
             let votes = [Vote](repeating: .notAsked, count: policy.parameters.nodes)
             steps.append(.refuse(place: place, Refusal(reason: .heldByAnother, attempts: 0, votes: votes)))
@@ -424,7 +449,7 @@ extension Contention {
 
     /// Refuses the overdue requests, because no attempt is under way any more.
     private mutating func answerOverdue(_ policy: Policy) {
-        guard overdueCount > 0, policy.rules.answersOverdueWaiters else { return }
+        guard overdueCount > 0, !seeksPermit, policy.rules.answersOverdueWaiters else { return }
         var overdue: [WaiterQueue.Index] = []
         queue.forEach { if queue[$0].isOverdue { overdue.append($0) } }
         for index in overdue {
@@ -451,8 +476,10 @@ extension Contention {
 // MARK: - Other processes
 
 extension Contention {
-    /// Whether this process had the resource often enough in a row, and others wait.
-    private var mustGiveWay: Bool { hasRivals && grantsInARow >= Limits.grantsInARow }
+    /// Whether this process had the resource often enough in a row, and others wait for whom no node keeps a line.
+    private func mustGiveWay(_ policy: Policy) -> Bool {
+        hasRivals && grantsInARow >= Limits.grantsInARow && !policy.parameters.hasLines
+    }
 
     /// Lets other processes go first: the front tries when they have had their chance, or have had the resource.
     private mutating func planAfterOthers(_ context: Context, at moment: inout Moment) -> Plan {
@@ -463,16 +490,11 @@ extension Contention {
         return plan
     }
 
-    private mutating func hear(_ message: Channel.Message, _ node: Int, at moment: borrowing Moment) {
+    private mutating func hear(_ message: Channel.Message, _ node: Int, ours: Rank?, at moment: borrowing Moment) {
         guard isWatched else { return }
-        if message == .released { watch?.value.arbiter = node }
-        updateForecast(at: moment) { forecast in
-            switch message {
-            case .released: forecast.releasedEverywhere(at: moment.now)
-            case .free: forecast.released(node, at: moment.now)
-            case .taken(let time): forecast.taken(node, for: time, at: moment.now)
-            }
-        }
+        // A front without a rank has to ask, to get its place.
+        let rank = ours ?? (front == nil || isHeld ? .last : nil)
+        watch?.value.hear(message, from: node, ours: rank, at: moment)
         planAgain(at: moment)
     }
 

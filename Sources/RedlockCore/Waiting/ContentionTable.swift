@@ -146,10 +146,8 @@ struct ContentionTable: Sendable {
         }
     }
 
-    /// The contentions with a watch that wait for this name, and want others with it.
-    func lists(waitingFor name: ResourceKey) -> [Int] {
-        lists.isEmpty ? [] : lists[name]?.filter { entries[$0].contention.isKeptOut(by: name) } ?? []
-    }
+    /// The contentions with a watch that want this name, and others with it.
+    func lists(with name: ResourceKey) -> [Int] { lists.isEmpty ? [] : lists[name] ?? [] }
 
     /// Whether another contention listens to the channel of this name.
     func isHeard(_ name: ResourceKey, besides index: Int) -> Bool {

@@ -178,9 +178,12 @@ extension Waiting {
 
 extension Waiting {
     /// The contentions that a message about this name concerns.
-    func audience(of name: ResourceKey) -> [ContentionID] {
+    func audience(of message: Channel.Message, about name: ResourceKey) -> [ContentionID] {
         let own = contentions.index(of: name).map { [$0] } ?? []
-        return (own + contentions.lists(waitingFor: name)).map { contentions.id(of: $0) }
+        // A request for several names follows a call at each of them, to keep that name reserved.
+        let isCall = if case .turn = message { true } else { false }
+        let lists = contentions.lists(with: name).filter { isCall || contentions[$0].isKeptOut(by: name) }
+        return (own + lists).map { contentions.id(of: $0) }
     }
 
     /// Applies an input to a contention, unless that is gone.

@@ -52,6 +52,25 @@ struct Watch: Sendable {
         backoff = backoffAfterOthers.take() ?? max(.zero, backoff - (moment.now - before))
     }
 
+    /// Follows up a message of a node.
+    ///
+    /// - Parameter ours: The rank of the front. A call for a later rank shows that the node has not got this one in its line.
+    mutating func hear(_ message: Channel.Message, from node: Int, ours: Rank?, at moment: borrowing Moment) {
+        switch message {
+        case .released:
+            arbiter = node
+            updateForecast(at: moment) { $0.releasedEverywhere(at: moment.now) }
+        case .free: updateForecast(at: moment) { $0.released(node, at: moment.now) }
+        case .taken(let time): updateForecast(at: moment) { $0.taken(node, for: time, at: moment.now) }
+        case .turn(let called, let time, let isEverywhere):
+            hear(isEverywhere ? .released : .free, from: node, ours: ours, at: moment)
+            guard let ours else { return }
+            if called < ours { hear(.taken(time), from: node, ours: ours, at: moment) }
+            if called == ours { backoff = .zero }
+        case .wanted: break
+        }
+    }
+
     /// Draws the back-off for when the resource becomes free, after a refused attempt.
     mutating func backOff(afterCollision: Bool, window: Nanoseconds, at moment: inout Moment) {
         if afterCollision { collisions = min(collisions + 1, Limits.wakeDoublings) }

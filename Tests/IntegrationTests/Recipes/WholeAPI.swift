@@ -47,10 +47,11 @@ enum WholeAPI {
         try await redlock.once("report", slot: slots[0], rememberedFor: .seconds(86_400)) { _ in print(slots[0].name) }
 
         let candidacy = Candidacy()
-        try await redlock.lead("scheduler", pause: .seconds(1), candidacy: candidacy) { (term: Term) in
+        try await redlock.lead("scheduler", priority: 1, pause: .seconds(1), candidacy: candidacy) { (term: Term) in
             print(term.number, term.fencingToken, term.lease, candidacy.isWithdrawn)
             candidacy.withdraw()  // This term goes on. When it has ended, `lead` returns.
         }
+        try await redlock.handOver("scheduler", waitingUpTo: .seconds(30))
     }
 
     static func leases(_ redlock: Redlock) async throws {
@@ -150,6 +151,9 @@ enum WholeAPI {
         let status: LockStatus = try await redlock.status(of: "report")  // An array of names gives an array.
         print(status.resource, status.state, status.kind, status.holders, status.keys, status.answers)
         print(status.waiting, status.hasWaitingWriter, status.permits ?? 0, status.fencingToken ?? 0)
+        for waiter: LockStatus.Waiter in status.line {
+            print(waiter.name, waiter.kind, waiter.priority, status.holderCount)
+        }
         for node: LockStatus.Node in status.nodes {
             print(node.node, node.owners, [node.remaining, node.waiting, node.revision, node.failure] as [Any?])
         }

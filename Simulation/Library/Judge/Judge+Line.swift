@@ -1,0 +1,107 @@
+import RedlockCore
+
+// First come, first served between processes, and no lock that lies unused beside a waiter. Both are promised only while nothing fails.
+
+/// What the judge knows of the turns at one resource.
+struct Turns: Sendable {
+    /// Since when the caller that has waited longest could have the resource; nil if it cannot, or if there is none.
+    var idleSince: Int64?
+    /// For each client, when one of its requests was last granted, refused or released. The next one stands in the lines only then.
+    var movedAt: [Int: Int64] = [:]
+    /// Until when a new client may find a free key: the last holder had it briefly, and did not look for a line.
+    var unreservedUntil: Int64 = 0
+}
+
+extension Judge {
+    /// Whether nothing in this world disturbs the lines.
+    var isCalm: Bool {
+        faults.isEmpty && evidence == .everything && options.rollout == nil && options.views.isEmpty
+            && options.stores.isEmpty
+            && options.foreignClients == 0 && options.lyingLines == 0 && options.clientSettings.isEmpty
+            && clockRatesAgree
+            && options.roundTrip < options.nodeTimeout
+    }
+
+    /// How long a hand-over may take, with the back-offs of clients that have no place yet.
+    private var handOverBound: Int64 { 64 * options.roundTrip + options.nodeTimeout + WorldOptions.milliseconds(100) }
+
+    private func excludes(_ one: CallerScene, _ other: CallerScene) -> Bool {
+        guard one.resource == other.resource, one.request.mode != .shared || other.request.mode != .shared else {
+            return false
+        }
+        return one.request.names == 0 || one.request.names & other.request.names != 0
+    }
+
+    /// Must be called when a caller has begun or ceased to wait or to hold.
+    mutating func judgeIdleness(after caller: Int) {
+        guard isCalm else { return }
+        let resource = callers[caller].resource
+        if callers[caller].phase != .waiting { turns[resource].movedAt[callers[caller].client] = now }
+        if let since = turns[resource].idleSince {
+            judged(.idle)
+            if now - since > handOverBound {
+                violate(
+                    .idle,
+                    "resource \(Format.letter(resource)) was free for the caller that had waited longest, and nobody got it for "
+                        + Format.length(now - since))
+            }
+        }
+        let isGrant = callers[caller].phase == .held
+        turns[resource].idleSince = isIdle(resource) ? (isGrant ? nil : turns[resource].idleSince) ?? now : nil
+    }
+
+    private func isIdle(_ resource: Int) -> Bool {
+        // Minimum holds and markers keep a resource for nobody, and a request for several names reserves them.
+        guard options.use(of: resource) != .kept, options.use(of: resource) != .several,
+            let first = callers.filter({ $0.phase == .waiting && $0.resource == resource }).min(by: {
+                $0.ticket < $1.ticket
+            })
+        else { return false }
+        let holding = callers.count { ($0.phase == .held || $0.phase == .releasing) && excludes($0, first) }
+        return holding < (options.use(of: resource) == .permits ? options.permits : 1)
+    }
+
+    /// Records the beginning of a release.
+    mutating func recordHandOver(by caller: Int) {
+        guard isCalm, callers[caller].hold >= 0 else { return }
+        let length = now - holders.all[callers[caller].hold].grantedAt
+        let isBrief = length <= Limits.briefHold.count * 11 / 10 && !callers[caller].request.mode.hasRows
+        // A lease that is over leaves free keys too.
+        if isBrief || !callers[caller].wasValid {
+            turns[callers[caller].resource].unreservedUntil = now + handOverBound
+        }
+    }
+
+    /// Judges a grant: no caller that it excludes may have come earlier, and have had the time to stand in all lines.
+    mutating func judgeOvertaking(by caller: Int) {
+        let (winner, resource) = (callers[caller], callers[caller].resource)
+        // Permits go out in order, but several at a time. Keys that expire are not reserved.
+        guard isCalm, options.use(of: resource) != .kept, options.use(of: resource) != .permits,
+            winner.askedAt > turns[resource].unreservedUntil
+                || winner.askedAt < turns[resource].unreservedUntil - 2 * handOverBound,
+            !callers.contains(where: { $0.phase == .held && $0.client != winner.client && excludes($0, winner) })
+        else { return }
+        // A request may pass a reservation after half of its wait.
+        let patience = min((winner.request.deadline - winner.askedOnClock).count / 2, Limits.longestReservation.count)
+        guard options.use(of: resource) != .several || now - winner.askedAt < patience * 9 / 10 else { return }
+        let settling = 4 * (options.retryDelay + options.retryJitter) + 16 * options.roundTrip
+        for other in callers where other.phase == .waiting && other.client != winner.client && excludes(other, winner) {
+            let since = max(other.askedAt, turns[resource].movedAt[other.client] ?? 0)
+            let isFront = !callers.contains {
+                $0.client == other.client && $0.resource == resource && $0.phase != .idle && $0.ticket < other.ticket
+            }
+            let isEnding = other.request.deadline - clientTime(other.client) < Nanoseconds(settling)
+            guard isFront, now - since > settling, !isEnding, other.request.maximumAttempts == nil else {
+                continue
+            }
+            judged(.overtaking)
+            // The clocks of nodes and clients drift.
+            let margin = options.roundTrip + (now - other.askedAt + WorldOptions.milliseconds(4_000)) / 50
+            guard other.askedAt + margin < winner.askedAt else { continue }
+            violate(
+                .overtaking,
+                "client \(winner.client) was granted resource \(Format.letter(resource)), and client \(other.client) had asked "
+                    + "\(Format.length(winner.askedAt - other.askedAt)) earlier")
+        }
+    }
+}

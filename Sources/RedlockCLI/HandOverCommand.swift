@@ -1,0 +1,34 @@
+import CommandSupport
+import Redlock
+
+/// `redlock hand-over`: asks a leader to step down.
+enum HandOverCommand {
+    static let subcommand = Subcommand(
+        "hand-over", operands: "RESOURCE", summary: "asks a leader to step down for the next in line",
+        options: TicketCommands.options(["wait", "nonblock"]),
+        notes: """
+            A leader is `redlock run --forever` with one exclusive lock, or `lead` of the
+            library. It ends its work before the next begins. Others do not step down.
+            exit: 0 the lock was free, or released, 64 wrong arguments, 69 too few nodes
+              answer, 75 the holder has not released it within --wait
+            """,
+        run: { try await run($0) })
+
+    @MainThread
+    private static func run(_ arguments: Arguments) async throws -> Int32 {
+        guard let name = arguments.operands.first, arguments.operands.count == 1 else {
+            throw UsageError("name one resource: redlock hand-over RESOURCE")
+        }
+        let (resource, wait) = (Resource(bytes: name), try ClientOptions.wait(arguments))
+        guard wait > .zero else { throw UsageError("a leader needs time to step down: --wait must be more than 0s") }
+        let configuration = try ClientOptions.configuration(arguments)
+        return try await TicketCommands.using(arguments, configuration, conflict: ExitCode.heldByAnother) {
+            redlock, log in
+            try await Acquisition(redlock, log).untilSignal {
+                log.beginWait(for: resource, heldByParent: nil)
+                try await redlock.handOver(resource, waitingUpTo: wait)
+                return 0
+            }
+        }
+    }
+}

@@ -1,0 +1,105 @@
+// The place of a request in the nodes' lines: when it stands there, with which rank, and when it leaves.
+
+/// What a request remembers of the lines, from one attempt to the next.
+struct LineState: Sendable {
+    /// What the commands of the last attempt say.
+    var place = LinePlace()
+    /// The nodes that were asked to keep its place since it last left.
+    var nodes = NodeSet()
+    /// Whether it may stand in a line. After an outage it must not: it would keep out clients that do reach a quorum.
+    var mayStand = true
+    /// Since when a node keeps a free key from it, while the line does not move.
+    var keptOutSince: Instant?
+    /// The number of requests ahead that was reported last.
+    var ahead: Int?
+
+    /// Whether the next attempt passes the line.
+    ///
+    /// A reservation can last: its request waits for another name, whose holder may wait for this one. So a request that is kept from
+    /// a free key passes after half of its wait. The other half is left for the next holder.
+    func passes(deadline: Instant, at now: Instant) -> Bool {
+        keptOutSince.map { now - $0 >= min((deadline - $0) / 2, Limits.longestReservation) } ?? false
+    }
+}
+
+extension Requests {
+    /// The rank with which the request stands in the lines; nil if it has none.
+    func rank(of place: Int) -> Rank? {
+        locks[place].readAttempt(\.line?.place.rank).flatMap { $0 == .last ? nil : $0 }
+    }
+
+    /// The state of the request for an attempt that begins now.
+    func line(forAttemptOf place: Int, _ nodes: inout Nodes, _ batch: inout Batch) -> LineState {
+        var line = locks[place].readAttempt(\.line).flatMap { $0 } ?? LineState()
+        let request = locks[place].request
+        if let arrival = nodes.wallClock(at: locks[place].requestedAt, &batch) {
+            let rank = Rank(
+                priority: request.priority,
+                arrival: policy.rules.arrival(arrival, waited: batch.now - locks[place].requestedAt),
+                random: batch.moment.random())
+            // After a clock was set back, the old rank would be behind everybody who comes later.
+            let error = abs((rank.arrival - line.place.rank.arrival).count)
+            if error > Limits.rankError.count { line.place.rank = rank }
+        }
+        let left = request.deadline - batch.now
+        let isLast = request.maximumAttempts.map { locks[place].attemptNumber + 1 >= $0 } ?? false
+        let stands =
+            line.mayStand && line.place.rank != .last && left > Limits.shortestWatchedWait && !isLast
+            && policy.quorum.isMet(by: nodes.all.filter { nodes.isUsable($0, at: batch.now) })
+        let grace = policy.rules.grace(nodeTimeout: policy.parameters.nodeTimeout)
+        let stay = stands ? min(policy.rules.stay(fallback: policy.parameters.fallbackDelay), left) + grace : .zero
+        line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
+        line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
+        line.place.isAdmitted = line.passes(deadline: request.deadline, at: batch.now)
+        if line.place.isAdmitted { line.keptOutSince = nil }
+        return line
+    }
+
+    /// The place for a take that goes to these nodes now.
+    mutating func linePlace(forTakeOf place: Int, on targets: NodeSet) -> LinePlace? {
+        locks[place].changeAttempt { attempt in
+            guard var line = attempt.line else { return nil }
+            if !attempt.tally.locked.isEmpty { line.place.isAdmitted = true }
+            if line.place.stay > 0 { line.nodes = line.nodes.union(targets) }
+            attempt.remarks.line = line
+            return line.place
+        }
+    }
+
+    /// Decides whether a request that will try again keeps its place, and reports how many requests are ahead of it.
+    mutating func keepPlace(after refusal: inout Refusal, _ place: Int, _ batch: inout Batch) {
+        guard let attempt = locks[place].attempt, var line = attempt.line else { return }
+        line.mayStand = refusal.reason == .heldByAnother
+        if !line.mayStand { line.place.stay = 0 }
+        let hasMoved = refusal.aheadInLine < line.ahead ?? 0
+        line.keptOutSince = attempt.remarks.metReservation ? (hasMoved ? nil : line.keptOutSince) ?? batch.now : nil
+        if line.nodes.count >= min(2, policy.parameters.nodes) {
+            refusal.standing = .everywhere
+        } else {
+            refusal.standing = attempt.remarks.metReaders && line.place.stay > 0 ? .behindReaders : .notEverywhere
+        }
+        if line.place.stay > 0, line.ahead != refusal.aheadInLine {
+            line.ahead = refusal.aheadInLine
+            batch.report(.queued(locks.lock(in: place), behind: refusal.aheadInLine + 1))
+        }
+        locks[place].changeAttempt { $0.remarks.line = line }
+    }
+
+    /// The release of a refused attempt, with the nodes at which the request has to leave the line.
+    mutating func line(forReleaseOfAttempt place: Int) -> (place: LinePlace, leaves: NodeSet)? {
+        guard var line = locks[place].readAttempt(\.line).flatMap({ $0 }) else { return nil }
+        if !locks[place].isUndecided, policy.rules.leavesLineAtEnd { line.place.stay = 0 }
+        guard line.place.stay == 0 else { return (line.place, NodeSet()) }
+        locks[place].changeAttempt { $0.remarks.line?.nodes = NodeSet() }
+        return (line.place, line.nodes)
+    }
+
+    /// The place for the release of a lease; nil if it is not worth looking for a line, which costs a node time.
+    func linePlace(forReleaseOf place: Int, at now: Instant) -> LinePlace? {
+        guard policy.parameters.hasLines else { return nil }
+        return locks[place].readHold { hold in
+            if let line = hold.attempt.line { return LinePlace(rank: line.place.rank) }
+            return now - hold.wonAt > Limits.briefHold || hold.attempt.adoption != nil ? LinePlace() : nil
+        } ?? nil
+    }
+}

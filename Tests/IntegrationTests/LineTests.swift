@@ -1,0 +1,182 @@
+import LocalCluster
+import Platform
+import Redlock
+import RedlockCore
+import TestSupport
+import Testing
+
+@Suite("Lines and crowds on real servers")
+struct LineTests {
+    /// Puts a writer into the line that will never come. Times are in seconds.
+    private func plant(_ cluster: LocalCluster, number: Int = 1, endingIn end: Int, length: Int) {
+        let rank = Rank(arrival: .seconds(Int64(number)))
+        cluster.onAll(
+            "ZADD", "{r}:redlock-line", "0", "\(rank) \((time(nil) + end) * 1_000) \(length * 1_000) 200 x dead")
+    }
+
+    /// Gives the resource this many readers, who never release it.
+    private func plantReaders(_ count: Int, _ cluster: LocalCluster) {
+        let script = """
+            redis.call('set','r','redlock:readers','PX',600000) \
+            for i=1,\(count) do redis.call('zadd','{r}:redlock-ends',\((time(nil) + 600) * 1_000),string.format('%040x',i)) end
+            """
+        cluster.onAll("EVAL", script, "0")
+    }
+
+    @Test("Waiters that have died are passed over long before their places end", .timeLimit(.minutes(1)))
+    func dead() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        for number in 1...3 { plant(cluster, number: number, endingIn: 3_000, length: 3_600) }
+        let redlock = try Redlock.patient(cluster.urls)
+        try await redlock.withLock("r", .shared, waitingUpTo: .seconds(50)) { _ in }
+        await redlock.shutdown()
+    }
+
+    @Test(
+        "A place keeps readers out, unless the node's clock was set back since", arguments: [(3_600, true), (3, false)])
+    func setBack(length: Int, counts: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        plantReaders(1, cluster)
+        plant(cluster, endingIn: 3_000, length: length)
+        let redlock = try Redlock.patient(cluster.urls)
+        #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) == nil) == counts)
+        await redlock.shutdown()
+    }
+
+    @Test("One more reader adds as much to the log beside 10,000 readers as beside one")
+    func log() async throws {
+        var sizes: [Int] = []
+        for count in [1, 10_000] {
+            let cluster = try await startCluster(nodes: 1)
+            plantReaders(count, cluster)
+            func size() throws -> Int {
+                guard case .string(let info) = cluster.nodes[0].command("INFO", "persistence") else { return 0 }
+                let line = try #require(
+                    info.split(whereSeparator: \.isNewline).first { $0.hasPrefix("aof_current_size:") })
+                return try #require(Int(line.drop { !$0.isNumber }))
+            }
+            let (redlock, before) = (try Redlock.patient(cluster.urls), try size())
+            try await redlock.withLock("r", .shared) { _ = try await $0.extend() }
+            sizes.append(try size() - before)
+            let status = try await redlock.status(of: "r")
+            #expect(
+                status.state == .held && status.holderCount == count
+                    && status.holders.count == min(count, Limits.reportedRows))
+            #expect(try await redlock.breakLock("r", token: String(repeating: "0", count: 39) + "1") == 1)
+            await redlock.shutdown()
+        }
+        #expect(sizes[0] > 0 && sizes[1] * 10 <= sizes[0] * 13)
+    }
+
+    @Test("A reader beyond the limit is refused, with the reason")
+    func tooManyReaders() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        plantReaders(Limits.readers - 1, cluster)
+        let redlock = try Redlock.patient(cluster.urls)
+        let last = try await redlock.acquire("r", .shared, ttl: .seconds(60))
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("r", .shared, ttl: .seconds(10))
+        }
+        #expect("\(error as Any)".contains("has 100000 readers, which is the limit"))
+        try await last.extend()
+        await last.release()
+        await redlock.shutdown()
+    }
+
+    @Test("A full line takes no more requests")
+    func fullLine() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let entry = "string.format('ff%014x \((time(nil) + 3_000) * 1_000) 3600000 200 x',i)"
+        cluster.onAll("EVAL", "for i=1,\(Limits.line) do redis.call('zadd','{r}:redlock-line',0,\(entry)) end", "0")
+        cluster.onAll("SET", "r", "other")
+        let (redlock, events) = try Redlock.observed(cluster.urls)
+        let waiter = Task { try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .seconds(600)) }
+        await events.wait { $0.kind == .queued && $0.position == Limits.line + 1 }
+        #expect(cluster.nodes[0].command("ZCARD", "{r}:redlock-line") == .integer(.init(Limits.line)))
+        #expect(try await redlock.status(of: "r").line.count == Limits.reportedLine)
+        waiter.cancel()
+        await redlock.shutdown()
+    }
+
+    @Test(
+        "Readers and holders of permits keep their leases on nodes without free memory",
+        arguments: [LockKind.shared, .permit(of: 3)])
+    func fullMemory(kind: LockKind) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        let leases = [
+            try await redlock.acquire("r", kind, ttl: .seconds(60)),
+            try await redlock.acquire("r", kind, ttl: .seconds(60)),
+        ]
+        cluster.onAll("CONFIG", "SET", "maxmemory", "1")
+        for lease in leases {
+            try await lease.extend()
+            await lease.release()
+        }
+        #expect(cluster.nodes[0].command("DBSIZE") == .integer(0))
+        await redlock.shutdown()
+    }
+
+    @Test("A leader steps down only for a request in its own database")
+    func otherDatabase() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        let lease = try await redlock.acquire("r", .candidate(priority: 0), ttl: .seconds(60))
+        let (channel, rank) = ("redlock:r", Rank(priority: 1, arrival: .seconds(1)))
+        try await eventually("it listens") {
+            cluster.nodes[0].command("PUBLISH", channel, "wanted \(rank)") == .integer(1)
+        }
+        try await eventually("it has asked") {
+            "\(cluster.nodes[0].command("INFO", "commandstats") as Any)".contains("zrange:")
+        }
+        try await lease.extend()
+        #expect(lease.isValid)
+        cluster.onAll("ZADD", "{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
+        cluster.onAll("PUBLISH", channel, "wanted \(rank)")
+        #expect(await lease.waitForLoss()?.message.contains("steps down") == true)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("A release by ticket, and a break, keep the lock for the first of the line", arguments: [false, true])
+    func byOthers(isBroken: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        let lease = try await redlock.acquire("r", ttl: .seconds(60))
+        let ticket = try await lease.detach()
+        cluster.onAll(
+            "ZADD", "{r}:redlock-line", "0", "\(Rank(arrival: .seconds(1))) \((time(nil) + 600) * 1_000) 700000 60000 x"
+        )
+        if isBroken {
+            _ = try await redlock.breakLock("r", token: lease.id)
+        } else {
+            _ = try await redlock.release(ticket)
+        }
+        #expect(try await redlock.status(of: "r").state == .reserved)
+        await redlock.shutdown()
+    }
+
+    @Test("A reader does not delete a lock that is named like its rows")
+    func collision() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        for name in ["{r}:redlock-ends", "{r}:redlock-holders"] {
+            try await redlock.withLock(name) { lease in
+                await #expect(throws: RedlockError.self) { try await redlock.acquire("r", .shared, ttl: .seconds(10)) }
+                _ = try await lease.extend()
+            }
+        }
+        await redlock.shutdown()
+    }
+
+    @Test("The resources r and {r} share nothing beside their keys")
+    func braces() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        try await redlock.withLock("r", .shared) { lease in
+            try await redlock.withLock("{r}", .shared) { _ in }
+            try await lease.extend()
+        }
+        await redlock.shutdown()
+    }
+}

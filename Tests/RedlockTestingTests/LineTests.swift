@@ -1,0 +1,247 @@
+import Platform
+import Redlock
+import RedlockTesting
+import Testing
+
+/// Processes on three nodes, with a clock that only the test moves. So nothing is retried, and no place ends, by itself.
+private final class Scene: Sendable {
+    let clock = ManualClock()
+    let nodes: InMemoryNodes
+    let processes: [Redlock]
+    /// The places that `queued` events have named, by process.
+    let positions = Locked([Int: Int]())
+    private let grants = Locked([Int]())
+
+    init(processes count: Int, clockGuard: Bool = true) throws {
+        let (nodes, positions) = (InMemoryNodes(3, clock: clock), positions)
+        self.nodes = nodes
+        processes = try (0..<count).map { number in
+            var configuration = Redlock.Configuration()
+            configuration.clockGuard = clockGuard
+            configuration.observe { event in
+                if event.kind == .queued { positions.withLock { $0[number] = event.position } }
+            }
+            return try Redlock(nodes: nodes, configuration: configuration)
+        }
+    }
+
+    /// The processes in the order in which their requests were granted.
+    var order: [Int] { grants.withLock { $0 } }
+
+    func hold(_ process: Int, _ resource: Resource = "r", _ kind: LockKind = .exclusive) async throws -> Lease {
+        let lease = try await processes[process].acquire(resource, kind, ttl: .seconds(60))
+        await clock.advance(by: .milliseconds(1))
+        return lease
+    }
+
+    /// Lets a process ask, and returns when all nodes have this many requests in the line. It releases at once if it gets the lock.
+    @discardableResult
+    func queue(
+        _ process: Int, as place: Int, _ resource: Resource = "r", _ kind: LockKind = .exclusive,
+        ttl: Duration = .seconds(10)
+    ) async -> Task<Void, any Error> {
+        let task = Task {
+            let lease = try await processes[process].acquire(resource, kind, ttl: ttl, waitingUpTo: .seconds(600))
+            grants.withLock { $0.append(process) }
+            await lease.release()
+        }
+        // Without the clock guard, a process has no rank before its first retry.
+        while !processes[0].configuration.clockGuard, nodes[0].lineLength(of: resource) < place {
+            await nodes.wait { $0.waiters(for: resource) == place }
+            await clock.advance(by: .milliseconds(50))
+        }
+        await nodes.wait { $0.allSatisfy { $0.lineLength(of: resource.all[0]) == place } }
+        await clock.advance(by: .milliseconds(1))
+        return task
+    }
+
+    func isRefused(_ process: Int, _ resource: Resource = "r", _ kind: LockKind) async throws -> Bool {
+        let lease = try await processes[process].tryLock(resource, kind, ttl: .seconds(10))
+        await lease?.release()
+        return lease == nil
+    }
+
+    func end(_ tasks: [Task<Void, any Error>] = []) async throws {
+        for task in tasks { try await task.value }
+        for process in processes { await process.shutdown() }
+    }
+}
+
+@Suite("The line of a resource", .timeLimit(.minutes(1)))
+struct LineTests {
+    @Test("Processes get a lock in the order in which they came, and learn their places", arguments: [true, false])
+    func order(clockGuard: Bool) async throws {
+        let scene = try Scene(processes: 7, clockGuard: clockGuard)
+        let lease = try await scene.hold(0)
+        var tasks: [Task<Void, any Error>] = []
+        for process in 1...6 { tasks.append(await scene.queue(process, as: process)) }
+        #expect(try await scene.processes[0].status(of: "r").line.count == 6)
+        await lease.release()
+        try await scene.end(tasks)
+        #expect(scene.order == [1, 2, 3, 4, 5, 6])
+        #expect(scene.positions.withLock { $0[6] } == 6)
+    }
+
+    @Test("A task of the holder's process does not pass a process that came earlier")
+    func ownTask() async throws {
+        let scene = try Scene(processes: 2)
+        let lease = try await scene.hold(0)
+        let tasks = [await scene.queue(1, as: 1), await scene.queue(0, as: 1)]
+        while scene.positions.withLock({ $0[0] }) == nil { await Task.yield() }
+        await lease.release()
+        try await scene.end(tasks)
+        #expect(scene.order == [1, 0])
+    }
+
+    @Test("A writer that waits keeps new readers out, whatever its ttl, until it is gone")
+    func writer() async throws {
+        let scene = try Scene(processes: 3)
+        let reader = try await scene.hold(0, "r", .shared)
+        let writer = await scene.queue(1, as: 1, ttl: .milliseconds(500))
+        for _ in 0..<8 {
+            #expect(try await scene.isRefused(2, "r", .shared))
+            await scene.clock.advance(by: .milliseconds(700))
+        }
+        #expect(try await scene.processes[2].status(of: "r").hasWaitingWriter)
+        writer.cancel()
+        await scene.nodes.wait { $0.allSatisfy { $0.lineLength(of: "r") == 0 } }
+        #expect(try await !scene.isRefused(2, "r", .shared))
+        await reader.release()
+        try await scene.end()
+    }
+
+    @Test("A writer that does not wait keeps nobody out", arguments: ["r", ["r", "s"]] as [Resource])
+    func impatientWriter(resource: Resource) async throws {
+        let scene = try Scene(processes: 3)
+        let reader = try await scene.hold(0, "r", .shared)
+        #expect(try await scene.isRefused(1, resource, .exclusive))
+        #expect(try await !scene.isRefused(2, "r", .shared))
+        await reader.release()
+        try await scene.end()
+    }
+
+    @Test("Readers and writers take turns")
+    func turns() async throws {
+        let scene = try Scene(processes: 6)
+        let lease = try await scene.hold(0)
+        var tasks: [Task<Void, any Error>] = []
+        for process in 1...5 {
+            tasks.append(await scene.queue(process, as: process, "r", process % 2 == 0 ? .shared : .exclusive))
+        }
+        await lease.release()
+        try await scene.end(tasks)
+        #expect(scene.order == [1, 2, 3, 4, 5])
+    }
+
+    @Test("A permit is taken as soon as it is free, however long the request has waited")
+    func permit() async throws {
+        let scene = try Scene(processes: 2)
+        var leases: [Lease] = []
+        for _ in 0..<16 { leases.append(try await scene.hold(0, "r", .permit(of: 16))) }
+        let waiter = await scene.queue(1, as: 1, "r", .permit(of: 16))
+        for _ in 0..<30 { await scene.clock.advance(by: .seconds(1)) }
+        await leases.removeLast().release()
+        try await waiter.value
+        for lease in leases { await lease.release() }
+        try await scene.end()
+    }
+
+    @Test("A worker that asks again gets the permit that it has released, with one attempt")
+    func samePermit() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(3))
+        var leases: [Lease] = []
+        for _ in 0..<64 { leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60))) }
+        for _ in 0..<3 {
+            await leases.removeFirst().release()
+            leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60)))
+            #expect(leases.last?.attempts == 1)
+        }
+        for lease in leases { await lease.release() }
+        await redlock.shutdown()
+    }
+
+    @Test("Tasks of one process that ask together each get a permit, without a wait")
+    func together() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(3))
+        let asking = (0..<64).map { _ in
+            Task { try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(10)) }
+        }
+        var leases: [Lease] = []
+        for task in asking { leases.append(try await task.value) }
+        for lease in leases { await lease.release() }
+        await redlock.shutdown()
+    }
+
+    @Test("A free name is reserved for requests for several names, until the holder of another has waited for a minute")
+    func several() async throws {
+        let scene = try Scene(processes: 3)
+        let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), extendingItself: true)
+        let both = [await scene.queue(1, as: 1, ["a", "b"]), await scene.queue(2, as: 2, ["a", "b"])]
+        #expect(try await scene.isRefused(0, "a", .exclusive))
+        #expect(try await scene.processes[0].status(of: "a").state == .reserved)
+        let nested = await scene.queue(0, as: 3, "a")
+        await scene.clock.advance(by: .seconds(58))
+        #expect(try await scene.processes[0].status(of: "a").line.count == 3)
+        await scene.clock.advance(by: .seconds(6))
+        try await nested.value
+        await b.release()
+        await scene.clock.advance(by: .milliseconds(100))
+        try await scene.end(both)
+        #expect(scene.order == [0, 1, 2])
+    }
+
+    @Test("A request gets a name that is only reserved within its wait")
+    func patience() async throws {
+        let scene = try Scene(processes: 3)
+        let b = try await scene.hold(0, "b")
+        let both = await scene.queue(1, as: 1, ["a", "b"])
+        let single = Task { try await scene.processes[2].acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(10)) }
+        await scene.nodes.wait { $0.allSatisfy { $0.lineLength(of: "a") == 2 } }
+        await scene.clock.advance(by: .seconds(8))
+        await (try await single.value).release()
+        both.cancel()
+        await b.release()
+        try await scene.end()
+    }
+
+    @Test("A leader that steps down keeps its lock until its work has ended")
+    func slowLeader() async throws {
+        let scene = try Scene(processes: 2)
+        let (signs, sign) = AsyncStream.makeStream(of: Void.self)
+        let (ends, end) = AsyncStream.makeStream(of: Void.self)
+        let ending = Task { for await _ in ends {} }
+        let leader = Task {
+            try await scene.processes[0].lead("r") { term in
+                sign.yield()
+                await term.lease.waitForLoss()
+                sign.yield()
+                await ending.value
+            }
+        }
+        var iterator = signs.makeAsyncIterator()
+        await iterator.next()
+        let holder = scene.nodes.holder(of: "r")
+        await scene.nodes.wait { $0.waiters(for: "r") == 1 }
+        let request = Task { try await scene.processes[1].handOver("r", waitingUpTo: .seconds(600)) }
+        await iterator.next()
+        await scene.clock.advance(by: .seconds(30))
+        #expect(scene.nodes.holder(of: "r") == holder)
+        end.finish()
+        try await request.value
+        leader.cancel()
+        try await scene.end()
+    }
+
+    @Test("A request that cannot reach a quorum leaves the line of the other nodes")
+    func outage() async throws {
+        let scene = try Scene(processes: 2)
+        let lease = try await scene.hold(0)
+        let waiter = await scene.queue(1, as: 1)
+        for node in 0...1 { scene.nodes[node].stop() }
+        for _ in 0..<16 { await scene.clock.advance(by: .milliseconds(100)) }
+        await scene.nodes.wait { $0[2].lineLength(of: "r") == 0 }
+        waiter.cancel()
+        await lease.release()
+        try await scene.end()
+    }
+}
