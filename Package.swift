@@ -233,8 +233,7 @@ let package = Package(
             name: "NodeContract",
             dependencies: [
                 "HostSystem", "LocalCluster", "NodeLinks", "NodeModel", "Platform", "Redlock", "RedlockCore",
-                "RedlockLive",
-                "RedlockTesting", "SeededRandom", "TestSupport",
+                "RedlockLive", "RedlockRedis", "RedlockTesting", "SeededRandom", "TestSupport",
             ], swiftSettings: strict),
         // On the containers of docker-compose.yml, when .ci/compose has brought them up.
         .testTarget(

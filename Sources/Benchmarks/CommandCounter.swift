@@ -6,6 +6,7 @@ struct CommandCounter {
     /// no message.
     private static let sent: Set<String> = [
         "set", "eval", "evalsha", "evalsha_ro", "ping", "auth", "select", "hello", "subscribe", "unsubscribe",
+        "delifeq", "delex",
     ]
 
     private let nodes: [NodeAddress]

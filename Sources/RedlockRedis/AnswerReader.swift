@@ -9,6 +9,9 @@ package struct AnswerReader {
     private var gathered: [Reply] = []
     /// How many answers come before a reply that answers no command; negative if there is no such reply.
     private var answersBeforeSkip = -1
+    /// Whether a release may have been sent as a ``DeleteCommand``.
+    package var expectsDeletes = false
+    private var hasDeleteFailed = false
 
     package init() {}
 
@@ -29,14 +32,15 @@ package struct AnswerReader {
         expected += operations
     }
 
-    /// Reads a reply, and all that have come after it.
+    /// Reads a reply, and all that have come after it. Returns whether a ``DeleteCommand`` may have failed on this connection.
     mutating func read(_ first: Reply, andAllOf reader: ReplyReader, into answers: inout [Answer]) throws(ReplyReader
-        .ProtocolError)
+        .ProtocolError) -> Bool
     {
         if let answer = try read(first) { answers.append(answer) }
         while let reply = try reader.next() {
             if let answer = try read(reply) { answers.append(answer) }
         }
+        return hasDeleteFailed
     }
 
     /// Returns the answer that the reply completes; nil if more replies belong to it.
@@ -50,6 +54,8 @@ package struct AnswerReader {
         }
         let answer: Answer
         switch expected[oldest] {
+        case .verb(.release(.nothing)) where expectsDeletes:
+            answer = readRelease(reply)
         case .verb(let verb):
             answer = Answer(reply, to: verb)
         case .announce:
@@ -64,5 +70,17 @@ package struct AnswerReader {
         if answersBeforeSkip > 0 { answersBeforeSkip -= 1 }
         if oldest == expected.count { (expected, oldest) = ([], 0) }
         return answer
+    }
+
+    /// Asks for the script if a release fails. The user may lack the right to the delete command, or a proxy may not know
+    /// it, and each has its own words for that. If the cause is another, the script reports it. An error that names a
+    /// line of a script is not one of the delete command.
+    private mutating func readRelease(_ reply: Reply) -> Answer {
+        let answer = Answer(reply, to: .release())
+        guard case .failed(let error) = answer, error.kind != .replica, error.kind != .unknownScript,
+            !error.text.contains("@user_script")
+        else { return answer }
+        hasDeleteFailed = true
+        return .failed(.unknownScript, error.text)
     }
 }

@@ -3,13 +3,14 @@ package import RedlockCore
 
 /// Formats commands for the wire. It reuses its buffers: each event loop has its own formatter.
 package struct CommandFormatter {
-    /// Most layouts that are kept. Releases need four, and each ttl needs four more.
+    /// Most layouts that are kept. Releases need six, and each ttl needs four more.
     static let maximumLayouts = 16
 
     private var text: [UInt8] = []
     private var lengths: [Int] = []
-    /// Index of the lock's key among the arguments.
+    /// Indices of the lock's key and of its token among the arguments.
     private var keyWord = 0
+    private var tokenWord = 0
     private(set) var layouts: [(form: CommandLayout.Form, layout: CommandLayout)] = []
     /// The last command that was written from a layout.
     private var written: [UInt8] = []
@@ -24,14 +25,16 @@ package struct CommandFormatter {
     }
 
     /// Formats a command of the lock.
-    package mutating func format(_ command: Command) -> WireCommand {
-        guard let form = CommandLayout.Form(command) else { return spell(command) }
+    ///
+    /// - Parameter delete: The command that takes the place of the release script; see ``DeleteCommand/canReplace(_:)``.
+    package mutating func format(_ command: Command, as delete: DeleteCommand? = nil) -> WireCommand {
+        guard let form = CommandLayout.Form(command, as: delete) else { return spell(command) }
         for index in layouts.indices where layouts[index].form == form {
             layouts[index].layout.write(command, to: &written)
             return WireCommand(bytes: written)
         }
-        let bytes = spell(command)
-        let layout = CommandLayout(of: command, as: bytes, lengths: lengths, keyWord: keyWord)
+        let bytes = delete.map { spell($0, of: command) } ?? spell(command)
+        let layout = CommandLayout(bytes, lengths: lengths, keyWord: keyWord, tokenWord: tokenWord)
         if layouts.count < Self.maximumLayouts {
             layouts.append((form, layout))
         } else {
@@ -92,6 +95,15 @@ package struct CommandFormatter {
             add(String(remains.milliseconds))
             if remains.isMarker { add("done") }
         }
+        return end()
+    }
+
+    private mutating func spell(_ delete: DeleteCommand, of command: Command) -> WireCommand {
+        begin()
+        add(delete == .delifeq ? "DELIFEQ" : "DELEX")
+        add(key: command.key)
+        if delete == .delex { add("IFEQ") }
+        addValue(command)
         return end()
     }
 
@@ -227,12 +239,14 @@ package struct CommandFormatter {
     }
 
     private mutating func add(_ token: Token) {
+        tokenWord = lengths.count
         token.write(to: &text)
         lengths.append(Token.digits)
     }
 
     /// Adds what the key is to hold: the token and the label.
     private mutating func addValue(_ command: Command) {
+        tokenWord = lengths.count
         command.token.write(to: &text)
         text.append(contentsOf: label)
         lengths.append(Token.digits + label.count)

@@ -17,7 +17,7 @@ final class CommandLayout {
     /// The properties that commands with the same layout share.
     struct Form: Equatable {
         private enum Shape {
-            case set, contend, extend, release
+            case set, contend, extend, release, delifeq, delex
         }
 
         private let shape: Shape
@@ -25,13 +25,14 @@ final class CommandLayout {
         private let notice: Command.Notice
 
         /// Nil unless the command is frequent, and contains key and token exactly once.
-        init?(_ command: Command) {
+        init?(_ command: Command, as delete: DeleteCommand? = nil) {
             guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
             switch command.operation {
             case .verb(.take(let time, .plain)): (shape, milliseconds) = (.set, time)
             case .verb(.take(let time, .contended)): (shape, milliseconds) = (.contend, time)
             case .verb(.extend(let time)): (shape, milliseconds) = (.extend, time)
-            case .verb(.release(.nothing)): (shape, milliseconds) = (.release, 0)
+            case .verb(.release(.nothing)):
+                (shape, milliseconds) = (delete.map { $0 == .delifeq ? .delifeq : .delex } ?? .release, 0)
             case .verb, .announce, .ask: return nil
             }
             notice = command.notice
@@ -40,41 +41,54 @@ final class CommandLayout {
 
     /// - Parameters:
     ///   - lengths: Lengths of the command's arguments, in bytes.
-    ///   - keyWord: Index of the key among them. The token follows it.
-    init(of command: Command, as formatted: WireCommand, lengths: [Int], keyWord: Int) {
+    ///   - keyWord: Index of the key among them.
+    ///   - tokenWord: Index of the later argument that begins with the token.
+    init(_ formatted: WireCommand, lengths: [Int], keyWord: Int, tokenWord: Int) {
         let bytes = formatted.bytes
         // The command begins with a line that has the number of arguments. Each argument has a line with its length
         // before it, and ends with CR LF.
         func afterLine(at place: Int) -> Int { bytes[place...].firstIndex(of: 0x0a)! + 1 }
-        var keyLine = afterLine(at: 0)
-        for length in lengths[..<keyWord] { keyLine = afterLine(at: keyLine) + length + 2 }
+        func line(of word: Int) -> Int { lengths[..<word].reduce(afterLine(at: 0)) { afterLine(at: $0) + $1 + 2 } }
+        let keyLine = line(of: keyWord)
         let keyEnd = afterLine(at: keyLine) + lengths[keyWord]
         head = [UInt8](bytes[...keyLine])
         tail = [UInt8](bytes[keyEnd...])
-        tokenPlace = afterLine(at: keyEnd + 2) - keyEnd
+        tokenPlace = afterLine(at: line(of: tokenWord)) - keyEnd
     }
 
     /// Replaces the contents of the buffer with a command of this form.
     func write(_ command: Command, to buffer: inout [UInt8]) {
-        buffer.removeAll(keepingCapacity: true)
-        buffer.append(copying: head)
-        Self.append(decimal: command.key.count, to: &buffer)
-        buffer.append(0x0d)
-        buffer.append(0x0a)
-        buffer.append(copying: command.key)
-        var place = buffer.count + tokenPlace
-        buffer.append(copying: tail)
+        var length = command.key.count
+        var digits = 1
+        while length >= 10 { (length, digits) = (length / 10, digits + 1) }
+        let keyPlace = head.count + digits + 2
+        let tailPlace = keyPlace + command.key.count
+        // One change of the size, because each append checks the buffer anew.
+        let missing = tailPlace + tail.count - buffer.count
+        if missing > 0 { buffer += repeatElement(0, count: missing) } else { buffer.removeLast(-missing) }
         unsafe buffer.withUnsafeMutableBytes { bytes in
+            unsafe bytes.copy(head, to: 0)
+            var length = command.key.count
+            for place in (head.count..<head.count + digits).reversed() {
+                unsafe bytes[place] = 0x30 + UInt8(length % 10)
+                length /= 10
+            }
+            unsafe bytes[keyPlace - 2] = 0x0d
+            unsafe bytes[keyPlace - 1] = 0x0a
+            unsafe bytes.copy(command.key, to: keyPlace)
+            unsafe bytes.copy(tail, to: tailPlace)
+            var place = tailPlace + tokenPlace
             command.token.forEachEightDigits { digits in
                 unsafe bytes.storeBytes(of: digits.bigEndian, toByteOffset: place, as: UInt64.self)
                 place += 8
             }
         }
     }
+}
 
-    private static func append(decimal number: Int, to buffer: inout [UInt8]) {
-        if number >= 10 { append(decimal: number / 10, to: &buffer) }
-        buffer.append(0x30 + UInt8(number % 10))
+extension UnsafeMutableRawBufferPointer {
+    fileprivate func copy(_ source: [UInt8], to place: Int) {
+        unsafe source.withUnsafeBytes { unsafe Self(rebasing: self[place...]).copyMemory(from: $0) }
     }
 }
 

@@ -32,6 +32,8 @@ package final class NodeConnection {
     /// Nil for a connection without TLS, and before the socket is connected.
     private var security: (any TransportSecurity)?
     private let handler: (LinkEvent) -> Void
+    /// Called before the connection opens, and again if the node refuses the command.
+    private let useDelete: (DeleteCommand?) -> Void
     private let reader = ReplyReader()
     private var answerReader = AnswerReader()
     /// Whether it is for subscriptions.
@@ -48,7 +50,8 @@ package final class NodeConnection {
 
     init(
         to address: NodeAddress, loop: EventLoop, resolver: Resolver, connector: TLSConnector? = nil,
-        name: String? = nil, isListener: Bool = false, handler: @escaping (LinkEvent) -> Void
+        name: String? = nil, isListener: Bool = false, useDelete: @escaping (DeleteCommand?) -> Void = { _ in },
+        handler: @escaping (LinkEvent) -> Void
     ) {
         self.address = address
         self.connector = connector
@@ -56,6 +59,7 @@ package final class NodeConnection {
         self.isListener = isListener
         self.loop = loop
         self.resolver = resolver
+        self.useDelete = useDelete
         self.handler = handler
     }
 
@@ -266,6 +270,9 @@ extension NodeConnection {
         }
         do throws(NodeFactsReader.NotReady) {
             let greeting = try NodeFactsReader.greeting(facts)
+            let delete = DeleteCommand(facts[0])
+            answerReader.expectsDeletes = delete != nil
+            useDelete(delete)
             phase = .open
             handler(.connected(greeting))
         } catch {
@@ -350,7 +357,8 @@ extension NodeConnection {
                     greeted(reply, unanswered, facts, complaint)
                 case .open where isListener: if let push = reply.push { pushes.append(push) }
                 case .open:
-                    try answerReader.read(reply, andAllOf: reader, into: &answers)
+                    let hasDeleteFailed = try answerReader.read(reply, andAllOf: reader, into: &answers)
+                    if hasDeleteFailed { useDelete(nil) }
                     break replies
                 case .resolving, .dialling, .securing, .closed: return
                 }

@@ -20,6 +20,8 @@ struct Outbox {
     /// Buffers that were handed out, kept for their capacity. There are as many as streams in one turn: at most one
     /// for each node.
     private var spare: [Stream] = []
+    /// The nodes that have each ``DeleteCommand``.
+    private var deleting = (delifeq: NodeSet(), delex: NodeSet())
 
     /// - Parameter label: See ``CommandFormatter/init(label:)``.
     init(label: String = "") {
@@ -28,10 +30,25 @@ struct Outbox {
 
     var isEmpty: Bool { streams.isEmpty }
 
-    /// Adds a command. It is formatted once for all its targets.
+    /// Adds a command. It is formatted once for all targets that get the same bytes.
     mutating func add(_ command: Command, for targets: NodeSet) {
-        guard !targets.isEmpty else { return }
-        add(formatter.format(command), command.operation, for: targets)
+        let rest = command.isRelease ? addDeletes(for: command, targets) : targets
+        if !rest.isEmpty { add(formatter.format(command), command.operation, for: rest) }
+    }
+
+    /// Adds a release for the nodes that need no script for it. Returns the others.
+    private mutating func addDeletes(for release: Command, _ targets: NodeSet) -> NodeSet {
+        guard DeleteCommand.canReplace(release) else { return targets }
+        let (delifeq, delex) = (targets.intersection(deleting.delifeq), targets.intersection(deleting.delex))
+        if !delifeq.isEmpty { add(formatter.format(release, as: .delifeq), release.operation, for: delifeq) }
+        if !delex.isEmpty { add(formatter.format(release, as: .delex), release.operation, for: delex) }
+        return targets.subtracting(delifeq).subtracting(delex)
+    }
+
+    /// Sets how a node is sent releases from now on; nil for the script.
+    mutating func use(_ delete: DeleteCommand?, at node: Int) {
+        if delete == .delifeq { deleting.delifeq.insert(node) } else { deleting.delifeq.remove(node) }
+        if delete == .delex { deleting.delex.insert(node) } else { deleting.delex.remove(node) }
     }
 
     mutating func add(subscription isWanted: Bool, to key: [UInt8], for node: Int) {

@@ -39,7 +39,7 @@ package final class RedisLinks: NodeLinks {
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         let connection = NodeConnection(
             to: nodes[node].address, loop: loop, resolver: nodes[node].resolver, connector: nodes[node].connector,
-            name: identity.connectionName, handler: handler)
+            name: identity.connectionName, useDelete: { [self] in outbox.use($0, at: node) }, handler: handler)
         nodes[node].connection = connection
         outbox.drop(node)
         connection.open(attempt: nodes[node].dials)
@@ -90,8 +90,11 @@ package final class RedisLinks: NodeLinks {
     package func flush() {
         // A failed write ends the connection, and the engine may then send more commands.
         while !outbox.isEmpty || !listenerOutbox.isEmpty {
+            // One check for exclusive access, and not two for each node.
+            let nodes = nodes
             let written = outbox.handOut { nodes[$0].connection?.take($1, of: $2) }
-            let listenersWritten = listenerOutbox.handOut { nodes[$0].listener?.take($1, of: $2) }
+            let listenersWritten =
+                listenerOutbox.isEmpty ? NodeSet() : listenerOutbox.handOut { nodes[$0].listener?.take($1, of: $2) }
             for node in written { nodes[node].connection?.flush() }
             for node in listenersWritten { nodes[node].listener?.flush() }
         }

@@ -231,11 +231,12 @@ struct FencingTests {
         await events.nodesConnected(3)
         let lease = try await redlock.acquire("lock:r", ttl: .seconds(30))
         let token = try #require(lease.fencingToken)
-        await lease.release()
-        await redlock.shutdown()
+        // Before the release, because a node that lacks the script is not asked again after it.
         try await eventually("the number on every node") {
             cluster.values(of: "{lock:r}:fencing").allSatisfy { $0 == String(token) }
         }
+        await lease.release()
+        await redlock.shutdown()
         let doctor =
             [Programs.redlock, "doctor", "--node-timeout", "1m", "--timeout", "30s", "--json", "--key-prefix", "lock:"]
             + cluster.urls.flatMap { ["--node", $0] } + ["--resource", "other", "--resource", "r"]

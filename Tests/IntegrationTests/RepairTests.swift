@@ -109,11 +109,17 @@ struct RepairTests {
         let extensions = events.events.count { $0.kind == .extended } - extended
         for node in cluster.nodes {
             guard case .string(let statistics) = node.command("INFO", "commandstats") else { continue }
-            #expect(statistics.contains("cmdstat_set:calls=51,"))
-            #expect(!statistics.contains("cmdstat_eval:"))
+            func calls(_ command: String) -> Int {
+                let end = statistics.firstRange(of: "cmdstat_\(command):calls=")?.upperBound
+                return end.flatMap { Int(statistics[$0...].prefix { $0.isNumber }) } ?? 0
+            }
+            let deletes = calls("delifeq") + calls("delex")
+            #expect(calls("set") == 51)
+            // A server with a delete command gets the release script only when it first announces.
+            #expect(calls("eval") <= min(deletes, 1))
             // One more extension may have begun when the body ended.
-            let calls = [extensions, extensions + 1].map { "cmdstat_evalsha:calls=\(51 + $0)," }
-            #expect(calls.contains { statistics.contains($0) }, "\(extensions) extensions, \(statistics)")
+            let extra = calls("evalsha") + deletes - 51 - extensions
+            #expect(extra == 0 || extra == 1, "\(extensions) extensions, \(statistics)")
         }
         #expect(!events.events.contains { $0.kind == .repaired })
     }

@@ -3,6 +3,7 @@ import NodeModel
 import Platform
 import Redlock
 import RedlockCore
+import RedlockRedis
 import SeededRandom
 import Testing
 
@@ -82,9 +83,15 @@ final class Comparison {
     /// Returns false if a key may have ended meanwhile, so that nothing could be compared.
     private func compare(_ commands: [Command]) throws -> Bool {
         let (before, expiries) = (wall, story.expiries)
-        let answers = try ask(commands, over: random.choose(links.prefix(2)))
+        let client = random.choose(0..<2)
+        let commands = commands.map { story.send($0, from: client) }
+        let answers = try ask(commands, over: links[client])
         let after = wall
-        let expected = commands.map { story.execute($0, at: before) }
+        let expected = zip(commands, answers).map { command, real in
+            // Only the link knows whether its server needs a script for this command.
+            let needsScript = !DeleteCommand.canReplace(command) || real.errorKind == .unknownScript
+            return story.execute(command, needsScript: needsScript, at: before)
+        }
         slowest = max(slowest, after - before)
         let slack = slowest * 2 + .milliseconds(3)
         for expiry in (expiries + story.expiries).map(Nanoseconds.milliseconds) where expiry <= after + slack {

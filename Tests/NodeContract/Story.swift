@@ -10,21 +10,33 @@ struct Story {
     private let store: Capabilities
     /// The commands that took a key, or tried to.
     private var takes: [Command] = []
+    /// The clients that may have set a key with each token. Their labels differ.
+    private var setters: [Token: Set<Int>] = [:]
 
     /// - Parameter server: A model with the scripts and the memory that the server has now.
     init(number: Int, _ store: Capabilities, server: StoredKeys) {
         names = ["a", "b", "c"].map { [UInt8]("\(number)\($0)".utf8) }
         self.store = store
         model = server.emptied()
-        model.hasScripts = store == .redis
         for _ in names { _ = model.addResource() }
     }
 
     /// When keys and rows end, in milliseconds of the server's clock.
     var expiries: [Int64] { model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt) }
 
+    /// Returns the command as this client sends it.
+    mutating func send(_ command: Command, from client: Int) -> Command {
+        var command = command
+        if command.setsKey { setters[command.token, default: []].insert(client) }
+        command.isForeign = setters[command.token] != [client]
+        return command
+    }
+
     /// Returns the model's answer, and the message that the subscriber gets.
-    mutating func execute(_ command: Command, at wall: Nanoseconds) -> (answer: Answer, message: Channel.Message?) {
+    mutating func execute(_ command: Command, needsScript: Bool, at wall: Nanoseconds) -> (
+        answer: Answer, message: Channel.Message?
+    ) {
+        model.hasScripts = store == .redis && needsScript
         if let refusal = store.refusal(of: command) { return (refusal, nil) }
         let resources = command.names.map { names.firstIndex(of: $0) ?? -1 }
         let subscribers = resources.contains(0) ? 1 : 0

@@ -51,6 +51,7 @@ import Testing
             script.extend(lock)
             serve(script)
             script.release(lock)
+            #expect(script.unanswered(0).map(\.isForeign) == [true])
             serve(script)
             #expect(!script.hasKey(0))
         }

@@ -31,6 +31,9 @@ package struct Command: Hashable, Sendable {
     package var spelling: Spelling
     package var notice: Notice
     package var mode: Mode
+    /// Whether another process may have set the key, so that the label in its value is not known. Only a release without a
+    /// notice needs it.
+    package var isForeign = false
 
     package init(
         _ operation: Operation, key: [UInt8], token: Token, notice: Notice = .node, mode: Mode = .exclusive

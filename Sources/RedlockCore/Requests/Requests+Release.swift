@@ -62,6 +62,7 @@ extension Requests {
         var command = locks[place].command(.release())
         // Each node announces whether it became free. Nobody in this process takes over.
         if command.mode.hasRows { return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked }
+        command.isForeign = locks[place].readAttempt { $0.adoption != nil } == true
         let guards = locks[place].readHold(\.guarding.nodes) ?? NodeSet()
         let announcer = isValid ? nodes.announcer(among: guards, at: batch.now) : nil
         let handsOver = waiting.release(place, command.token, announcer: announcer, &batch)

@@ -1,0 +1,69 @@
+import LocalCluster
+import Platform
+import Redlock
+import Testing
+
+/// Releases without a script. The last node announces a release, so the first one shows how the others get it.
+///
+/// Only Valkey 9 and Redis 8.4 have the commands: put such a `redis-server` first in PATH to test them.
+@Suite("Releases without a script")
+struct DeleteCommandTests {
+    private func cycle(_ redlock: Redlock) async throws {
+        await (try redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(10))).release()
+    }
+
+    /// The command that the node has, as its statistics name it; nil for none.
+    private func deleteCommand(of node: LocalNode) -> String? {
+        let trials = [["delifeq", "r", "x"], ["delex", "r", "IFEQ", "x"]]
+        defer { node.command("CONFIG", "RESETSTAT") }
+        return trials.first { node.command($0) == .integer(0) }?[0]
+    }
+
+    @Test("A server gets its own command if it has one, and the script otherwise", arguments: [false, true])
+    func used(fencing: Bool) async throws {
+        let cluster = try await startCluster(nodes: 2)
+        let command = deleteCommand(of: cluster.nodes[0])
+        let redlock = try Redlock.observed(cluster.urls) { $0.fencing = fencing }.redlock
+        try await cycle(redlock)
+        #expect(!cluster.hasKey("r"))
+        guard case .string(let statistics) = cluster.nodes[0].command("INFO", "commandstats") else { return }
+        #expect(statistics.contains("cmdstat_\(command ?? "del"):calls=1,"))
+        await redlock.shutdown()
+    }
+
+    @Test("A user without the right to the command releases by the script")
+    func denied() async throws {
+        let cluster = try await startCluster(nodes: 2)
+        if let command = deleteCommand(of: cluster.nodes[0]) {
+            #expect(cluster.nodes[0].command("ACL", "SETUSER", "default", "-\(command)") == .status("OK"))
+        }
+        let redlock = try Redlock.patient(cluster.urls)
+        try await cycle(redlock)
+        #expect(!cluster.hasKey("r"))
+        await redlock.shutdown()
+    }
+
+    @Test("A lease that was adopted is released, although its keys have the label of another process")
+    func adopted() async throws {
+        let cluster = try await startCluster(nodes: 2)
+        let first = try Redlock.patient(cluster.urls)
+        let second = try Redlock.observed(cluster.urls) { $0.holder = .anonymous }.redlock
+        let ticket = try await first.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(10)).detach()
+        await (try second.adopt(ticket)).release()
+        #expect(!cluster.hasKey("r"))
+        await first.shutdown()
+        await second.shutdown()
+    }
+
+    @Test("A server that lacks the command of its version is sent it once, and the script from then on")
+    func lacking() async throws {
+        let releases = Locked<[String]>([])
+        let server = try HostileServer(.lacksDelete(releases: releases))
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.observed([server.url] + cluster.urls) { $0.quarantine = .off }.redlock
+        for _ in 0..<2 { try await cycle(redlock) }
+        #expect(releases.withLock { $0 } == ["DELIFEQ", "EVAL", "EVALSHA"])
+        await redlock.shutdown()
+        withExtendedLifetime(server) {}
+    }
+}
