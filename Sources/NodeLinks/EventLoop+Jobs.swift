@@ -47,8 +47,10 @@ extension EventLoop: TaskExecutor {
 
     func runJobs() {
         jobs.withLock { swap(&$0.waiting, &runningJobs) }
+        guard !runningJobs.isEmpty else { return }
         for job in runningJobs { unsafe job.runSynchronously(on: asUnownedTaskExecutor()) }
         runningJobs.empty()
+        gate.takeWork()
     }
 
     func endJobs() {

@@ -3,7 +3,7 @@ package import RedlockCore
 /// An event on a link to a node, delivered in a turn of the event loop.
 package enum LinkEvent {
     /// The link is open. The node accepted the client and described itself in the greeting.
-    case connected(Greeting)
+    indirect case connected(Greeting)
     /// The first error in reply to the greeting. The link may still open.
     case complained(String)
     /// Answers to the oldest unanswered commands, in order: all that arrived together.

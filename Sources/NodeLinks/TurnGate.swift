@@ -102,6 +102,11 @@ final class TurnGate: @unchecked Sendable {
         }
     }
 
+    /// Notes that the thread in the turn is about to see all requests so far, so that they need no further turn.
+    func takeWork() {
+        withLock { $0.hasWork = false }
+    }
+
     enum Leave {
         case left
         /// There is more work: this thread is still in the turn, and must do it.

@@ -22,6 +22,11 @@ struct Clients {
         place(of: lock).flatMap { clients[$0] }
     }
 
+    /// The lease of a lock, without a copy of its client.
+    func lease(of lock: LockID) -> LeaseState? {
+        place(of: lock).flatMap { clients[$0]?.lease }
+    }
+
     mutating func insert(_ request: LockRequest, as lock: LockID) {
         while clients.count <= lock.place {
             locks.append(nil)

@@ -350,7 +350,7 @@ extension Driver {
             guard let client = clients.remove(lock) else { return }
             client.request?.finish(.failure(error(refusal, client.resource)))
         case .extended(let lock, let validUntil, let callers):
-            clients[lock]?.lease?.extended(until: validUntil)
+            clients.lease(of: lock)?.extended(until: validUntil)
             for caller in callers {
                 extensions.removeValue(forKey: caller)?.caller.answer(.success(validUntil))
             }
@@ -363,18 +363,18 @@ extension Driver {
                 call.caller.answer(.failure(error))
             }
         case .doubted(let lock, let validUntil):
-            clients[lock]?.lease?.doubted(until: validUntil, at: clock.now())
+            clients.lease(of: lock)?.doubted(until: validUntil, at: clock.now())
         case .atRisk(let lock, _):
-            clients[lock]?.lease?.risk(true)
+            clients.lease(of: lock)?.risk(true)
         case .recovered(let lock, _):
-            clients[lock]?.lease?.risk(false)
+            clients.lease(of: lock)?.risk(false)
         case .lost(let lock, let loss):
             guard let client = clients[lock] else { return }
             client.lease?.lost(
                 RedlockError(
                     .lost, loss.message, resource: client.resource, votes: votes(loss.votes, after: loss.pause)))
         case .remembered(let lock, let nodes, let isQuorum):
-            clients[lock]?.lease?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
+            clients.lease(of: lock)?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
         case .released(let lock):
             clients.remove(lock)?.lease?.released()
         case .detached(let lock, let isForgotten):

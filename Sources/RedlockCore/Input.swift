@@ -2,7 +2,8 @@
 package enum Input: Sendable {
     /// Dial the nodes.
     case start
-    case acquire(LockID, AcquireRequest)
+    /// Like the other large cases it is on the heap, because each answer of a node is an input too, and is copied.
+    indirect case acquire(LockID, AcquireRequest)
     /// Make the lease valid for this ttl from now.
     case extend(LockID, ExtensionID, ttl: Nanoseconds)
     /// Make a lease of keys that are on the nodes already, by extending them.
@@ -20,7 +21,7 @@ package enum Input: Sendable {
     /// Ask all nodes something that no lock request needs.
     case survey(SurveyID, Survey)
     /// The node is dialled, authenticated and greeted.
-    case connected(node: Int, ConnectionID, Greeting)
+    indirect case connected(node: Int, ConnectionID, Greeting)
     /// The node answered a part of the greeting with an error. That may be why it never answers the rest.
     case complained(node: Int, ConnectionID, String)
     /// The connection ended, or could not be made.
