@@ -58,6 +58,7 @@ extension Schedule {
         if options.logTime > 0 {
             return "log_time_us cannot be run for real: a server writes its log as fast as it can"
         }
+        if options.writeDelay > 0 { return "write_delay_us cannot be run for real: a client writes as soon as it can" }
         if options.maximumHolds + options.maximumAttempts > 0 { return Self.oneLimit }
         for client in 0..<options.clients {
             let steps = script.filter { $0.action == .acquire && $0.worker / options.workersPerClient == client }

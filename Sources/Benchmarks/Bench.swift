@@ -101,7 +101,13 @@ struct Bench: Sendable {
                 case .burst:
                     progress("\(prefix): \(crowd.count) locks at once")
                     report.bursts.append(try await crowd.burst())
-                case .fencing, .memory, .leases:
+                case .overload where round == 1:
+                    progress("overload: requests at a fixed rate")
+                    report.overload = try await Overload(
+                        nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time
+                    )
+                    .run()
+                case .fencing, .memory, .leases, .overload:
                     // These figures vary less than times, and take long.
                     break
                 }

@@ -27,6 +27,8 @@ struct BenchOptions: Sendable {
         case leases
         /// Very many different locks that are asked for at once.
         case burst
+        /// Requests at up to four times the rate that is served: how many are granted, and how soon the others are refused.
+        case overload
         /// The lock on each node alone. It is the only case for nodes of other stores than Redis.
         case single
 
@@ -34,7 +36,7 @@ struct BenchOptions: Sendable {
         /// their passwords to a proxy.
         var needsOwnNodes: Bool {
             switch self {
-            case .healthy, .contended, .inMemory, .memory, .leases, .burst, .single: false
+            case .healthy, .contended, .inMemory, .memory, .leases, .burst, .overload, .single: false
             case .refused, .hung, .twoHung, .delay: true
             // Nodes keep fencing numbers for weeks.
             case .fencing: true

@@ -54,6 +54,13 @@ extension BenchReport {
         if let burst {
             lines += ["", "burst: \(burst.count) locks in \(Self.text(burst.seconds)) s, \(burst.refused) refused"]
         }
+        if !overload.isEmpty { lines.append("") }
+        for step in overload {
+            lines.append(
+                "overload x\(Self.text(step.factor, 1)): \(Self.text(step.offered, 0)) offered/s, "
+                    + "\(Self.text(step.granted, 0)) granted/s, \(step.refused) refused"
+                    + (step.refused == 0 ? "" : ", half of them within \(Self.text(step.refusalMilliseconds)) ms"))
+        }
         return lines
     }
 
@@ -213,6 +220,7 @@ extension BenchReport {
         }
         if let leases { object.add("leases", leases.json) }
         if let burst { object.add("burst", burst.json) }
+        if !overload.isEmpty { object.add("overload", overload.map(\.json)) }
         return object.text
     }
 }
@@ -224,6 +232,18 @@ extension Crowd.Leases {
         object.add("seconds", seconds)
         object.add("lost", lost)
         object.add("processor_share", processorShare)
+        return object
+    }
+}
+
+extension Overload.Step {
+    fileprivate var json: JSONObject {
+        var object = JSONObject()
+        object.add("factor", factor)
+        object.add("offered_per_second", offered)
+        object.add("granted_per_second", granted)
+        object.add("refused", refused)
+        object.add("refusal_median_us", refusalMilliseconds * 1_000)
         return object
     }
 }

@@ -69,6 +69,7 @@ struct BenchReport: Sendable {
     var fencing: FencingFigures?
     var memory: MemoryFigures?
     var leases: Crowd.Leases?
+    var overload: [Overload.Step] = []
     /// One for each round.
     var bursts: [Crowd.Burst] = []
 

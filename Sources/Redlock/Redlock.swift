@@ -170,7 +170,7 @@ extension Redlock {
     ///   - ttl: How long the lock outlives a client that dies: within ``Configuration/ttlLimits``. Default 10 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
     ///     The default, zero, makes one attempt and does not wait. No attempt starts after this time; the last one may
-    ///     end a node timeout later.
+    ///     end a node timeout later. An overloaded process throws `unavailable` at once if this time will not be enough.
     ///   - reentrant: What happens if the calling task holds the lock already, because it runs in the body of another call. If
     ///     true, `body` runs at once under that lease, which the outer call releases. That lease must be of the same kind, or
     ///     exclusive for a reader; the inner call can have no minimum hold. If false, the default, the function throws
@@ -247,7 +247,7 @@ extension Redlock {
     ///   - ttl: How long the lock lasts unless it is extended: within ``Configuration/ttlLimits``.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
     ///     The default, zero, makes one attempt and does not wait. No attempt starts after this time; the last one may
-    ///     end a node timeout later.
+    ///     end a node timeout later. An overloaded process throws `unavailable` at once if this time will not be enough.
     ///   - extendingItself: Whether the lease is extended by itself, at every third of its ttl, until it is released,
     ///     lost, or held for ``Configuration/maximumHold``. Default false: call ``Lease/extend(ttl:)``.
     /// - Throws: ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `cancelled`, `shutDown`

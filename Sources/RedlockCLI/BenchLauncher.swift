@@ -8,7 +8,7 @@ package enum BenchLauncher {
 
     package static let cases = [
         "healthy", "refused", "hung", "two-hung", "delay", "contended", "fencing", "in-memory", "modes", "memory",
-        "leases", "burst", "single",
+        "leases", "burst", "overload", "single",
     ]
 
     private static let options: [Option] =

@@ -21,7 +21,11 @@ extension Array {
     /// Empties the array, and keeps its capacity unless that is above this limit.
     @inlinable
     package mutating func empty(keepingUpTo limit: Int = Limits.keptElements) {
-        removeAll(keepingCapacity: capacity <= limit)
+        if capacity > limit {
+            self = []
+        } else if !isEmpty {
+            removeAll(keepingCapacity: true)
+        }
     }
 }
 
@@ -88,7 +92,7 @@ struct Deque<Element> {
 
 extension Deque: Sendable where Element: Sendable {}
 
-/// Places by deadline, earliest first: a binary heap in which the deadline of a place can be changed.
+/// Places by deadline, earliest first: a heap in which the deadline of a place can be changed.
 ///
 /// Equal deadlines come out in the order of the places, so that a run can be repeated exactly.
 struct DeadlineQueue: Sendable {
@@ -101,6 +105,9 @@ struct DeadlineQueue: Sendable {
         }
     }
 
+    /// Children of an item. Four of them fill a line of the cache, and halve the levels of a binary heap.
+    private static let children = 4
+
     private var heap: [Item] = []
     /// The position of each place in the heap; -1 if it is not there.
     private var positions: [Int32] = []
@@ -109,8 +116,12 @@ struct DeadlineQueue: Sendable {
         heap.first.map { ($0.deadline, Int($0.place)) }
     }
 
+    var count: Int { heap.count }
+
+    func contains(_ place: Int) -> Bool { place < positions.count && positions[place] >= 0 }
+
     subscript(place: Int) -> Instant {
-        place < positions.count && positions[place] >= 0 ? heap[Int(positions[place])].deadline : .distantFuture
+        contains(place) ? heap[Int(positions[place])].deadline : .distantFuture
     }
 
     /// Sets the deadline of a place; `distantFuture` removes the place.
@@ -136,7 +147,7 @@ struct DeadlineQueue: Sendable {
 
     /// Moves an item from this position to where it belongs. The item at this position is overwritten.
     private mutating func move(_ item: Item, from position: Int) {
-        if position > 0, item.precedes(heap[(position - 1) / 2]) {
+        if position > 0, item.precedes(heap[(position - 1) / Self.children]) {
             siftUp(item, from: position)
         } else {
             siftDown(item, from: position)
@@ -146,7 +157,7 @@ struct DeadlineQueue: Sendable {
     private mutating func siftUp(_ item: Item, from start: Int) {
         var position = start
         while position > 0 {
-            let parent = (position - 1) / 2
+            let parent = (position - 1) / Self.children
             guard item.precedes(heap[parent]) else { break }
             put(heap[parent], at: position)
             position = parent
@@ -157,9 +168,11 @@ struct DeadlineQueue: Sendable {
     private mutating func siftDown(_ item: Item, from start: Int) {
         var position = start
         while true {
-            var child = 2 * position + 1
+            var child = Self.children * position + 1
             guard child < heap.count else { break }
-            if child + 1 < heap.count, heap[child + 1].precedes(heap[child]) { child += 1 }
+            for other in child + 1..<min(child + Self.children, heap.count) where heap[other].precedes(heap[child]) {
+                child = other
+            }
             guard heap[child].precedes(item) else { break }
             put(heap[child], at: position)
             position = child

@@ -40,6 +40,8 @@ package enum Defect: String, Sendable, CaseIterable {
     case noWindow = "no-window"
     case noSpreading = "no-spreading"
     case acquiresFirst = "acquires-first"
+    case extensionsFirst = "extensions-first"
+    case extensionsNeverUrgent = "extensions-never-urgent"
 
     // Fencing numbers
     case maximumOfCounters = "fencing-max-of-counters"

@@ -67,7 +67,7 @@ extension Engine {
             if standing != nil { contenders += 1 }
             if machine.isHeld { held += 1 }
             guard machine.lossReason != nil, !machine.request.mode.hasRows else { continue }
-            guard requests.lostLeases.contains(place) else { return .lostList }
+            guard requests.lostLeases.overlapping(machine.request).contains(place) else { return .lostList }
             lost += 1
             if contends { lostContenders += 1 }
         }

@@ -225,15 +225,27 @@ package struct Rules: Sendable {
     /// Whether attempts and extensions wait in this process while the nodes have no room.
     var keepsToWindows: Bool { defect != .noWindow }
 
-    /// Whether extensions that wait for room come before attempts.
-    var extendsFirst: Bool { defect != .acquiresFirst }
+    /// Whether the first extension of the backlog comes before its first attempt. They take turns until the lease has less
+    /// than a third of its ttl left before its loss. If extensions always came first, a process that cannot extend all its
+    /// leases at every third would get no new ones, although it has the time to keep them all.
+    func extendsFirst(left: Nanoseconds, ttl: Nanoseconds, hasExtendedLast: Bool) -> Bool {
+        switch defect {
+        case .acquiresFirst: false
+        case .extensionsFirst: true
+        case .extensionsNeverUrgent: !hasExtendedLast
+        default: !hasExtendedLast || left < ttl / 3
+        }
+    }
 
-    /// When one of many leases extends itself first: at a random instant up to the regular one, and never later. Otherwise
-    /// leases that were acquired together would extend together for as long as they are held.
-    func firstExtension(regular: Instant, ttl: Nanoseconds, random: UInt64) -> Instant {
+    /// When one of many leases extends itself first: at an instant up to the regular one, and never later. Otherwise leases
+    /// that were acquired together would extend together for as long as they are held.
+    ///
+    /// - Parameter group: Leases of one group share an instant. The next group has one that is far from all before.
+    func firstExtension(regular: Instant, ttl: Nanoseconds, group: Int) -> Instant {
         guard defect != .noSpreading else { return regular }
         let step = max((ttl / 3).count / Limits.extensionInstants, 1)
-        let earlier = Int64(random % UInt64(Limits.extensionInstants - 1))
+        // Near the golden section of the 63 earlier instants, and without a factor in common.
+        let earlier = Int64(group) * 40 % (Limits.extensionInstants - 1)
         return min(Instant(nanoseconds: (regular.nanoseconds / step - earlier) * step), regular)
     }
 

@@ -25,7 +25,7 @@ struct BenchCommandTests {
         for member in [
             "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"to_task_floor\"",
             "\"on_its_thread_to_floor\"", "\"to_hiredis\"", "{\"kind\":\"once\",\"callers\":64,",
-            "\"leases\":{\"count\":200,", "\"burst\":{\"count\":200,",
+            "\"leases\":{\"count\":200,", "\"burst\":{\"count\":200,", "\"overload\":[{\"factor\":",
         ] {
             #expect(object.contains(member))
         }

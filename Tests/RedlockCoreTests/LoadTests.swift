@@ -117,17 +117,20 @@ import Testing
         }
     }
 
-    @Test("Extensions go first, the lease that ends soonest first of all; then attempts, the oldest first")
-    func order() {
+    @Test(
+        "Extensions and attempts take turns, until a lease has less than a third of its ttl before its loss",
+        arguments: [(5_000, ["short", "old", "long", "new"]), (5_100, ["short", "long", "old", "new"])])
+    func order(age: Int, expected: [String]) {
         play(nodes: 1, narrow) { script in
-            let leases = [hold("long", ttl: 9, script), hold("short", ttl: 5, script)]
+            let leases = [hold("long", ttl: 9, script), hold("short", ttl: 8, script)]
+            script.advance(by: .milliseconds(Int64(age)))
             for key in ["sent", "old", "new"] {
                 script.acquire(key)
                 script.advance(by: .milliseconds(1))
             }
             for lease in leases { script.extend(lease) }
             script.serve(0)
-            #expect(names(script.sent(0)).suffix(5) == ["sent", "short", "long", "old", "new"])
+            #expect(names(script.sent(0)).suffix(4) == expected[...])
         }
     }
 
@@ -171,6 +174,64 @@ import Testing
             #expect(script.news() == locks.map { .refused($0, refusal) })
             #expect(overloads(script) == 1)
         }
+    }
+
+    /// Asks for 30 locks, and lets the node grant one every 50 ms, for this many of them.
+    private func crowd(granting count: Int, _ script: Script) {
+        for key in 0..<30 { script.acquire("\(key)", ttl: .seconds(60), wait: .seconds(60)) }
+        for _ in 0..<count {
+            script.advance(by: .milliseconds(50))
+            script.reply(0, .granted)
+        }
+        _ = script.news()
+    }
+
+    @Test("A request that the backlog will not reach in time is refused at once and for good, with one report")
+    func earlyRefusal() {
+        play(nodes: 1, narrow) { script in
+            crowd(granting: 10, script)
+            let locks = [script.acquire("a"), script.acquire("b", wait: .milliseconds(500))]
+            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])
+            #expect(script.news() == locks.map { .refused($0, refusal) })
+            #expect(overloads(script) == 1)
+        }
+    }
+
+    @Test(
+        "A request waits if it has more time than the overload has lasted, or than the backlog will take",
+        arguments: [(7, 0), (10, 501), (22, 0)])
+    func noEarlyRefusal(granted: Int, wait: Int) {
+        play(nodes: 1, narrow) { script in
+            crowd(granting: granted, script)
+            script.acquire("a", wait: .milliseconds(Int64(wait)))
+            #expect(script.news().isEmpty)
+        }
+    }
+
+    @Test("A pause of this process is no overload")
+    func pauseInBacklog() {
+        play(nodes: 1, narrow) { script in
+            crowd(granting: 1, script)
+            script.pause(for: .seconds(3))
+            script.acquire("a")
+            #expect(script.news().isEmpty)
+        }
+    }
+
+    @Test("Lost leases are found by any of their names, each once")
+    func lostLeases() {
+        func request(_ names: UInt8...) -> AcquireRequest {
+            let key = names.count == 1 ? names : NameList.joined(names.map { [$0] })
+            return AcquireRequest(
+                key: key, ttl: .zero, deadline: .distantFuture, mode: key == names ? .exclusive : .several)
+        }
+        var lost = LostLeases()
+        for (place, request) in [request(1, 2), request(2), request(3)].enumerated() { lost.insert(place, request) }
+        #expect(lost.overlapping(request(1, 2)) == [0, 1])
+        lost.remove(0, request(1, 2))
+        #expect(lost.overlapping(request(1)) == [])
+        #expect(lost.overlapping(request(2)) == [1])
+        #expect(lost.count == 2)
     }
 
     @Test("A request without a wait does not share the long wait for room of the request ahead of it")
@@ -239,8 +300,12 @@ import Testing
             let regular = script.now + .seconds(3)
             #expect(instants.prefix(Limits.window.lowerBound).allSatisfy { $0 == regular })
             #expect(instants.allSatisfy { script.now < $0 && $0 <= regular })
-            #expect((50...Int(Limits.extensionInstants)).contains(Set(instants).count))
+            #expect(Set(instants).count == 5)
         }
+        let regular = Instant(nanoseconds: 0) + .seconds(3)
+        let all = (0..<200).map { Rules().firstExtension(regular: regular, ttl: .seconds(9), group: $0) }
+        #expect(Set(all).count == Limits.extensionInstants - 1)
+        #expect(all.allSatisfy { Instant(nanoseconds: 0) < $0 && $0 <= regular })
     }
 
     // MARK: A process that is late

@@ -50,13 +50,15 @@ import Testing
             #expect(found { $0.requests.deadlines.set(0, to: $1.now) } == .deadline)
             #expect(found { engine, _ in engine.waiting = empty.waiting } == .standing)
             #expect(found { engine, _ in engine.requests = empty.requests } == .contenders)
-            #expect(found { engine, _ in engine.requests.lostLeases = [0] } == .lostList)
+            #expect(
+                found { engine, _ in engine.requests.lostLeases.insert(0, engine.requests.locks[0].request) }
+                    == .lostList)
 
             let queued = script.acquire(wait: .seconds(60))
             #expect(found { $0.waiting.leave(0, hasEnded: false, &$1) } == .front)
             script.cancel(queued)
             script.advance(by: .seconds(10))
-            #expect(found { engine, _ in engine.requests.lostLeases = [1] } == .lostList)
+            #expect(found { engine, _ in engine.requests.lostLeases = LostLeases() } == .lostList)
             #expect(found { engine, _ in engine.waiting = empty.waiting } == .lostCount)
 
             script.acquire("other", wait: .seconds(60))

@@ -77,6 +77,22 @@ struct ExperimentTests {
         #expect(try cell("outage", "2", "3 nodes").granted.count == 0)
     }
 
+    @Test("show that goodput does not fall when the offered load doubles, and that it falls without windows")
+    func goodput() {
+        func grants(at load: String, series: Int) -> Int {
+            let point = Experiment.overload.points.firstIndex { $0.label == load } ?? -1
+            var cell = ExperimentCell()
+            for seed in 0..<4 as Range<UInt64> {
+                Experiment.overload.run(seed, point: point, series: series, into: &cell)
+            }
+            #expect(cell.violated.isEmpty)
+            return cell.grants
+        }
+        // A twentieth is left to chance.
+        #expect(grants(at: "240 %", series: 0) * 20 >= grants(at: "120 %", series: 0) * 19)
+        #expect(grants(at: "240 %", series: 1) * 20 < grants(at: "120 %", series: 1) * 19)
+    }
+
     @Test("count a write as damage only if it comes after a later holder's visit")
     func damage() {
         // A is stopped after its check. B gets the lock and reads. Then A's write arrives.

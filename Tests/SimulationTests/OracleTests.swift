@@ -10,6 +10,7 @@ struct OracleTests {
         "quorum-half", "one-token", "no-release-on-failure", "quarantine-off", "delete-without-check",
         "list-switched-at-once", "list-step-too-short", "majority-of-union", "last-come-first-served", "stale-deadline",
         "maximum-hold-ignored", "fencing-from-clock", "no-window", "no-spreading", "acquires-first",
+        "extensions-first", "extensions-never-urgent", "timeout-from-decision",
     ]
 
     /// Slow in a debug build: up to 20 worlds for each mutant.

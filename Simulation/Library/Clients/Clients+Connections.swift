@@ -29,7 +29,7 @@ extension Clients {
                 .send, client: client, node: node, resource: SimulatedNode.resource(of: command), attempt: attempt,
                 command.words)
         }
-        network.send(.command(command, attempt: attempt), over: place, &timeline)
+        network.send(.command(command, attempt: attempt), over: place, after: options.writeDelay, &timeline)
     }
 
     /// Closes the client's connection for commands.

@@ -33,6 +33,9 @@ extension Clients {
             carried.removeAll(keepingCapacity: true)
             swap(&carried, &directives)
         }
+        if options.writeDelay > 0, mutant?.ignoresLateWrites != true {
+            processes[client].engine.wroteLate(batchesSince: time, at: time + Nanoseconds(options.writeDelay))
+        }
         if let invariant = processes[client].engine.check() {
             endWithoutProgress("in client \(client), it does not hold that \(invariant.rawValue)", &timeline)
         }

@@ -2,7 +2,7 @@
 
 extension Experiment {
     package static var all: [Experiment] {
-        [clockJump, clockRate, pause, persistence, nodes, ttl, outage]
+        [clockJump, clockRate, pause, persistence, nodes, ttl, outage, overload]
     }
 }
 

@@ -28,6 +28,8 @@ package struct Experiment: Sendable {
         case safety
         /// The share of requests that were granted, and the time until a grant.
         case service
+        /// The number of grants.
+        case goodput
     }
 
     package let name: String

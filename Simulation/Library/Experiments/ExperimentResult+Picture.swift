@@ -22,6 +22,15 @@ extension ExperimentResult {
                         title: "99 % of the grants took at most", unit: "ms",
                         lines: lines { $0.wait(0.99).map(Self.milliseconds) }),
                 ]
+            case .goodput:
+                [
+                    Plot.Panel(
+                        title: "Grants in a run", unit: "locks",
+                        lines: lines { cell in
+                            let mean = Double(cell.grants) / Double(max(1, cell.runs))
+                            return Plot.Value(mean, mean...mean)
+                        })
+                ]
             }
         return Plot(axis: experiment.axis, labels: experiment.points.map(\.label), panels: panels).svg
     }

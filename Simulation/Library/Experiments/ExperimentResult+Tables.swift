@@ -13,14 +13,19 @@ extension ExperimentResult {
         case .safety:
             parts.append(shareTable("Overlap") { ($0.overlap.share, $0.overlap.interval) })
             parts.append(shareTable("Damage") { ($0.damage.share, $0.damage.interval) })
-            parts.append(
-                table("Grants in a run") { Format.decimal(Int64($0.grants * 10 / max(1, $0.runs)), per: 10) })
+            parts.append(grantsTable)
+        case .goodput:
+            parts.append(grantsTable)
         case .service:
             parts.append(shareTable("Granted") { $0.availability })
             parts.append(table("Half of the grants within") { Self.words($0.wait(0.5)) })
             parts.append(table("99 % of the grants within") { Self.words($0.wait(0.99)) })
         }
         return parts.joined(separator: "\n\n") + "\n"
+    }
+
+    private var grantsTable: String {
+        table("Grants in a run") { Format.decimal(Int64($0.grants * 10 / max(1, $0.runs)), per: 10) }
     }
 
     /// A table of shares. Points where all shares are zero have no row; a line below the table lists them.

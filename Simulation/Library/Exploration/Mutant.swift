@@ -28,6 +28,8 @@ package struct Mutant: Sendable {
     /// Whether requests lose their limits before they reach the engine.
     var dropsMaximumHold = false
     var dropsMaximumAttempts = false
+    /// Whether the engine does not learn when its commands were written.
+    var ignoresLateWrites = false
     /// The mistake with which the list of nodes is changed.
     var rollout: Rollout.Mistake?
     /// Adapts the worlds of the hunt, which start from the tolerated profile.

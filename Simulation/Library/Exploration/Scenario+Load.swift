@@ -19,13 +19,37 @@ extension Scenario {
                 "extension-in-burst", "an extension is due while many acquires wait for the nodes; it goes first",
                 grants: Schedule.crowd, losses: 0, simulatedOnly: reason
             ) { $0.extendInBurst() },
+            Scenario(
+                "acquires-beside-leases",
+                "the nodes cannot extend all leases at every third of the ttl; new requests are granted, and no lease is lost",
+                grants: Schedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
+            ) { $0.askBesideLeases() },
+            Scenario(
+                "urgent-extensions", "the nodes have no time for acquires beside the extensions; the acquires wait",
+                grants: Schedule.crowd, losses: 0, simulatedOnly: reason
+            ) { $0.askBesideUrgentLeases() },
+            Scenario(
+                "slow-turns",
+                "a client writes each command later than a node timeout after its decision; all are granted",
+                grants: Schedule.crowd, losses: 0, simulatedOnly: "a real client has no delay that can be set"
+            ) { $0.writeLate() },
+            Scenario(
+                "starved-client", "a client with many leases runs for a tenth of the time; no lease is lost",
+                grants: Schedule.crowd, losses: 0, seconds: 12, simulatedOnly: reason
+            ) { $0.starve() },
         ]
     }
 }
 
 extension Mutant {
     static var loadMutants: [Mutant] {
-        [
+        var fromDecision = Mutant(
+            "timeout-from-decision", "a node timeout counts from the decision, and not from the write",
+            killedBy: [.load])
+        fromDecision.ignoresLateWrites = true
+        fromDecision.hunt = { $0.become("slow-turns") }
+        return [
+            fromDecision,
             without(
                 .noWindow, "every command is sent at once, however many wait for the nodes", killedBy: [.load],
                 hunt: { $0.become("burst") }),
@@ -35,6 +59,12 @@ extension Mutant {
             without(
                 .acquiresFirst, "extensions wait behind acquires", killedBy: [.load],
                 hunt: { $0.become("extension-in-burst") }),
+            without(
+                .extensionsFirst, "acquires wait behind all extensions, also those that have time", killedBy: [.load],
+                hunt: { $0.become("acquires-beside-leases") }),
+            without(
+                .extensionsNeverUrgent, "extensions take turns with acquires until their leases are lost",
+                killedBy: [.load], hunt: { $0.become("urgent-extensions") }),
         ]
     }
 }
@@ -52,7 +82,7 @@ extension Schedule {
     /// Makes one client with a worker for each resource. Times are in milliseconds.
     ///
     /// - Parameter service: How long each node takes for a command, from `start` on.
-    private mutating func crowdNodes(service: Int64, from start: Double, nodeTimeout: Int64) {
+    private mutating func crowdNodes(service: Int64, from start: Double, for time: Int64 = 8_000, nodeTimeout: Int64) {
         options.clients = 1
         options.workersPerClient = Self.crowd
         options.resources = Self.crowd
@@ -64,7 +94,7 @@ extension Schedule {
         options.lossMargin = options.ttl / 2
         // At this scale each extension would have a reading of the clock for itself.
         options.guardsClocks = false
-        fault(.nodeSlow, at: start, nodes: Array(0..<options.nodes), for: 8_000, amount: service)
+        fault(.nodeSlow, at: start, nodes: Array(0..<options.nodes), for: time, amount: service)
     }
 
     private mutating func acquireOwn(_ workers: Range<Int>, at time: Double, wait: Int64 = 0) {
@@ -88,5 +118,38 @@ extension Schedule {
         crowdNodes(service: 55, from: 200, nodeTimeout: 400)
         acquireOwn(0..<1, at: 100)
         acquireOwn(1..<Self.crowd, at: 2_050, wait: 5_000)
+    }
+
+    /// Acquires leases one after the other, so that the windows stay small.
+    private mutating func holdOwn(_ workers: Range<Int>) {
+        for worker in workers { acquireOwn(worker..<worker + 1, at: Double(100 + 5 * worker)) }
+    }
+
+    fileprivate mutating func askBesideLeases() {
+        crowdNodes(service: 140, from: 250, for: 12_000, nodeTimeout: 800)
+        options.lossMargin = options.ttl / 10
+        holdOwn(0..<20)
+        acquireOwn(20..<Self.crowd, at: 5_000)
+    }
+
+    fileprivate mutating func askBesideUrgentLeases() {
+        crowdNodes(service: 110, from: 250, for: 4_000, nodeTimeout: 800)
+        options.window = 1
+        holdOwn(0..<10)
+        acquireOwn(10..<Self.crowd, at: 2_200, wait: 5_000)
+    }
+
+    fileprivate mutating func writeLate() {
+        crowdNodes(service: 1, from: 50, nodeTimeout: 100)
+        options.writeDelay = WorldOptions.milliseconds(150)
+        options.lossMargin = options.ttl / 10
+        acquireOwn(0..<Self.crowd, at: 200, wait: 3_000)
+    }
+
+    fileprivate mutating func starve() {
+        crowdNodes(service: 10, from: 50, for: 12_000, nodeTimeout: 100)
+        options.lossMargin = options.ttl / 10
+        acquireOwn(0..<Self.crowd, at: 200, wait: 10_000)
+        for time in stride(from: 210.0, to: 11_000, by: 200) { fault(.clientPause, at: time, clients: [0], for: 180) }
     }
 }

@@ -67,8 +67,11 @@ extension Network {
         return delay
     }
 
-    mutating func send(_ message: Connection.ToNode, over place: Int, _ timeline: inout Timeline) {
-        connections[place].toNode.append(message, arrival: timeline.now + transit(link(of: place), lane: 0))
+    /// Sends a message from the client after a delay.
+    mutating func send(
+        _ message: Connection.ToNode, over place: Int, after delay: Int64 = 0, _ timeline: inout Timeline
+    ) {
+        connections[place].toNode.append(message, arrival: timeline.now + delay + transit(link(of: place), lane: 0))
         scheduleToNode(place, &timeline)
     }
 

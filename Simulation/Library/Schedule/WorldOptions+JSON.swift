@@ -35,7 +35,7 @@ extension WorldOptions {
             "bodies_per_mille": bodies == 0 ? nil : .number(bodies),
             "uses": uses.isEmpty ? nil : .array(uses.map { .string($0.rawValue) }),
             "window": window == 0 ? nil : JSON(window), "has_capacity": hasCapacity ? true : nil,
-            "scripted": .bool(scripted),
+            "write_delay_us": writeDelay == 0 ? nil : time(writeDelay), "scripted": .bool(scripted),
         ])
     }
 
@@ -79,6 +79,7 @@ extension WorldOptions {
         selfExtending = try record.optionalNumber("self_extending_per_mille", 0...1_000) ?? selfExtending
         cancelled = try record.optionalNumber("cancelled_per_mille", 0...1_000) ?? cancelled
         window = Int(try record.optionalNumber("window", 0...64) ?? 0)
+        try set(&writeDelay, "write_delay_us")
         hasCapacity = try record.optionalBool("has_capacity") ?? false
         scripted = try record.optionalBool("scripted") ?? false
         nodeRates = try record.numbers("node_rates_ppb", -999_999_999...9_000_000_000, atMost: nodes)
@@ -130,5 +131,6 @@ extension WorldOptions {
         "node_rates_ppb", "client_rates_ppb", "fenced_clients", "late_writes_per_mille", "wall_skew_us", "views",
         "rollout", "client_settings", "log_time_us", "maximum_hold_per_mille", "maximum_attempts_per_mille",
         "other_extensions_per_mille", "bodies_per_mille", "uses", "window", "has_capacity", "scripted",
+        "write_delay_us",
     ]
 }

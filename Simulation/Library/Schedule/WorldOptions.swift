@@ -36,6 +36,8 @@ package struct WorldOptions: Hashable, Sendable {
     package var fallbackDelay = milliseconds(1_000)
     /// The least window of a client for a node, in commands; zero for the library's. The greatest keeps its ratio to it.
     package var window = 0
+    /// How long after its decision a client writes a command.
+    package var writeDelay: Int64 = 0
     /// Whether the nodes can serve all requests in time, and no two want the same resource. Then none may fail.
     package var hasCapacity = false
     /// How many clients, starting with the first, do not publish their releases, like other libraries.

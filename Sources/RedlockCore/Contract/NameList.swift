@@ -35,12 +35,6 @@ extension Command {
 }
 
 extension AcquireRequest {
-    /// Whether the two requests cannot be granted at the same time, because they want the same name.
-    func overlaps(_ other: AcquireRequest) -> Bool {
-        guard mode == .several || other.mode == .several else { return key == other.key }
-        let names = Set(self.names)
-        return other.names.contains { names.contains($0) }
-    }
-
-    private var names: [[UInt8]] { mode == .several ? NameList.names(in: key) : [key] }
+    /// The names that it locks.
+    var names: [[UInt8]] { mode == .several ? NameList.names(in: key) : [key] }
 }

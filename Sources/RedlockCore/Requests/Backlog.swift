@@ -1,7 +1,6 @@
 /// The attempts and extensions that wait in this process until the nodes have room. Nothing was sent for them.
 ///
-/// Extensions come first, because a lost lease costs more than a late one. A request is here once at most, so
-/// ``Limits/locks`` limits the backlog.
+/// A request is here once at most, so ``Limits/locks`` limits the backlog.
 struct Backlog: Sendable {
     /// Leases, by when each is lost.
     private var extensions = DeadlineQueue()
@@ -9,15 +8,20 @@ struct Backlog: Sendable {
     private var attempts = DeadlineQueue()
     /// How each attempt is to ask the nodes, by place.
     private var approaches: [Waiting.Approach?] = []
+    /// Since attempts began to wait.
+    var pace = Pace()
+    /// Whether an extension got the last room, and not an attempt.
+    var hasExtendedLast = false
     private(set) var isEmpty = true
     /// Whether an overload was reported since the backlog was last empty.
     private var isReported = false
 
     var firstExtension: (deadline: Instant, place: Int)? { extensions.first }
     var firstAttempt: Int? { attempts.first?.place }
+    var attemptCount: Int { attempts.count }
 
-    func hasExtension(_ place: Int) -> Bool { extensions[place] < .distantFuture }
-    func hasAttempt(_ place: Int) -> Bool { attempts[place] < .distantFuture }
+    func hasExtension(_ place: Int) -> Bool { extensions.contains(place) }
+    func hasAttempt(_ place: Int) -> Bool { attempts.contains(place) }
 
     /// Adds the extension of a lease, or moves it.
     mutating func addExtension(_ place: Int, rank: Instant) {
@@ -37,11 +41,13 @@ struct Backlog: Sendable {
     /// Takes a request out, if it is here. Returns the approach if it waited for an attempt.
     @discardableResult
     mutating func remove(_ place: Int) -> Waiting.Approach? {
+        let approach = hasAttempt(place) ? approaches[place].take() : nil
         extensions.set(place, to: .distantFuture)
         attempts.set(place, to: .distantFuture)
-        isEmpty = extensions.first == nil && attempts.first == nil
-        if isEmpty { isReported = false }
-        return place < approaches.count ? approaches[place].take() : nil
+        if attempts.count == 0 { pace = Pace() }
+        isEmpty = extensions.count == 0 && attempts.count == 0
+        if isEmpty { (isReported, hasExtendedLast) = (false, false) }
+        return approach
     }
 
     /// True once, until the backlog has been empty again.

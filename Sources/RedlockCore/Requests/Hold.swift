@@ -135,7 +135,7 @@ extension Hold {
     }
 
     enum ExtensionOutcome: Hashable, Sendable {
-        case extended(validUntil: Instant, votes: [Vote], callers: [ExtensionID])
+        case extended(validUntil: Instant, Tally, callers: [ExtensionID])
         case failed(ExtensionRefusal, callers: [ExtensionID])
         /// A quorum of nodes says that the key is not ours any more, so nothing is left to extend.
         case lost(Loss, callers: [ExtensionID])
@@ -207,8 +207,7 @@ extension Hold {
             doubt = nil
             nextExtension = regularExtension(after: current.start)
             guarded(by: current, at: &moment)
-            return .extended(
-                validUntil: validUntil, votes: current.tally.votes, callers: current.callers)
+            return .extended(validUntil: validUntil, current.tally, callers: current.callers)
         }
         // In one list is enough: another client may know only that one.
         if moment.policy.quorum.isMetInOneList(by: current.tally.refused) {
@@ -282,9 +281,9 @@ extension Hold {
     /// When the lease extends itself next; never while an extension is under way.
     var extensionDeadline: Instant { extending == nil ? nextExtension : .distantFuture }
 
-    mutating func spreadFirstExtension(at moment: inout Moment) {
+    mutating func spreadFirstExtension(group: Int, _ rules: Rules) {
         guard nextExtension < .distantFuture else { return }
-        nextExtension = moment.rules.firstExtension(regular: nextExtension, ttl: request.ttl, random: moment.random())
+        nextExtension = rules.firstExtension(regular: nextExtension, ttl: request.ttl, group: group)
     }
 
     /// A third of the ttl after the last round began; never once validity reaches the maximum hold.

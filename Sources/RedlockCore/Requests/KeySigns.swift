@@ -18,12 +18,12 @@ extension Requests {
     func keySign(_ vote: Vote, of node: Int, _ place: Int, _ nodes: borrowing Nodes, at moment: borrowing Moment)
         -> KeySign?
     {
-        guard policy.noticesLostKeys, let hold = locks[place].hold else { return nil }
+        guard policy.noticesLostKeys else { return nil }
         switch vote {
         case .granted:
             return .present
         case .missing, .heldByAnother:
-            guard let keys = hold.value.keys(on: node), let early = keys.left(at: moment),
+            guard let keys = locks[place].hold?.value.keys(on: node), let early = keys.left(at: moment),
                 nodes.isSameRun(node, as: keys.wonAt)
             else { return nil }
             return .gone(early: early)
@@ -52,10 +52,8 @@ extension Requests {
         let askedAt = locks[place].attempt?.askedAt ?? batch.now
         let token = locks[place].readAttempt(\.token)
         // A request that adopts the lease has its token, and is no successor.
-        for lost in lostLeases
-        where lost != place && locks[lost].request.overlaps(locks[place].request)
-            && locks[lost].readAttempt(\.token) != token
-        {
+        for lost in lostLeases.overlapping(locks[place].request)
+        where lost != place && locks[lost].readAttempt(\.token) != token {
             // If a quorum lost the keys of a lease, that says more than one node does.
             guard case .lost(let hold, let reason) = locks[lost].state, reason != .taken,
                 let keys = hold.value.keys(on: node), let early = keys.left(at: batch.moment),

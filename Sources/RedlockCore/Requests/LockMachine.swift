@@ -263,6 +263,9 @@ extension LockMachine {
         }
     }
 
+    /// Makes the next attempt the last one.
+    mutating func endWait(at now: Instant) { request.deadline = min(request.deadline, now) }
+
     /// Notes that the deadline came while the request is queued, before the outcome of those ahead is known.
     mutating func becomeOverdue() {
         precondition(isQueued, "only a queued request is overdue")

@@ -38,14 +38,6 @@ extension Requests {
             &batch)
     }
 
-    /// Makes an attempt as soon as the nodes have room.
-    mutating func attempt(
-        _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
-    ) {
-        if mustWaitForRoom(nodes) { return postponeAttempt(place, approach, nodes, waiting, at: batch.now) }
-        beginAttempt(place, approach, &nodes, &waiting, &batch)
-    }
-
     /// Begins an attempt. Its time counts from here, before anything is sent.
     mutating func beginAttempt(
         _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
@@ -135,9 +127,10 @@ extension Requests {
         let waited = batch.now - locks[place].requestedAt
         switch step {
         case .granted(let grant):
-            // So few leases fit into any window together.
-            if locks.heldCount >= policy.parameters.window.lowerBound {
-                locks[place].changeHeld { $0.spreadFirstExtension(at: &batch.moment) }
+            // So few leases fit into any window together. Neighbours in the table extend together, because they are
+            // neighbours in memory too: leases in random order took half as much processor time again.
+            if case let few = policy.parameters.window.lowerBound, locks.heldCount >= few {
+                locks[place].changeHeld { $0.spreadFirstExtension(group: place / few, batch.moment.rules) }
             }
             if batch.reports, let token = locks[place].readAttempt(\.token) {
                 batch.report(.granted(lock, grant, token, waited: waited))

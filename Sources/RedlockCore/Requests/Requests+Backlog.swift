@@ -9,13 +9,21 @@ extension Requests {
         !backlog.isEmpty || !nodes.hasRoom(policy, waitsForStalled: false)
     }
 
-    /// Begins the most urgent extension or attempt of the backlog; false if there is none, or no room.
+    /// Begins the next extension or attempt of the backlog; false if there is none, or no room.
     mutating func admitNext(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) -> Bool {
         guard nodes.hasRoom(policy, waitsForStalled: true) else { return false }
-        if let (rank, place) = backlog.firstExtension, policy.rules.extendsFirst || backlog.firstAttempt == nil {
+        if let (rank, place) = backlog.firstExtension,
+            backlog.firstAttempt == nil
+                || policy.rules.extendsFirst(
+                    left: rank - batch.now, ttl: locks[place].request.ttl, hasExtendedLast: backlog.hasExtendedLast)
+        {
+            backlog.hasExtendedLast = true
             admitExtension(place, rank: rank, &nodes, &waiting, &batch)
-        } else if let place = backlog.firstAttempt, let approach = backlog.remove(place) {
-            beginAttempt(place, approach, &nodes, &waiting, &batch)
+        } else if let place = backlog.firstAttempt {
+            backlog.hasExtendedLast = false
+            backlog.pace.advance(to: batch.now, nodeTimeout: policy.parameters.nodeTimeout)
+            backlog.pace.countAttempt()
+            if let approach = backlog.remove(place) { beginAttempt(place, approach, &nodes, &waiting, &batch) }
         } else {
             return false
         }
@@ -24,7 +32,7 @@ extension Requests {
 
     /// Takes a request out of the backlog if it has nothing to send any more.
     mutating func pruneBacklog(_ place: Int) {
-        if !needsRoom(place) { backlog.remove(place) }
+        if backlog.hasAttempt(place) || backlog.hasExtension(place), !needsRoom(place) { backlog.remove(place) }
     }
 
     /// Whether a request is in the backlog with a reason.
@@ -44,12 +52,21 @@ extension Requests {
 extension Requests {
     /// Lets an attempt wait until the deadline of its request. A request without time to wait gets a short time too, because
     /// a burst of requests is no overload. Nor are the first connections of a process.
+    ///
+    /// A new request is refused at once if the attempts ahead of it will take longer than that.
     mutating func postponeAttempt(
-        _ place: Int, _ approach: Waiting.Approach, _ nodes: borrowing Nodes, _ waiting: borrowing Waiting,
-        at now: Instant
+        _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
+        let now = batch.now
         let connected = max(nodes.firstDialsDeadline ?? now, now)
-        locks[place].waitForRoom(until: max(locks[place].request.deadline, connected + shortestWaitForRoom))
+        let until = max(locks[place].request.deadline, connected + shortestWaitForRoom)
+        backlog.pace.advance(to: now, nodeTimeout: policy.parameters.nodeTimeout)
+        // An older request is not the last in the backlog.
+        if locks[place].requestedAt == now, backlog.pace.takesLonger(backlog.attemptCount, than: until - now) {
+            locks[place].endWait(at: now)
+            return failWithoutRoom(place, &nodes, &waiting, &batch)
+        }
+        locks[place].waitForRoom(until: until)
         backlog.addAttempt(place, approach, requestedAt: locks[place].requestedAt)
         hurryFront(of: place, waiting, at: now)
     }
@@ -64,7 +81,7 @@ extension Requests {
 
     private var shortestWaitForRoom: Nanoseconds { policy.parameters.nodeTimeout * Limits.timeoutsInBacklog }
 
-    /// Ends an attempt whose time in the backlog is over. It asks no node.
+    /// Ends an attempt that gets no room in time. It asks no node.
     mutating func failWithoutRoom(_ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         reportOverload(&batch)
         backlog.remove(place)

@@ -54,8 +54,8 @@ extension Requests {
         let sign = keySign(vote, of: node, place, nodes, at: batch.moment)
         switch locks[place].countExtension(vote, of: node, round: round, at: &batch.moment) {
         case nil: break
-        case .extended(let validUntil, let votes, let callers):
-            batch.report(.extended(lock, validUntil: validUntil, votes: votes))
+        case .extended(let validUntil, let tally, let callers):
+            batch.report(.extended(lock, validUntil: validUntil, votes: tally.votes))
             batch.answer(.extended(lock, validUntil: validUntil, callers: callers))
             continueQueuedExtension(place, &nodes, &waiting, &batch)
         case .failed(var refusal, let callers):
@@ -158,7 +158,7 @@ extension Requests {
         var loss = loss
         explain(&loss, place)
         if !locks[place].request.mode.hasRows {
-            lostLeases.append(place)
+            lostLeases.insert(place, locks[place].request)
             waiting.apply(.lost, for: place, &batch)
         }
         let held = batch.now - (locks[place].readHold(\.wonAt) ?? batch.now)

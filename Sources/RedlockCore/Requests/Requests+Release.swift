@@ -41,7 +41,7 @@ extension Requests {
             awaited = deleteKeys(on: targets, place, isValid: isValid, &nodes, &waiting, &batch)
         }
         if wasLost, !locks[place].request.mode.hasRows {
-            lostLeases.removeAll { $0 == place }
+            lostLeases.remove(place, locks[place].request)
             waiting.apply(.lostLeaseReleased(awaited), for: place, &batch)
             takeTurns(&nodes, &waiting, &batch)
         }

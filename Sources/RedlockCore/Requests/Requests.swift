@@ -8,8 +8,7 @@ struct Requests: Sendable {
     var deadlines = DeadlineQueue()
     var backlog = Backlog()
     var numbers = FencingNumbers()
-    /// The places of leases that exclude others, were lost, and are not released yet.
-    var lostLeases: [Int] = []
+    var lostLeases = LostLeases()
     /// Times at which this process did not run.
     var pauses = Pauses()
     var clientClocks = ClientClocks()
@@ -33,7 +32,9 @@ struct Requests: Sendable {
     mutating func takeTurns(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         while waiting.hasTurns, let (place, turn) = waiting.nextTurn(&nodes, &batch) {
             switch turn {
-            case .tryNow(let approach): attempt(place, approach, &nodes, &waiting, &batch)
+            case .tryNow(let approach) where mustWaitForRoom(nodes):
+                postponeAttempt(place, approach, &nodes, &waiting, &batch)
+            case .tryNow(let approach): beginAttempt(place, approach, &nodes, &waiting, &batch)
             case .wait(let instant): locks[place].wait(until: instant)
             case .queued(let count): batch.report(.queued(locks.lock(in: place), behind: count))
             case .overdue:
