@@ -206,6 +206,8 @@ extension Comparison {
 
     private func subscribe() throws {
         guard subject.capabilities.hasChannels else { return }
+        // Redis 8.8 takes no subscription while it is out of memory.
+        setOutOfMemory(false)
         links[2].subscribe(to: story.names[0])
         while true {
             if case .pushes(let pushes) = try next(of: links[2]), pushes.contains(.subscribed) { return }
