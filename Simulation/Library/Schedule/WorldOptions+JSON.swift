@@ -37,7 +37,7 @@ extension WorldOptions {
             "permits": permits == Self().permits ? nil : JSON(permits),
             "lying_lines": lyingLines == 0 ? nil : JSON(lyingLines),
             "window": window == 0 ? nil : JSON(window), "has_capacity": hasCapacity ? true : nil,
-            "scripted": .bool(scripted),
+            "write_delay_us": writeDelay == 0 ? nil : time(writeDelay), "scripted": .bool(scripted),
         ])
     }
 
@@ -83,6 +83,7 @@ extension WorldOptions {
         permits = Int(try record.optionalNumber("permits", 1...64) ?? Int64(permits))
         lyingLines = Int(try record.optionalNumber("lying_lines", 0...15) ?? 0)
         window = Int(try record.optionalNumber("window", 0...64) ?? 0)
+        try set(&writeDelay, "write_delay_us")
         hasCapacity = try record.optionalBool("has_capacity") ?? false
         scripted = try record.optionalBool("scripted") ?? false
         nodeRates = try record.numbers("node_rates_ppb", -999_999_999...9_000_000_000, atMost: nodes)
@@ -134,6 +135,6 @@ extension WorldOptions {
         "node_rates_ppb", "client_rates_ppb", "fenced_clients", "late_writes_per_mille", "wall_skew_us", "views",
         "rollout", "client_settings", "log_time_us", "maximum_hold_per_mille", "maximum_attempts_per_mille",
         "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_lines", "window", "has_capacity",
-        "scripted",
+        "scripted", "write_delay_us",
     ]
 }

@@ -34,6 +34,9 @@ package struct Command: Hashable, Sendable {
     /// For a release: nil if it leaves the line alone. For a take: nil is the same as the last rank. A plain take and a numbered
     /// one without a place see only the key, and its reservation. A store without lines ignores it.
     package var line: LinePlace?
+    /// Whether another process may have set the key, so that the label in its value is not known. Only a release without a
+    /// notice needs it.
+    package var isForeign = false
 
     package init(
         _ operation: Operation, key: [UInt8], token: Token, notice: Notice = .node, mode: Mode = .exclusive,

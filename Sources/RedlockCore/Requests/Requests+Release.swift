@@ -45,7 +45,7 @@ extension Requests {
             awaited = deleteKeys(on: targets, place, isValid: isValid, &nodes, &waiting, &batch)
         }
         if wasLost, !locks[place].request.mode.hasRows {
-            lostLeases.removeAll { $0 == place }
+            lostLeases.remove(place, locks[place].request)
             waiting.apply(.lostLeaseReleased(awaited), for: place, &batch)
             takeTurns(&nodes, &waiting, &batch)
         }
@@ -70,6 +70,7 @@ extension Requests {
             if command.mode != .shared { releasedPermit = (command.key, command.mode) }
             return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked
         }
+        command.isForeign = locks[place].readAttempt { $0.adoption != nil } == true
         let guards = locks[place].readHold(\.guarding.nodes) ?? NodeSet()
         let announcer = isValid ? nodes.announcer(among: guards, at: batch.now) : nil
         let handsOver = waiting.release(place, command.token, announcer: announcer, &batch)
