@@ -37,7 +37,7 @@ extension LiveRun {
     }
 
     private func perform(_ step: Schedule.Step) {
-        noteLateness(step.at)
+        recordLateness(step.at)
         let client = step.worker / options.workersPerClient
         let worker = step.worker % options.workersPerClient
         let ttl = step.ttl > 0 ? step.ttl : options.ttl(of: client)
@@ -59,7 +59,7 @@ extension LiveRun {
 
     private func begin(_ index: Int) {
         let fault = schedule.faults[index]
-        noteLateness(fault.at)
+        recordLateness(fault.at)
         tally.countFault()
         history.add(LiveRecord(.faultBegan(index), at: MachineClock.now()))
         switch fault.kind.target {
@@ -71,7 +71,7 @@ extension LiveRun {
 
     private func end(_ index: Int) {
         let fault = schedule.faults[index]
-        noteLateness(fault.end)
+        recordLateness(fault.end)
         switch fault.kind.target {
         case .node: for node in fault.nodes { onNode(node) { [self] in try end(fault, node: node) } }
         case .client: for client in fault.clients { onClient(client) { [self] in try end(fault, client: client) } }
@@ -93,7 +93,7 @@ extension LiveRun {
         }
     }
 
-    private func noteLateness(_ due: Int64) {
+    private func recordLateness(_ due: Int64) {
         let late = MachineClock.now() - start - due
         lateness.withLock { $0 = max($0, late) }
     }

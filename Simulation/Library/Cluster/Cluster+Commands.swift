@@ -165,7 +165,7 @@ extension Answer {
         case .granted: "granted"
         case .tooLow(let highest): "granted, but it has the number \(highest)"
         case .refused(.done, _): "done"
-        case .refused(.line(let ahead), _): "refused, behind \(ahead) in the line"
+        case .refused(.line(let ahead, _), _): "refused, behind \(ahead) in the line"
         case .refused(_, let remaining): "refused" + (remaining.map { " for \($0.millisecondsRoundedUp) ms" } ?? "")
         case .missing: "missing"
         case .released: "released"

@@ -73,7 +73,7 @@ extension Judge {
     }
 
     /// Records new clocks of a client. A stopped machine stops both clocks; later the wall clock is corrected.
-    mutating func noteClocks(_ client: Int, _ clock: Clock, _ wall: Clock) {
+    mutating func recordClocks(_ client: Int, _ clock: Clock, _ wall: Clock) {
         let before = clients[client]
         clients[client].gain +=
             wall.reading(at: now) - before.wall.reading(at: now)
@@ -94,7 +94,7 @@ extension Judge {
 
     // MARK: Clocks and keys of nodes
 
-    mutating func noteClock(_ node: Int, _ clock: Clock, _ step: Int64) {
+    mutating func recordClock(_ node: Int, _ clock: Clock, _ step: Int64) {
         measureAll()
         let hasKeys =
             evidence == .sights || nodes[node].keys.indices.contains { nodes[node].live($0, at: now) != nil }
@@ -145,7 +145,7 @@ extension Judge {
 
     // MARK: Fencing numbers
 
-    mutating func noteNumberLost(_ what: HistoryRecord.What, _ resource: Int, _ number: Int64?) {
+    mutating func recordNumberLost(_ what: HistoryRecord.What, _ resource: Int, _ number: Int64?) {
         guard case .numberLost(let node, _, _) = what else { return }
         fencing.loseNumber(upTo: number ?? .max, of: resource, on: node, at: now)
         judgeLostNumbers("node \(node)")

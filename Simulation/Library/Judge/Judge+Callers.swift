@@ -3,7 +3,7 @@ import RedlockCore
 // Requests of callers and their answers: one answer for each request, and the right one.
 
 extension Judge {
-    mutating func noteCaller(_ what: HistoryRecord.What) {
+    mutating func recordCaller(_ what: HistoryRecord.What) {
         switch what {
         case .asked(let caller, let request):
             tickets += 1
@@ -20,7 +20,7 @@ extension Judge {
             changed(request.resource)
             judgeIdleness(after: caller)
         case .granted(let caller, let resource, let attempt, let validUntil, let token, let attempts):
-            noteGrant(caller, resource, attempt, validUntil, token)
+            recordGrant(caller, resource, attempt, validUntil, token)
             judgeOvertaking(by: caller)
             judgeIdleness(after: caller)
             judgeAttempts(caller, attempts)
@@ -30,7 +30,7 @@ extension Judge {
             judgeCountedVotes(callers[caller].hold)
         case .refused(let caller, let attempts):
             judgeAttempts(caller, attempts)
-            noteRefusal(caller)
+            recordRefusal(caller)
             judgeIdleness(after: caller)
             judgeLoad(caller, "was refused a lock")
         case .extended(let caller, let validUntil):
@@ -49,7 +49,7 @@ extension Judge {
             callers[caller].extensionsPending -= 1
             if callers[caller].extensionsPending < 0 { violate(.answers, "an extension was answered twice") }
         case .lost(let caller, let byMaximumHold, let validUntil):
-            noteLoss(caller, validUntil)
+            recordLoss(caller, validUntil)
             if byMaximumHold { judgeEnd(caller, validUntil) } else { judgeLoad(caller, "lost a lease") }
         case .doubted(let caller, let validUntil): doubt(caller, until: validUntil)
         case .releasing(let caller):
@@ -62,11 +62,11 @@ extension Judge {
             if hold >= 0 { endAttempt(Int(holders.all[hold].attempt)) }
             changed(callers[caller].resource)
         case .released(let caller):
-            if !isPlain(callers[caller].resource) { noteKept(caller) }
-            noteReleased(caller)
+            if !isPlain(callers[caller].resource) { recordKept(caller) }
+            recordReleased(caller)
             judgeIdleness(after: caller)
-        case .finished(let caller, let remembered): noteFinished(caller, remembered: remembered)
-        case .work(let caller, let step): noteWork(step, of: caller)
+        case .finished(let caller, let remembered): recordFinished(caller, remembered: remembered)
+        case .work(let caller, let step): recordWork(step, of: caller)
         case .foundInvalid(let grant): holders.all[grant].foundInvalidAt = min(holders.all[grant].foundInvalidAt, now)
         case .toldOfWait(let caller, let length): judgeDuration(length, since: callers[caller].askedOnClock, caller)
         case .toldOfHold(let caller, let length): judgeDuration(length, since: callers[caller].grantedOnClock, caller)
@@ -99,7 +99,7 @@ extension Judge {
         if evidence == .everything { tallyWait(resource) }
     }
 
-    private mutating func noteGrant(
+    private mutating func recordGrant(
         _ caller: Int, _ resource: Int, _ attempt: Int32, _ validUntil: Instant, _ token: Int64?
     ) {
         judged(.answers)
@@ -116,7 +116,7 @@ extension Judge {
         openHold(caller, resource, attempt, validUntil, token)
     }
 
-    private mutating func noteRefusal(_ caller: Int) {
+    private mutating func recordRefusal(_ caller: Int) {
         judged(.answers)
         let client = callers[caller].client
         if evidence == .everything, callers[caller].phase != .waiting {
@@ -162,7 +162,7 @@ extension Judge {
                 + Format.length(measured.count))
     }
 
-    private mutating func noteLoss(_ caller: Int, _ validUntil: Instant) {
+    private mutating func recordLoss(_ caller: Int, _ validUntil: Instant) {
         judged(.answers)
         if evidence == .everything, callers[caller].phase != .held || callers[caller].isLost {
             return violate(
@@ -174,7 +174,7 @@ extension Judge {
         closeHold(callers[caller].hold, "lost")
     }
 
-    private mutating func noteReleased(_ caller: Int) {
+    private mutating func recordReleased(_ caller: Int) {
         judged(.answers)
         let hold = callers[caller].hold
         // A shutdown takes only leases that are no longer valid.

@@ -58,7 +58,7 @@ extension Judge {
     /// Records a node's answer to an extension that it does not have the key. If a holder learns from this that its key
     /// is gone too early, and no quorum has the key, it must not go on. This applies even if the clock of the node is
     /// right again by then.
-    mutating func noteMissing(_ attempt: Int32, _ node: Int) {
+    mutating func recordMissing(_ attempt: Int32, _ node: Int) {
         guard options.guardsClocks, evidence == .everything, attempt >= 0, attempts[Int(attempt)].setOn.contains(node)
         else { return }
         if attempts[Int(attempt)].goneFrom.isEmpty { attempts[Int(attempt)].goneSince = now }
@@ -107,7 +107,7 @@ extension Judge {
 extension Judge {
     /// Records that a node reads its clock for a client, and the place of the reply among the replies of the
     /// connection.
-    mutating func noteClockReading(
+    mutating func recordClockReading(
         _ operation: Command.Operation, _ client: Int, _ node: Int, _ connection: UInt32
     ) {
         let link = linkIndex(client, node)
@@ -117,7 +117,7 @@ extension Judge {
         links[link].readings.pending = (now, links[link].executed)
     }
 
-    mutating func noteReplies(_ count: Int, _ client: Int, _ node: Int) {
+    mutating func recordReplies(_ count: Int, _ client: Int, _ node: Int) {
         let link = linkIndex(client, node)
         links[link].underWay -= count
         links[link].replied += count

@@ -294,7 +294,7 @@ extension Judge {
 
     /// Judges a look at a node's keys, for histories that show only looks. It counts for each holder that believed in
     /// its lease during the whole look.
-    mutating func noteLook(_ node: Int, _ since: Int64) {
+    mutating func recordLook(_ node: Int, _ since: Int64) {
         // A node that is barred gives nobody its vote.
         let isBarred = nodes[node].forgotAt <= now && now < nodes[node].forgotAt + options.quarantineLength
         for resource in holders.believers.indices {

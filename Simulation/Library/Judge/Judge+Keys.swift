@@ -126,7 +126,7 @@ extension Judge {
         return key.connection == link.connection || key.setAt < link.readyAt
     }
 
-    mutating func noteStrangeExpiry(_ node: Int, _ resource: Int, _ left: Int64) {
+    mutating func recordStrangeExpiry(_ node: Int, _ resource: Int, _ left: Int64) {
         judged(.orphanKey)
         violate(
             .orphanKey,
@@ -136,7 +136,7 @@ extension Judge {
         )
     }
 
-    mutating func noteKeyLeft(_ node: Int, _ resource: Int, _ left: Int64) {
+    mutating func recordKeyLeft(_ node: Int, _ resource: Int, _ left: Int64) {
         judged(.orphanKey)
         violate(
             .orphanKey,

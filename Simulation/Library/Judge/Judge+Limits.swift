@@ -72,7 +72,7 @@ extension Judge {
 extension Judge {
     /// Finds, when the client's process acts, the open leases that are over if the gain since its last turn is time
     /// that passed.
-    mutating func noteTurn(_ client: Int, last: Instant?) {
+    mutating func recordTurn(_ client: Int, last: Instant?) {
         let gain = clients[client].gain
         let stop = clients[client].unseenStop
         clients[client].gain = 0

@@ -164,7 +164,7 @@ struct NodeBook: Sendable {
 }
 
 extension Judge {
-    mutating func noteMet(
+    mutating func recordMet(
         _ client: Int, _ node: Int, _ greeting: Greeting, askedAt: Int64, _ connection: UInt32
     ) {
         let link = linkIndex(client, node)

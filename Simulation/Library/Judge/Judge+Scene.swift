@@ -226,29 +226,29 @@ extension Judge {
     func clientTime(_ client: Int) -> Instant { Instant(nanoseconds: clients[client].clock.reading(at: now)) }
     func trueTime(of instant: Instant, _ client: Int) -> Int64 { clients[client].clock.time(of: instant.nanoseconds) }
 
-    mutating func note(_ what: HistoryRecord.What) {
+    mutating func follow(_ what: HistoryRecord.What) {
         switch what {
         case .sent(let operation, let attempt, let client, let node):
-            noteSent(operation, attempt, client, node)
+            recordSent(operation, attempt, client, node)
         case .executed(
             let operation, let effect, let attempt, let client, let node, let resource, let connection, let key):
-            noteExecuted(operation, effect, attempt, client, node, resource, connection, key)
-        case .replied(let client, let node, let count): noteReplies(count, client, node)
-        case .attempt(let number, let client, let resource, let ttl): noteAttempt(number, client, resource, ttl)
+            recordExecuted(operation, effect, attempt, client, node, resource, connection, key)
+        case .replied(let client, let node, let count): recordReplies(count, client, node)
+        case .attempt(let number, let client, let resource, let ttl): recordAttempt(number, client, resource, ttl)
         case .met(let client, let node, let greeting, let askedAt, let connection):
-            noteMet(client, node, greeting, askedAt: askedAt, connection)
-        case .looked(let node, let since): noteLook(node, since)
-        default: noteRare(what)
+            recordMet(client, node, greeting, askedAt: askedAt, connection)
+        case .looked(let node, let since): recordLook(node, since)
+        default: recordRare(what)
         }
     }
 
-    private mutating func noteRare(_ what: HistoryRecord.What) {
+    private mutating func recordRare(_ what: HistoryRecord.What) {
         switch what {
         case .asked, .granted, .refused, .extended, .notExtended, .extensionAsked, .extensionAnswered, .lost, .doubted,
             .releasing, .released, .finished, .work, .foundInvalid, .toldOfWait, .toldOfHold, .toldOfPause,
             .strayAnswer,
             .unanswered:
-            noteCaller(what)
+            recordCaller(what)
         case .attempt, .sent, .executed, .replied, .met, .looked: break
         case .refusedAsReplica(let client, let node):
             links[linkIndex(client, node)].book.refusedAsReplica()
@@ -260,27 +260,27 @@ extension Judge {
             links[linkIndex(client, node)].readyAt = Clock.never
             links[linkIndex(client, node)].underWay = 0
             links[linkIndex(client, node)].readings.pending = nil
-        case .key(let node, let resource, let key, let cause): noteKey(node, resource, key, cause)
+        case .key(let node, let resource, let key, let cause): recordKey(node, resource, key, cause)
         case .keysLost(let node, let cause):
             judgeLostKey(node, cause)
             if cause == .restart, options.toleratesAmnesia { nodes[node].forgotAt = now }
-        case .nodeStopped, .nodeServes, .nodePaused, .nodeIsReplica, .nodeForgot, .nodeClock: noteNode(what)
-        case .numberLost(_, let resource, let number): noteNumberLost(what, resource, number)
-        case .clientBegan, .clientEnded, .clientClock, .clientPaused, .clientShutsDown: noteClient(what)
-        case .turnBegan(let client, let last): noteTurn(client, last: last)
+        case .nodeStopped, .nodeServes, .nodePaused, .nodeIsReplica, .nodeForgot, .nodeClock: recordNode(what)
+        case .numberLost(_, let resource, let number): recordNumberLost(what, resource, number)
+        case .clientBegan, .clientEnded, .clientClock, .clientPaused, .clientShutsDown: recordClient(what)
+        case .turnBegan(let client, let last): recordTurn(client, last: last)
         case .turnEnded(let client): judgeOverdue(client)
         case .noProgress(let text):
             judged(.progress)
             violate(.progress, text)
-        case .faultBegan(let index): noteFault(index, isBeginning: true)
-        case .faultEnded(let index): noteFault(index, isBeginning: false)
+        case .faultBegan(let index): recordFault(index, isBeginning: true)
+        case .faultEnded(let index): recordFault(index, isBeginning: false)
         case .healed: restartWaits()
         case .broke(let assumption, let subject): breach(assumption, subject)
-        case .writeSent(let grant, let plannedAt, let isHeldUp): noteWriteSent(grant, plannedAt, isHeldUp)
+        case .writeSent(let grant, let plannedAt, let isHeldUp): recordWriteSent(grant, plannedAt, isHeldUp)
         case .writeArrived(let grant, let checkedAt, let isAccepted, let isVisit):
-            noteWrite(grant, checkedAt: checkedAt, isAccepted: isAccepted, isVisit: isVisit)
-        case .strangeExpiry(let node, let resource, let left): noteStrangeExpiry(node, resource, left)
-        case .keyLeft(let node, let resource, let left): noteKeyLeft(node, resource, left)
+            recordWrite(grant, checkedAt: checkedAt, isAccepted: isAccepted, isVisit: isVisit)
+        case .strangeExpiry(let node, let resource, let left): recordStrangeExpiry(node, resource, left)
+        case .keyLeft(let node, let resource, let left): recordKeyLeft(node, resource, left)
         case .starved(let resources):
             judged(.liveness)
             violate(.liveness, "all faults are over, and these resources are not granted: \(resources)")
@@ -297,7 +297,7 @@ extension Judge {
 
     // MARK: Commands
 
-    private mutating func noteSent(_ operation: Command.Operation, _ attempt: Int32, _ client: Int, _ node: Int) {
+    private mutating func recordSent(_ operation: Command.Operation, _ attempt: Int32, _ client: Int, _ node: Int) {
         links[linkIndex(client, node)].underWay += 1
         guard attempt >= 0 else { return }
         switch operation {
@@ -314,16 +314,16 @@ extension Judge {
         }
     }
 
-    private mutating func noteExecuted(
+    private mutating func recordExecuted(
         _ operation: Command.Operation, _ effect: HistoryRecord.Effect, _ attempt: Int32, _ client: Int, _ node: Int,
         _ resource: Int, _ connection: UInt32, _ key: HistoryRecord.Key?
     ) {
         let link = linkIndex(client, node)
         links[link].book.executed(at: now)
-        noteClockReading(operation, client, node, connection)
+        recordClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
         if case .verb(.release(let remains)) = operation, remains != .nothing { judgeRemains(remains, effect, attempt) }
-        guard isPlain(resource) else { return noteUse(effect, attempt, node, resource) }
+        guard isPlain(resource) else { return recordUse(effect, attempt, node, resource) }
         judgeOwnership(effect, operation, attempt, node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {
             judgeLostKey(node, .unseen)
@@ -351,7 +351,7 @@ extension Judge {
             attempts[Int(attempt)].setOn.insert(node)
             attempts[Int(attempt)].goneFrom.remove(node)
             if attempts[Int(attempt)].endedAt >= 0 { mark(.lateSetAfterRelease) }
-        case .missing: noteMissing(attempt, node)
+        case .missing: recordMissing(attempt, node)
         case .errorReply: nodes[node].erredAt = now
         case .none, .created, .raised, .numbered, .deleted, .left, .partlySet: break
         }
@@ -359,11 +359,11 @@ extension Judge {
 
     // MARK: Nodes
 
-    private mutating func noteKey(
+    private mutating func recordKey(
         _ node: Int, _ resource: Int, _ key: HistoryRecord.Key?, _ cause: HistoryRecord.Cause
     ) {
         guard isPlain(resource) else {
-            if cause != .expired { noteForgotten(node, resource) }
+            if cause != .expired { recordForgotten(node, resource) }
             return
         }
         let before = nodes[node].live(resource, at: now)
@@ -380,7 +380,7 @@ extension Judge {
         nodes[node].set(state, resource, at: now)
     }
 
-    private mutating func noteNode(_ what: HistoryRecord.What) {
+    private mutating func recordNode(_ what: HistoryRecord.What) {
         switch what {
         case .nodeStopped(let node): nodes[node].isUp = false
         case .nodeServes(let node, let run, let startReading):
@@ -395,7 +395,7 @@ extension Judge {
         case .nodeForgot(let node, let time):
             nodes[node].forgotAt = time
             doubt(node)
-        case .nodeClock(let node, let clock, let step): noteClock(node, clock, step)
+        case .nodeClock(let node, let clock, let step): recordClock(node, clock, step)
         default: break
         }
     }
@@ -409,7 +409,7 @@ extension Judge {
 
     // MARK: Clients
 
-    private mutating func noteClient(_ what: HistoryRecord.What) {
+    private mutating func recordClient(_ what: HistoryRecord.What) {
         switch what {
         case .clientBegan(let client, let clock, let wall):
             endProcess(client, "made anew")
@@ -431,7 +431,7 @@ extension Judge {
             clients[client].isDown = true
         case .clientClock(let client, let clock, let wall):
             measureAll()
-            noteClocks(client, clock, wall)
+            recordClocks(client, clock, wall)
             updateRates("client \(client)")
             judgeLostNumbers("client \(client)")
             for index in holders.open() where holders.all[index].client == client { recomputeEnd(index) }
@@ -463,7 +463,7 @@ extension Judge {
 
     // MARK: Faults
 
-    private mutating func noteFault(_ index: Int, isBeginning: Bool) {
+    private mutating func recordFault(_ index: Int, isBeginning: Bool) {
         measureAll()
         lastFaultAt = now
         let fault = faults[index]

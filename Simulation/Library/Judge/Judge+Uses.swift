@@ -32,7 +32,7 @@ extension Judge {
     func isPlain(_ resource: Int) -> Bool { options.use(of: resource) == .plain }
 
     /// Notes the effect of a command on a resource that is not a plain lock.
-    mutating func noteUse(_ effect: HistoryRecord.Effect, _ attempt: Int32, _ node: Int, _ resource: Int) {
+    mutating func recordUse(_ effect: HistoryRecord.Effect, _ attempt: Int32, _ node: Int, _ resource: Int) {
         switch effect {
         case .left:
             if uses[resource].left.attempt != attempt { uses[resource].left = (attempt, NodeSet()) }
@@ -51,7 +51,7 @@ extension Judge {
     }
 
     /// Notes that a node may have forgotten what a release left there.
-    mutating func noteForgotten(_ node: Int, _ resource: Int) {
+    mutating func recordForgotten(_ node: Int, _ resource: Int) {
         uses[resource].forgotAt = now
         uses[resource].left.nodes.remove(node)
         for index in uses[resource].reservations.indices {
@@ -60,12 +60,12 @@ extension Judge {
         }
     }
 
-    mutating func noteForgotten(_ node: Int) {
-        for resource in uses.indices { noteForgotten(node, resource) }
+    mutating func recordForgotten(_ node: Int) {
+        for resource in uses.indices { recordForgotten(node, resource) }
     }
 
     /// Notes that a client was told that the nodes remember its work.
-    mutating func noteFinished(_ caller: Int, remembered: Nanoseconds) {
+    mutating func recordFinished(_ caller: Int, remembered: Nanoseconds) {
         judged(.once)
         let resource = callers[caller].resource
         judgeReservations(of: resource, attempt(of: caller), "was done again", besides: .minimumHold)
@@ -74,7 +74,7 @@ extension Judge {
     }
 
     /// Notes the end of a release. If nothing went wrong since it began, the rest of the minimum hold is on the nodes.
-    mutating func noteKept(_ caller: Int) {
+    mutating func recordKept(_ caller: Int) {
         guard let minimum = callers[caller].request.minimumHold, callers[caller].wasValid else { return }
         let attempt = attempt(of: caller)
         judged(.minimumHold)

@@ -102,7 +102,7 @@ extension Judge {
     // MARK: Attempts
 
     /// Records the first appearance of a token.
-    mutating func noteAttempt(_ number: Int32, _ client: Int, _ resource: Int, _ ttl: Int64) {
+    mutating func recordAttempt(_ number: Int32, _ client: Int, _ resource: Int, _ ttl: Int64) {
         let place = client * options.resources + resource
         let last = Int(latestAttempt[place])
         // A process tries for only one of its callers at a time, so its last attempt is over. A lease ends with its

@@ -11,7 +11,7 @@ struct WorkRecord: Sendable {
 }
 
 extension Judge {
-    mutating func noteWork(_ step: HistoryRecord.WorkStep, of caller: Int) {
+    mutating func recordWork(_ step: HistoryRecord.WorkStep, of caller: Int) {
         let (attempt, client) = (attempt(of: caller), callers[caller].client)
         switch step {
         case .choseSlot(let lead):

@@ -22,14 +22,14 @@ extension Judge {
     private var writeTolerance: Int64 { evidence == .everything ? 0 : WorldOptions.milliseconds(5) }
 
     /// Records that a write leaves its process. If the process paused since the check, the check is worth nothing.
-    mutating func noteWriteSent(_ grant: Int, _ plannedAt: Int64, _ isHeldUp: Bool) {
+    mutating func recordWriteSent(_ grant: Int, _ plannedAt: Int64, _ isHeldUp: Bool) {
         guard isHeldUp || now > plannedAt + writeTolerance else { return }
         let client = holders.all[grant].client
         writes.delays[grant] = delayStory(of: client, isHeldUp: isHeldUp)
         breach(.promptWrites, "client \(client)")
     }
 
-    mutating func noteWrite(_ grant: Int, checkedAt: Int64, isAccepted: Bool, isVisit: Bool) {
+    mutating func recordWrite(_ grant: Int, checkedAt: Int64, isAccepted: Bool, isVisit: Bool) {
         let hold = holders.all[grant]
         let latest = holders.latest[hold.resource]
         let isLate = latest >= 0 && holders.all[latest].grantedAt > hold.grantedAt
@@ -43,7 +43,7 @@ extension Judge {
             )
         }
         guard isAccepted else { return mark(.writeFenced) }
-        noteVisitor(grant, isVisit)
+        recordVisitor(grant, isVisit)
         guard !isVisit else { return }
         if hold.fencingToken != nil { judgeOrder(grant) }
         // Between two holders with tokens only the order counts: the first write of the later holder shuts the earlier
@@ -56,7 +56,7 @@ extension Judge {
 
     /// Counts damage: the resource accepted a write of a holder after a later holder had accessed it. The later holder
     /// relies on what it read then.
-    private mutating func noteVisitor(_ grant: Int, _ isVisit: Bool) {
+    private mutating func recordVisitor(_ grant: Int, _ isVisit: Bool) {
         let hold = holders.all[grant]
         let latest = writes.latestVisitor[hold.resource]
         if latest >= 0, holders.all[latest].grantedAt > hold.grantedAt {

@@ -93,7 +93,7 @@ package struct Judge: Sendable {
     package mutating func take(_ record: HistoryRecord) {
         advance(to: record.at)
         now = record.at
-        note(record.what)
+        follow(record.what)
     }
 
     /// Judges everything that is still open at the end.
