@@ -27,15 +27,20 @@ extension Contention {
             return try await measure { end in
                 for child in started { try child.write("\(end)\n") }
                 var holdings: [Holding] = []
+                var commands = 0
                 for (contender, child) in started.enumerated() {
                     while let line = try await child.line(), line != "done" {
                         let numbers = line.split(separator: " ").compactMap { Int64($0) }
+                        if line.hasPrefix("commands "), let count = numbers.first {
+                            commands += Int(count)
+                            continue
+                        }
                         guard numbers.count == 3 else { throw BenchError("a contender failed: \(line)") }
                         holdings.append(
                             Holding(contender: contender, asked: numbers[0], granted: numbers[1], released: numbers[2]))
                     }
                 }
-                return holdings
+                return (holdings, commands)
             }
         } onCancel: {
             for child in started { child.interrupt() }
@@ -54,7 +59,9 @@ extension Contention {
             put("ready")
             guard let end = StandardInput.line().flatMap({ Int64($0) }) else { return 1 }
             let contention = Contention(nodes: nodes, resource: resource, contenders: 1, time: .zero)
+            let before = await redlock.commandsSent
             let holdings = try await contention.contend(redlock, as: 0, until: end)
+            put("commands \(await redlock.commandsSent - before)")
             await redlock.shutdown()
             for holding in holdings { put("\(holding.asked) \(holding.granted) \(holding.released)") }
             put("done")

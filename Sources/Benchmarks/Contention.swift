@@ -49,23 +49,24 @@ struct Contention: Sendable {
         try await withRedlock(nodes) { redlock in
             await (try redlock.acquire(Resource(resource), ttl: Self.ttl, waitingUpTo: LibraryLoad.wait)).release()
             return try await measure { end in
-                try await withThrowingTaskGroup(of: [Holding].self) { group in
+                let before = await redlock.commandsSent
+                let holdings = try await withThrowingTaskGroup(of: [Holding].self) { group in
                     for contender in 0..<contenders {
                         group.addTask { try await contend(redlock, as: contender, until: end) }
                     }
                     return try await group.reduce(into: []) { $0 += $1 }
                 }
+                return (holdings, await redlock.commandsSent - before)
             }
         }
     }
 
-    /// Measures the time and the commands of the contenders in `body`.
-    func measure(_ body: (_ end: Int64) async throws -> [Holding]) async throws -> Outcome {
-        let counter = try CommandCounter(nodes)
+    /// Measures the time of the contenders in `body`.
+    func measure(_ body: (_ end: Int64) async throws -> ([Holding], commands: Int)) async throws -> Outcome {
         let start = Stopwatch.nanoseconds
-        let holdings = try await body(start + time.nanoseconds)
+        let (holdings, commands) = try await body(start + time.nanoseconds)
         let seconds = Double(Stopwatch.nanoseconds - start) / 1e9
-        return Outcome(holdings: holdings, seconds: seconds, commands: try counter.commandsSinceStart())
+        return Outcome(holdings: holdings, seconds: seconds, commands: commands)
     }
 
     /// Acquires the lock, works, and releases it, until the time is over.

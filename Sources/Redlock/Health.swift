@@ -32,4 +32,12 @@ extension Redlock {
                 owedReleases: health.owedReleases)
         }
     }
+
+    /// The commands of locks that this instance has sent, to all nodes together.
+    package var commandsSent: Int {
+        get async {
+            let answering = Answering<RedlockCore.Health>()
+            return await answering.wait { driver.post(.health(answering)) }.commands
+        }
+    }
 }

@@ -258,7 +258,7 @@ extension Engine {
         return Health(
             voting: voting, hasQuorum: policy.quorum.isMet(by: voting), spare: policy.quorum.spare(among: voting),
             leases: requests.locks.heldCount, waiting: requests.locks.waitingCount,
-            owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) })
+            owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) }, commands: nodes.commands)
     }
 
     /// The parts that are due, for the report of an engine that makes no progress: `a lock`, `node 2`.

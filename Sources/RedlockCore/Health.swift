@@ -11,4 +11,6 @@ package struct Health: Hashable, Sendable {
     package var waiting: Int
     /// Releases that nodes have not been sent because they are away.
     package var owedReleases: Int
+    /// Commands of locks that nodes have been sent, for benchmarks. A server counts what its scripts call too.
+    package var commands = 0
 }

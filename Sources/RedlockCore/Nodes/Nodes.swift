@@ -32,6 +32,8 @@ struct Nodes: Sendable {
     private var denying = NodeSet()
     private var connections: UInt64 = 0
     private var broadcasts: UInt64 = 0
+    /// The commands of all broadcasts, to each node.
+    private(set) var commands = 0
     /// Empty between inputs.
     private var pending = Deque<(node: Int, Pending)>()
 
@@ -162,6 +164,7 @@ extension Nodes {
             }
         }
         if !asked.isEmpty {
+            commands &+= asked.count
             batch.directives.append(.broadcast(command, to: sent, id: id, awaiting: asked))
         }
         return (asked, failed)
