@@ -267,8 +267,8 @@ let package = Package(
             name: "IntegrationTests",
             dependencies: [
                 "HostSystem", "JSONText", "LocalCluster", "LockWorker", "NodeLinks", "Platform", "Redlock",
-                "RedlockCLI", "RedlockCore", "RedlockDemo", "RedlockDoctor", "RedlockMain", "RedlockTesting",
-                "TCPProxy", "TestSupport", "redlock-sim",
+                "RedlockCLI", "RedlockCore", "RedlockDemo", "RedlockDoctor", "RedlockMain", "RedlockRedis",
+                "RedlockTesting", "TCPProxy", "TestSupport", "redlock-sim",
                 .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
                 .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
             ],

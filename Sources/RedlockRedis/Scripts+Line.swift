@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 extension Script {
-    /// The first part of ``locks`` and ``rows``: their arguments, and the line of a key.
+    /// A part of ``locks`` and ``rows``: their arguments, and the line of a key. It needs ``beside``.
     ///
     /// ARGV, of which all but the first may be missing: the token, with the label if it may be stored; the message to publish, or
     /// `?` to count subscribers; the name of the operation, or `release`; the ttl in ms; a fencing number or a permit; the ``Want``;
@@ -20,7 +20,6 @@ extension Script {
         local rank,stay,grace=ARGV[7] or '\(Rank.last)',tonumber(ARGV[8] or 0),ARGV[9] \
         local time=redis.pcall('time') \
         local now=time[1] and time[1]*1000+math.floor(time[2]/1000) \
-        \(beside) \
         local function line(key,command,...) \
         local reply=now and redis.pcall(command,beside(key,'line'),...) \
         return not (type(reply)=='table' and reply.err) and reply end \
@@ -91,7 +90,7 @@ extension Script {
         """
 
     /// Defines the function `beside`, which does what ``Command/SideKey/beside(_:)`` does.
-    private static let beside = """
+    static let beside = """
         local function beside(key,name) \
         return (string.find(key,'}',1,true) and key..'/' or '{'..key..'}:')..'redlock-'..name end
         """

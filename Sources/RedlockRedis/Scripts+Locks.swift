@@ -3,11 +3,13 @@ internal import RedlockCore
 extension Script {
     /// Acquires, extends, repairs or releases the exclusive locks of one name or several, all or none, and heeds their lines.
     /// KEYS: the names, and with a fencing token the key of each one's number. ARGV: see ``line``. The operation `once` is an
-    /// acquire that reports a marker.
+    /// acquire that reports a marker. A release that finds no line is the plain one.
     ///
     /// The answers are those of the plain scripts. A refusal is a code of ``Reply`` and how long it lasts; the code of a name that is
     /// taken is -1 for the first. Several names have one fencing number, which is higher than the last of each name.
     package static let locks = """
+        \(beside) \
+        if #ARGV<3 and #KEYS==1 and redis.pcall('zcard',beside(KEYS[1],'line'))==0 then \(release) end \
         \(line) \
         local offer=tonumber(ARGV[5]) \
         local count=offer and #KEYS/2 or #KEYS \
@@ -66,5 +68,5 @@ extension Script {
         for i=1,count do redis.call('set',KEYS[count+i],ARGV[5]) end \
         return {1,offer}
         """
-    package static let locksDigest = "04809661a051c4e369da3d25912ef0cfa4d123de"
+    package static let locksDigest = "dee9b039286fb41d05cf95cd1641b51ff957470a"
 }

@@ -10,6 +10,7 @@ extension Script {
     /// The answers are those of ``locks``. If the permit is taken, acquiring returns how long the first of the holders still has
     /// it, and the permits as a text, with a `1` for each that is free.
     package static let rows = """
+        \(beside) \
         \(line) \
         if not now then return time end \
         local key,ends,holders,permit=KEYS[1],KEYS[2],KEYS[3],tonumber(ARGV[5]) \
@@ -73,5 +74,5 @@ extension Script {
         tell(key,string.format('%.0f',math.max(endOf(permit and 0 or -1)-now,1))) end \
         return redis.status_reply('OK')
         """
-    package static let rowsDigest = "ec45e6eb3ce901743ecc5f720f353b1081ea41d1"
+    package static let rowsDigest = "87fa635eec451ef9ffc556ecbefcf7705862eca2"
 }

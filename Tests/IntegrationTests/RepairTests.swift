@@ -1,5 +1,6 @@
 import LocalCluster
 import Redlock
+import RedlockRedis
 import TestSupport
 import Testing
 
@@ -91,10 +92,8 @@ struct RepairTests {
         try await eventually("all keys") { !cluster.values(of: "resource").contains(nil) }
         try await first.extend()
         await first.release()
-        // A lease that is held for longer has another script for its release.
-        try await redlock.withLock("resource", waitingUpTo: .seconds(60)) { _ in
-            try await Task.sleep(for: .milliseconds(150))
-        }
+        // Which of them releases a lease depends on how long it was held.
+        for script in [Script.release, Script.locks] { cluster.onAll("SCRIPT", "LOAD", script) }
         try await eventually("all have executed the release") { !cluster.hasKey("resource") }
         for node in cluster.nodes { node.command("CONFIG", "RESETSTAT") }
 

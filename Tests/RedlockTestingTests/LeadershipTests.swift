@@ -13,10 +13,11 @@ struct LeadershipTests {
 
     /// Leads until it is cancelled.
     private static func campaign(
-        _ name: String, _ redlock: Redlock, _ signs: AsyncStream<(Sign, Int64)>.Continuation, priority: Int = 0
+        _ name: String, _ redlock: Redlock, _ signs: AsyncStream<(Sign, Int64)>.Continuation, priority: Int = 0,
+        pause: Duration = .zero
     ) -> Task<Void, any Error> {
         Task {
-            try await redlock.lead("scheduler", ttl: .seconds(10), priority: priority, pause: .zero) { term in
+            try await redlock.lead("scheduler", ttl: .seconds(10), priority: priority, pause: pause) { term in
                 signs.yield((.began(name, term: term.number), term.fencingToken))
                 await term.lease.waitForLoss()
                 signs.yield((.ended(name), term.fencingToken))
@@ -50,7 +51,7 @@ struct LeadershipTests {
         let processes = try (0..<3).map { _ in try Redlock(nodes: nodes) }
         let (stream, signs) = AsyncStream.makeStream(of: (Sign, Int64).self)
         var iterator = stream.makeAsyncIterator()
-        var tasks = [Self.campaign("one", processes[0], signs)]
+        var tasks = [Self.campaign("one", processes[0], signs, pause: .seconds(60))]
         #expect(await iterator.next()?.0 == .began("one", term: 1))
         tasks.append(Self.campaign("two", processes[1], signs))
         await nodes.wait { $0.allSatisfy { $0.lineLength(of: "scheduler") == 1 } }

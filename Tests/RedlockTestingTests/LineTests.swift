@@ -146,15 +146,16 @@ struct LineTests {
         try await scene.end()
     }
 
-    @Test("A worker that asks again gets the permit that it has released, with one attempt")
+    @Test("A worker that asks again gets the permit that it has released")
     func samePermit() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(3))
         var leases: [Lease] = []
-        for _ in 0..<64 { leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60))) }
+        for _ in 0..<3 { leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60))) }
         for _ in 0..<3 {
+            let permit = leases[0].permit
             await leases.removeFirst().release()
             leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60)))
-            #expect(leases.last?.attempts == 1)
+            #expect(leases.last?.permit == permit)
         }
         for lease in leases { await lease.release() }
         await redlock.shutdown()
