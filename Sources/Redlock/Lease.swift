@@ -56,7 +56,8 @@ extension Lease {
     }
 
     /// The rest of the validity. It is zero if the validity is over or the lease was released. It is also zero while
-    /// the lease is checked because the wall clock of this machine gained on its boot clock.
+    /// the lease is checked because the wall clock of this machine gained on its boot clock. A loss does not change it: if
+    /// the nodes have lost the keys, another client may hold the lock in this time.
     public var remaining: Duration {
         let now = redlock.driver.clock.now()
         return Duration(state.withLock { $0.releaseBegun || $0.isDoubted ? .zero : max($0.validUntil - now, .zero) })

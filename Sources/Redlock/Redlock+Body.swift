@@ -8,9 +8,12 @@ extension Redlock {
     func run<Value>(
         _ body: (Lease) async throws -> Value, under lease: Lease, _ kind: LockKind, isolation: isolated (any Actor)?
     ) async throws -> Value? {
+        // A manual clock can pass the loss in no time, so the body begins only when a loss can cancel it.
+        let watched = driver.clock.isManual ? Answering<Void>() : nil
         let outcome = await withoutActuallyEscaping(body) { body in
             // The task runs on the actor, because it captures `isolation`.
             let work = Task { () async throws -> EndedBody<Value>? in
+                await watched?.wait()
                 guard await lease.isValidAfterCheck() else { return nil }
                 if kind.hasMinimumHold { try Task.checkCancellation() }
                 lease.beginWork(kind)
@@ -20,6 +23,7 @@ extension Redlock {
                 return EndedBody(value: value, end: isInterrupted ? .interrupted : .succeeded)
             }
             lease.cancelAtLoss(work)
+            watched?.answer(())
             return await withTaskCancellationHandler {
                 await work.result
             } onCancel: {

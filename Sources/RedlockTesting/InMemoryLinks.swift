@@ -113,7 +113,12 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             let nodes = touched
             touched = NodeSet()
             let now = shared.now
-            for node in nodes { serve(node, at: now) }
+            // All nodes execute before any answers. So a test that has its lease finds the key on each of them.
+            let results = nodes.map { execute($0, .commands, now) }
+            for (node, result) in zip(nodes, results) {
+                deliver(result, node, .commands)
+                deliver(execute(node, .subscriptions, now), node, .subscriptions)
+            }
         }
     }
 
@@ -138,29 +143,33 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
 
     // MARK: Serving
 
-    private func serve(_ node: Int) { serve(node, at: shared.now) }
-
-    private func serve(_ node: Int, at now: InMemoryNodes.Moment) {
-        serve(node, .commands, now)
-        serve(node, .subscriptions, now)
+    private func serve(_ node: Int) {
+        let now = shared.now
+        for kind in Kind.allCases { deliver(execute(node, kind, now), node, kind) }
     }
 
-    /// Has the node answer what is due, and delivers the answers.
-    private func serve(_ node: Int, _ kind: Kind, _ now: InMemoryNodes.Moment) {
+    /// What a node has to say on one link.
+    private struct Output {
+        var isOver = false
+        var greeting: Greeting?
+        var answers: [Answer] = []
+        var pushes: [Push] = []
+        var messages: [(Channel.Message, [UInt8], [InMemoryLinks])] = []
+        var hasWaiters = false
+    }
+
+    /// Has the node execute what is due; nil if there is no link.
+    private func execute(_ node: Int, _ kind: Kind, _ now: InMemoryNodes.Moment) -> Output? {
         let place = index(node, kind)
-        guard links[place] != nil else { return }
+        guard links[place] != nil else { return nil }
         // Outside of the link while the node works: its queue is read in order, and shortened once.
         var requests: [(request: Request, due: Int64)] = []
         swap(&requests, &links[place]!.requests)
         var answered = 0
-        var answers: [Answer] = []
-        answers.reserveCapacity(requests.count)
-        var pushes: [Push] = []
-        var greeting: Greeting?
-        var messages: [(Channel.Message, [UInt8], [InMemoryLinks])] = []
-        var hasWaiters = false
+        var output = Output()
+        output.answers.reserveCapacity(requests.count)
         let isOver = shared.state.withLock { state in
-            hasWaiters = !state.waiters.isEmpty
+            output.hasWaiters = !state.waiters.isEmpty
             guard state.nodes[node].isRunning, state.nodes[node].run == links[place]!.run else { return true }
             guard !state.nodes[node].hangs else { return false }
             let delay = state.nodes[node].delay
@@ -175,23 +184,23 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
                 state.changes += 1
                 switch requests[answered].request {
                 case .greet:
-                    greeting = state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)
+                    output.greeting = state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)
                 case .command(let command, _) where command.operation == .ask(.identity):
-                    answers.append(
+                    output.answers.append(
                         .identity(state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)))
                 case .command(let command, let key):
                     var published: [(message: Channel.Message, name: [UInt8])] = []
                     let answer = state.nodes[node].execute(command, on: key, now, client: client) {
                         published.append(($0, $1))
                     }
-                    answers.append(command.verb == nil ? state.labelled(answer, key, node) : answer)
+                    output.answers.append(command.verb == nil ? state.labelled(answer, key, node) : answer)
                     for (message, name) in published {
                         let listeners = state.nodes[node].subscribers[Channel.name(of: name)]?.compactMap(\.links) ?? []
-                        if !listeners.isEmpty { messages.append((message, name, listeners)) }
+                        if !listeners.isEmpty { output.messages.append((message, name, listeners)) }
                     }
                 case .subscribe(let isWanted, let channel):
                     state.nodes[node].subscribe(isWanted, self, to: channel)
-                    pushes.append(isWanted ? .subscribed : .unsubscribed)
+                    output.pushes.append(isWanted ? .subscribed : .unsubscribed)
                 }
                 answered += 1
             }
@@ -199,12 +208,18 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         }
         requests.removeFirst(answered)
         swap(&requests, &links[place]!.requests)
-        defer { if hasWaiters { shared.checkWaiters() } }
-        if isOver { return end(node, kind) }
-        if let greeting { opened(node, kind, greeting) }
-        if !answers.isEmpty { links[index(node, kind)]?.handler(.answers(answers)) }
-        if !pushes.isEmpty { links[place]?.handler(.pushes(pushes)) }
-        for (message, name, listeners) in messages {
+        output.isOver = isOver
+        return output
+    }
+
+    private func deliver(_ output: Output?, _ node: Int, _ kind: Kind) {
+        guard let output else { return }
+        defer { if output.hasWaiters { shared.checkWaiters() } }
+        if output.isOver { return end(node, kind) }
+        if let greeting = output.greeting { opened(node, kind, greeting) }
+        if !output.answers.isEmpty { links[index(node, kind)]?.handler(.answers(output.answers)) }
+        if !output.pushes.isEmpty { links[index(node, kind)]?.handler(.pushes(output.pushes)) }
+        for (message, name, listeners) in output.messages {
             for listener in listeners {
                 listener.deliver(.message(message, key: name), from: node)
             }

@@ -1,3 +1,4 @@
+import Platform
 import Redlock
 import RedlockTesting
 import Testing
@@ -13,6 +14,18 @@ struct InMemoryTests {
         var configuration = Redlock.Configuration()
         adjust(&configuration)
         return (clock, nodes, try Redlock(nodes: nodes, configuration: configuration))
+    }
+
+    @Test("All nodes have the key before the grant, so a test can take it away at once")
+    func keysBeforeGrant() async throws {
+        let nodes = InMemoryNodes(5)
+        let keys = Locked(0)
+        var configuration = Redlock.Configuration()
+        configuration.observe { event in
+            if event.kind == .acquired { keys.withLock { $0 = nodes.keys(of: "a").count { $0 != nil } } }
+        }
+        try await Redlock.withClient(nodes: nodes, configuration: configuration) { try await $0.withLock("a") { _ in } }
+        #expect(keys.withLock { $0 } == 5)
     }
 
     @Test("a lock is held while the body runs, and free afterwards")

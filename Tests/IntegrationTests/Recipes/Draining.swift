@@ -9,7 +9,7 @@ protocol DrainableServer: Sendable {
 }
 
 /// Serves a shard for as long as its lock is held. When the lock is lost, the server stops taking requests and finishes what
-/// it has while the lease is still valid; so another instance never serves beside it.
+/// it has while the lease is still valid. Another instance serves beside it only if the keys were deleted, as by `redlock break`.
 ///
 /// - Throws: ``RedlockError`` with the code `lost`, or what the server throws.
 func serve(_ server: some DrainableServer, shard: Resource, _ redlock: Redlock) async throws {
@@ -18,7 +18,7 @@ func serve(_ server: some DrainableServer, shard: Resource, _ redlock: Redlock) 
     let serving = Task { try await server.run() }
     let watching = Task {
         guard let loss = await lease.waitForLoss() else { return nil as RedlockError? }
-        // `lossMargin` is what is left: a tenth of the ttl unless configured.
+        // After failed extensions, `lossMargin` is left: a tenth of the ttl unless configured.
         await server.drain(within: lease.remaining)
         serving.cancel()
         return loss
