@@ -50,6 +50,8 @@ help:
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
 	@echo "make sim       the simulator: all scenarios, all mutants, determinism, 10,000 seeds"
 	@echo "make agree     the simulator beside real servers: 24 schedules in both worlds; prints those that disagree"
+	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
+	@echo "make soak-sim  sweep new seeds of all profiles until Ctrl-C, into a ledger; .ci/soak sum adds it up"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
 	@echo "make lint      check the format"
 
@@ -150,6 +152,15 @@ agree:
 	@rm -rf .build/agree; mkdir -p .build/agree
 	@"$$(swift build $(TESTED) --show-bin-path)/redlock-sim" agree --seeds 24 --jobs 3 --save .build/agree || { status=$$?; \
 	for file in .build/agree/*.json; do [ ! -f "$$file" ] || { echo "$$file:"; cat "$$file"; }; done; exit $$status; }
+
+.PHONY: model soak-sim
+model:
+	@.ci/model
+
+# With SOAK_SIM, nothing is built. The top of .ci/soak has more settings.
+soak-sim:
+	@[ -n "$(SOAK_SIM)" ] || { $(needs) && swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags); }
+	@SOAK_SIM="$(or $(SOAK_SIM),$(dir $(built))redlock-sim)" exec .ci/soak
 
 docs:
 	@NEEDS=traits .ci/needs
