@@ -113,11 +113,11 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             let nodes = touched
             touched = NodeSet()
             let now = shared.now
-            // All nodes execute before any answers. So a test that has its lease finds the key on each of them.
-            let results = nodes.map { execute($0, .commands, now) }
+            // All nodes execute at once, and before any answers. So a test that has its lease finds the key on each of them.
+            let results = shared.state.withLock { state in nodes.map { execute($0, .commands, now, &state) } }
             for (node, result) in zip(nodes, results) {
                 deliver(result, node, .commands)
-                deliver(execute(node, .subscriptions, now), node, .subscriptions)
+                serve(node, .subscriptions, now)
             }
         }
     }
@@ -145,7 +145,12 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
 
     private func serve(_ node: Int) {
         let now = shared.now
-        for kind in Kind.allCases { deliver(execute(node, kind, now), node, kind) }
+        for kind in Kind.allCases { serve(node, kind, now) }
+    }
+
+    private func serve(_ node: Int, _ kind: Kind, _ now: InMemoryNodes.Moment) {
+        guard links[index(node, kind)] != nil else { return }
+        deliver(shared.state.withLock { execute(node, kind, now, &$0) }, node, kind)
     }
 
     /// What a node has to say on one link.
@@ -159,56 +164,53 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     }
 
     /// Has the node execute what is due; nil if there is no link.
-    private func execute(_ node: Int, _ kind: Kind, _ now: InMemoryNodes.Moment) -> Output? {
+    private func execute(_ node: Int, _ kind: Kind, _ now: InMemoryNodes.Moment, _ state: inout InMemoryNodes.State)
+        -> Output?
+    {
         let place = index(node, kind)
         guard links[place] != nil else { return nil }
+        var output = Output(hasWaiters: !state.waiters.isEmpty)
+        output.isOver = !state.nodes[node].isRunning || state.nodes[node].run != links[place]!.run
+        guard !output.isOver, !state.nodes[node].hangs else { return output }
         // Outside of the link while the node works: its queue is read in order, and shortened once.
         var requests: [(request: Request, due: Int64)] = []
         swap(&requests, &links[place]!.requests)
         var answered = 0
-        var output = Output()
         output.answers.reserveCapacity(requests.count)
-        let isOver = shared.state.withLock { state in
-            output.hasWaiters = !state.waiters.isEmpty
-            guard state.nodes[node].isRunning, state.nodes[node].run == links[place]!.run else { return true }
-            guard !state.nodes[node].hangs else { return false }
-            let delay = state.nodes[node].delay
-            while answered < requests.count {
-                if requests[answered].due == .min, delay > 0 {
-                    for index in answered..<requests.count where requests[index].due == .min {
-                        requests[index].due = now.time + delay
-                    }
-                    isAnyDelayed = true
+        let delay = state.nodes[node].delay
+        while answered < requests.count {
+            if requests[answered].due == .min, delay > 0 {
+                for index in answered..<requests.count where requests[index].due == .min {
+                    requests[index].due = now.time + delay
                 }
-                guard requests[answered].due <= now.time else { break }
-                state.changes += 1
-                switch requests[answered].request {
-                case .greet:
-                    output.greeting = state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)
-                case .command(let command, _) where command.operation == .ask(.identity):
-                    output.answers.append(
-                        .identity(state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)))
-                case .command(let command, let key):
-                    var published: [(message: Channel.Message, name: [UInt8])] = []
-                    let answer = state.nodes[node].execute(command, on: key, now, client: client) {
-                        published.append(($0, $1))
-                    }
-                    output.answers.append(command.verb == nil ? state.labelled(answer, key, node) : answer)
-                    for (message, name) in published {
-                        let listeners = state.nodes[node].subscribers[Channel.name(of: name)]?.compactMap(\.links) ?? []
-                        if !listeners.isEmpty { output.messages.append((message, name, listeners)) }
-                    }
-                case .subscribe(let isWanted, let channel):
-                    state.nodes[node].subscribe(isWanted, self, to: channel)
-                    output.pushes.append(isWanted ? .subscribed : .unsubscribed)
-                }
-                answered += 1
+                isAnyDelayed = true
             }
-            return false
+            guard requests[answered].due <= now.time else { break }
+            state.changes += 1
+            switch requests[answered].request {
+            case .greet:
+                output.greeting = state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)
+            case .command(let command, _) where command.operation == .ask(.identity):
+                output.answers.append(
+                    .identity(state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)))
+            case .command(let command, let key):
+                var published: [(message: Channel.Message, name: [UInt8])] = []
+                let answer = state.nodes[node].execute(command, on: key, now, client: client) {
+                    published.append(($0, $1))
+                }
+                output.answers.append(command.verb == nil ? state.labelled(answer, key, node) : answer)
+                for (message, name) in published {
+                    let listeners = state.nodes[node].subscribers[Channel.name(of: name)]?.compactMap(\.links) ?? []
+                    if !listeners.isEmpty { output.messages.append((message, name, listeners)) }
+                }
+            case .subscribe(let isWanted, let channel):
+                state.nodes[node].subscribe(isWanted, self, to: channel)
+                output.pushes.append(isWanted ? .subscribed : .unsubscribed)
+            }
+            answered += 1
         }
         requests.removeFirst(answered)
         swap(&requests, &links[place]!.requests)
-        output.isOver = isOver
         return output
     }
 

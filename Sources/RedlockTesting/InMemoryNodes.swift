@@ -114,7 +114,8 @@ extension InMemoryNodes {
     /// Whether any node has the key.
     public func hasKey(_ key: some ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
 
-    /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release.
+    /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release. A leader
+    /// counts too. To test an order, use ``lineLength(of:)``.
     public func waiters(for key: some ResourceConvertible) -> Int {
         let channel = Channel.name(of: key.lockResource.bytes)
         return state.withLock { state in
@@ -124,6 +125,12 @@ extension InMemoryNodes {
                 }
             ).count
         }
+    }
+
+    /// How many requests have their place in the line of a key on every node that answers. Each instance of `Redlock` has one
+    /// there while it waits. Requests that were made at the same instant of a ``ManualClock`` have no order.
+    public func lineLength(of key: some ResourceConvertible) -> Int {
+        filter(\.answers).map { $0.lineLength(of: key.lockResource) }.min() ?? 0
     }
 
     /// Waits until a condition on the nodes holds. It is checked now, and after everything that happens on a node.

@@ -130,6 +130,25 @@ struct UnitTests {
         #expect(!nodes.hasKey("job"))
     }
 
+    @Test("Waiters are served in order")
+    func order() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(3, clock: clock)
+        let holder = try Redlock(nodes: nodes)
+        let others = [try Redlock(nodes: nodes), try Redlock(nodes: nodes)]
+        let lease = try await holder.acquire("job", ttl: .seconds(10))
+        var requests: [Task<Lease, any Error>] = []
+        for other in others {
+            requests.append(Task { try await other.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60)) })
+            await nodes.wait { [count = requests.count] in $0.lineLength(of: "job") == count }
+            await clock.advance(by: .milliseconds(1))
+        }
+        await lease.release()
+        // This would hang if the second came first.
+        for request in requests { await (try await request.value).release() }
+        for redlock in others + [holder] { await redlock.shutdown() }
+    }
+
     @Test("a job runs once a day, and again when the nodes have forgotten its slot")
     func slots() async throws {
         let clock = ManualClock()

@@ -175,7 +175,7 @@ enum WholeAPI {
 
         nodes.occupy("a", for: .seconds(60))  // As another process.
         await nodes.wait { $0.isHeld("a") }
-        print(nodes.hasKey("a"), nodes.holder(of: "a") ?? "nobody", nodes.waiters(for: "a"))
+        print(nodes.hasKey("a"), nodes.holder(of: "a") ?? "nobody", nodes.waiters(for: "a"), nodes.lineLength(of: "a"))
         for case let key? in nodes.keys(of: "a") as [InMemoryNodes.Key?] { print(key.token, key.remaining) }
         nodes.takeAway("a")
 
