@@ -68,7 +68,11 @@ extension Mutant {
                 .releaseWhereGranted, "only nodes that granted get a release", killedBy: [.orphanKey]),
             without(
                 .noJitter, "the pause between attempts is not random", killedBy: [.livelock],
-                hunt: { $0.splitVotesWithoutLines() }),
+                hunt: {
+                    // A line would break the tie.
+                    $0.options.stores = [.postgresql]
+                    $0.splitVotes()
+                }),
             without(
                 .lapsedLeaseExtended, "an expired lease can be extended", killedBy: [.resurrection],
                 hunt: { $0.pauseHolders() }),

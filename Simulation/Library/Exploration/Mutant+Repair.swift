@@ -28,7 +28,7 @@ extension Mutant {
                 hunt: { $0.cutHoldersOff() }),
             without(
                 .retryInThePast, "the next attempt is due before the failed one", killedBy: [.progress],
-                hunt: { $0.splitVotesWithoutLines() }),
+                hunt: { $0.restartAllDuringJobs() }),
             onNode(
                 "repair-replaces", "a repair overwrites another client's key", killedBy: [.ownership],
                 { $0.repairsOverOthers = true }),

@@ -172,12 +172,6 @@ extension Schedule {
         endAt = options.livenessBound * 3
     }
 
-    /// The same on a store that has no line to break the tie.
-    mutating func splitVotesWithoutLines() {
-        options.stores = [.postgresql]
-        splitVotes()
-    }
-
     /// Kills nodes that persist nothing, one after the other, for a moment each. Their clocks may be set as soon as
     /// they are back, when there is no key yet that this could harm. No client restarts, so all clients have met all
     /// nodes.
