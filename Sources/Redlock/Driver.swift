@@ -376,9 +376,7 @@ extension Driver {
         case .stepsDown(let lock):
             // To its holder it is a loss: the work has to end. But the lease is extended until the release.
             guard let client = clients[lock] else { return }
-            let message =
-                "the leader steps down: a hand-over was requested, or a candidate with a higher priority waits"
-            client.lease?.lost(RedlockError(.lost, message, resource: client.resource))
+            client.lease?.lost(RedlockError(.lost, RedlockError.steppingDown, resource: client.resource))
         case .remembered(let lock, let nodes, let isQuorum):
             clients.lease(of: lock)?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
         case .released(let lock):

@@ -120,3 +120,9 @@ extension Redlock {
         }
     }
 }
+
+extension RedlockError {
+    /// The message of the loss by which a leader steps down. Its lease is extended until the release.
+    package static let steppingDown =
+        "the leader steps down: a hand-over was requested, or a candidate with a higher priority waits"
+}

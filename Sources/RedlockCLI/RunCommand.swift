@@ -122,10 +122,12 @@ enum RunCommand {
         let watch =
             isMarking || options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log) : nil
         defer { watch?.cancel() }
+        let isValid = lease.remaining > .zero
         do {
             try await lease.finish(end, options.kind)
         } catch {
-            return .lost(error, outcome)
+            // A lease that ran out while its leader stepped down is reported below.
+            if isValid || error.message != RedlockError.steppingDown { return .lost(error, outcome) }
         }
         if lease.tooFewRemembering != nil {
             log.warning(
@@ -181,6 +183,9 @@ extension RunCommand {
                 code: "interrupted",
                 hint: options.once == nil ? "" : "the next process that asks for the slot runs it again")
             return ExitCode.signal(signal)
+        case .lost(let error, let outcome) where error.message == RedlockError.steppingDown:
+            // The lock was held to the end.
+            return outcome.exitCode
         case .lost(let error, let outcome):
             log.failure(
                 EventLog.words(error.description), code: error.code.rawValue,

@@ -155,13 +155,16 @@ extension Engine {
             case .subscription(let id, let isConfirmed):
                 waiting.apply(isConfirmed ? .subscribed(node: node) : .unsubscribed(node: node), to: id, &batch)
                 requests.takeTurns(&nodes, &waiting, &batch)
+                if isConfirmed, let front = id.flatMap(waiting.front) {
+                    requests.checkChallenge(to: front, by: nil, on: NodeSet(node), &nodes, &batch)
+                }
             case .heard(let message, let name):
                 for id in waiting.audience(of: message, about: name) {
                     let rank = waiting.front(of: id).flatMap { requests.rank(of: $0) }
                     waiting.apply(.heard(message, node: node, ours: rank), to: id, &batch)
                     requests.takeTurns(&nodes, &waiting, &batch)
                     if case .wanted(let rank) = message, let front = waiting.front(of: id) {
-                        requests.checkChallenge(to: front, by: rank, on: node, &nodes, &batch)
+                        requests.checkChallenge(to: front, by: rank, on: NodeSet(node), &nodes, &batch)
                     }
                     if message == .free, let front = waiting.front(of: id) {
                         requests.verifyLease(front, on: node, &nodes, &waiting, &batch)

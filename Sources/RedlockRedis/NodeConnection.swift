@@ -355,7 +355,10 @@ extension NodeConnection {
                 switch phase {
                 case .greeting(let unanswered, let facts, let complaint):
                     greeted(reply, unanswered, facts, complaint)
-                case .open where isListener: if let push = reply.push { pushes.append(push) }
+                case .open where isListener:
+                    // A refusal would last as long as the connection. The next connection subscribes again.
+                    if let text = reply.passingError { throw ReplyReader.ProtocolError(description: text) }
+                    if let push = reply.push { pushes.append(push) }
                 case .open:
                     let hasDeleteFailed = try answerReader.read(reply, andAllOf: reader, into: &answers)
                     if hasDeleteFailed { useDelete(nil) }

@@ -31,6 +31,12 @@ extension Reply {
     /// The same for requests that are ahead in the line. Twice their number is added to it, and 1 if nobody holds the resource.
     static let line: Int64 = 16
 
+    /// The text of an error that ends by itself. Redis 8 refuses a subscription while it has no free memory.
+    var passingError: String? {
+        guard case .error(let text) = self else { return nil }
+        return ["OOM", "BUSY", "LOADING", "MASTERDOWN"].contains(text.prefix { $0 != " " }) ? text : nil
+    }
+
     /// The meaning of the reply on a subscription connection; nil if it has none.
     var push: Push? {
         switch self {

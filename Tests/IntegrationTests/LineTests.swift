@@ -138,6 +138,37 @@ struct LineTests {
         await redlock.shutdown()
     }
 
+    @Test("A leader finds a request that was announced before it listened", .timeLimit(.minutes(1)))
+    func missedChallenge() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let rank = Rank(priority: 1, arrival: .seconds(1))
+        cluster.onAll("ZADD", "{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
+        let redlock = try Redlock.patient(cluster.urls)
+        let lease = try await redlock.acquire("r", .candidate(priority: 0), ttl: .seconds(60))
+        #expect(await lease.waitForLoss()?.message == RedlockError.steppingDown)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("A leader subscribes again after a node has refused that for a while")
+    func busyNode() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        let redlock = try Redlock.patient(cluster.urls)
+        let lease = try await redlock.acquire("r", .candidate(priority: 0), ttl: .seconds(60))
+        try await eventually("it listens") { node.command("PUBLISH", "redlock:r", "1") == .integer(1) }
+        // Only newer servers refuse it.
+        cluster.onAll("CONFIG", "SET", "maxmemory", "1")
+        node.command("CLIENT", "KILL", "TYPE", "pubsub")
+        try await eventually("it has asked again") {
+            "\(node.command("INFO", "all") as Any)".contains(/cmdstat_subscribe:calls=2|errorstat_OOM/)
+        }
+        cluster.onAll("CONFIG", "SET", "maxmemory", "0")
+        try await eventually("it listens again") { node.command("PUBLISH", "redlock:r", "1") == .integer(1) }
+        await lease.release()
+        await redlock.shutdown()
+    }
+
     @Test("A release by ticket, and a break, keep the lock for the first of the line", arguments: [false, true])
     func byOthers(isBroken: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)

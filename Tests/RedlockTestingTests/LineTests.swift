@@ -193,13 +193,17 @@ struct LineTests {
 
     @Test("A request gets a name that is only reserved within its wait")
     func patience() async throws {
-        let scene = try Scene(processes: 3)
+        let scene = try Scene(processes: 4)
         let b = try await scene.hold(0, "b")
         let both = await scene.queue(1, as: 1, ["a", "b"])
-        let single = Task { try await scene.processes[2].acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(10)) }
-        await scene.nodes.wait { $0.allSatisfy { $0.lineLength(of: "a") == 2 } }
-        await scene.clock.advance(by: .seconds(8))
-        await (try await single.value).release()
+        let singles = [2, 3].map { process in
+            Task { try await scene.processes[process].acquire("a", ttl: .seconds(1), waitingUpTo: .seconds(20)) }
+        }
+        await scene.nodes.wait { $0.allSatisfy { $0.lineLength(of: "a") == 3 } }
+        // The one that passes first does not make the other wait anew.
+        await scene.clock.advance(by: .seconds(15))
+        #expect(try await scene.processes[0].status(of: "a").line.count == 1)
+        for single in singles { await (try await single.value).release() }
         both.cancel()
         await b.release()
         try await scene.end()
@@ -231,6 +235,18 @@ struct LineTests {
         try await request.value
         leader.cancel()
         try await scene.end()
+    }
+
+    @Test("The next in line gets the lock at once if the first has left")
+    func firstLeaves() async throws {
+        let scene = try Scene(processes: 4)
+        let lease = try await scene.hold(0)
+        let tasks = [await scene.queue(1, as: 1), await scene.queue(2, as: 2), await scene.queue(3, as: 3)]
+        tasks[0].cancel()
+        await scene.nodes.wait { $0.lineLength(of: "r") == 2 }
+        await lease.release()
+        try await scene.end(Array(tasks[1...]))
+        #expect(scene.order == [2, 3])
     }
 
     @Test("A request that cannot reach a quorum leaves the line of the other nodes")

@@ -148,6 +148,7 @@ extension Requests {
             if locks[place].request.stepsDown, policy.parameters.hasLines {
                 waiting.apply(.listen, for: place, &batch)
                 takeTurns(&nodes, &waiting, &batch)
+                if rank(of: place) != nil { checkChallenge(to: place, by: nil, on: nodes.all, &nodes, &batch) }
             }
         case .ask(let targets):
             // Only an attempt on a contended resource asks one node before the others.

@@ -8,8 +8,9 @@ struct LineState: Sendable {
     var nodes = NodeSet()
     /// Whether it may stand in a line. After an outage it must not: it would keep out clients that do reach a quorum.
     var mayStand = true
-    /// Since when a node keeps a free key from it, while the line does not move.
-    var keptOutSince: Instant?
+    /// The reservation that keeps it from a free key: when it first met it, and how many requests were ahead then. In a hand-over
+    /// the line moves on at once. `isLasting`: it has not, and then other requests that pass meanwhile change nothing.
+    var reservation: (since: Instant, ahead: Int, isLasting: Bool)?
     /// The number of requests ahead that was reported last.
     var ahead: Int?
 
@@ -18,7 +19,19 @@ struct LineState: Sendable {
     /// A reservation can last: its request waits for another name, whose holder may wait for this one. So a request that is kept from
     /// a free key passes after half of its wait. The other half is left for the next holder.
     func passes(deadline: Instant, at now: Instant) -> Bool {
-        keptOutSince.map { now - $0 >= min((deadline - $0) / 2, Limits.longestReservation) } ?? false
+        guard let (since, _, isLasting) = reservation, isLasting else { return false }
+        return now - since >= min((deadline - since) / 2, Limits.longestReservation)
+    }
+
+    /// Follows up a refusal with so many requests ahead.
+    mutating func watchReservation(isMet: Bool, ahead: Int, at now: Instant) {
+        if ahead == 0 { reservation = nil }
+        guard isMet, reservation?.isLasting != true else { return }
+        if let (since, before, _) = reservation, ahead >= before {
+            reservation?.isLasting = now - since > .milliseconds(2 * Int64(place.grace))
+        } else {
+            reservation = (now, ahead, false)
+        }
     }
 }
 
@@ -51,7 +64,6 @@ extension Requests {
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
         line.place.isAdmitted = line.passes(deadline: request.deadline, at: batch.now)
-        if line.place.isAdmitted { line.keptOutSince = nil }
         return line
     }
 
@@ -71,8 +83,9 @@ extension Requests {
         guard let attempt = locks[place].attempt, var line = attempt.line else { return }
         line.mayStand = refusal.reason == .heldByAnother
         if !line.mayStand { line.place.stay = 0 }
-        let hasMoved = refusal.aheadInLine < line.ahead ?? 0
-        line.keptOutSince = attempt.remarks.metReservation ? (hasMoved ? nil : line.keptOutSince) ?? batch.now : nil
+        if line.mayStand {
+            line.watchReservation(isMet: attempt.remarks.metReservation, ahead: refusal.aheadInLine, at: batch.now)
+        }
         if line.nodes.count >= min(2, policy.parameters.nodes) {
             refusal.standing = .everywhere
         } else {

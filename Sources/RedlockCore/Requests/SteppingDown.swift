@@ -9,18 +9,21 @@ struct Challenge: Sendable {
 }
 
 extension Requests {
-    /// Asks a node for its line, if it has announced a request that outranks the front. The message alone proves nothing,
-    /// because all databases of a server share their channels.
-    func checkChallenge(to front: Int, by rank: Rank, on node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        guard isOutranked(front, by: rank) else { return }
+    /// Asks nodes for their lines, if the front is a leader. A message alone proves nothing, because all databases of a server
+    /// share their channels.
+    ///
+    /// - Parameter rank: The request that a node has announced; nil if the leader may have missed that message.
+    func checkChallenge(to front: Int, by rank: Rank?, on targets: NodeSet, _ nodes: inout Nodes, _ batch: inout Batch)
+    {
+        guard isOutranked(front, byPriority: rank?.priority ?? .max), policy.parameters.hasLines else { return }
         let question = Command(asking: .key, key: locks[front].request.key)
-        nodes.broadcast(question, to: NodeSet(node), purpose: .challenge(locks.lock(in: front)), &batch)
+        nodes.broadcast(question, to: targets, purpose: .challenge(locks.lock(in: front)), &batch)
     }
 
     /// Counts the line of a node. It takes a quorum at about one time, because only then can that request get the lock.
     mutating func countChallenge(_ answer: Answer?, of node: Int, _ lock: LockID, _ batch: inout Batch) {
         guard let place = locks.place(of: lock), case .key(let report) = answer, let first = report.line.first,
-            isOutranked(place, by: first.rank)
+            isOutranked(place, byPriority: first.rank.priority)
         else { return }
         var challenge = locks[place].readAttempt(\.remarks.challenge).flatMap { $0 } ?? Challenge(since: batch.now)
         if batch.now - challenge.since > policy.parameters.fallbackDelay / 2 { challenge = Challenge(since: batch.now) }
@@ -30,8 +33,8 @@ extension Requests {
         if challenge.isAnswered { batch.answer(.stepsDown(lock)) }
     }
 
-    private func isOutranked(_ place: Int, by rank: Rank) -> Bool {
-        locks[place].isHeld && locks[place].request.stepsDown && rank.priority > locks[place].request.priority
+    private func isOutranked(_ place: Int, byPriority priority: UInt8) -> Bool {
+        locks[place].isHeld && locks[place].request.stepsDown && priority > locks[place].request.priority
             && locks[place].readAttempt(\.remarks.challenge?.isAnswered) != true
     }
 }

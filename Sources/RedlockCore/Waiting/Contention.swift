@@ -402,9 +402,9 @@ extension Contention {
             plan.latest = min(plan.latest, moment.now + moment.rules.wakeDelay(window, random: random))
         }
         if watch?.value.isUnchecked == true { plan.latest = moment.now }
-        // The first of a line need not hold back for the others.
-        let isFirst = refusal.standing != nil && refusal.aheadInLine == 0 && !triesFree
-        watch?.value.backOff(afterCollision: triesFree, window: isFirst ? .zero : context.wakeWindow, at: &moment)
+        // Waiters need not hold back for each other if the lines choose between them.
+        let isOrdered = refusal.standing != nil && !refusal.votes.contains(where: \.isOurs)
+        watch?.value.backOff(afterCollision: triesFree, window: isOrdered ? .zero : context.wakeWindow, at: &moment)
         return plan
     }
 
