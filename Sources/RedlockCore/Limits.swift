@@ -24,7 +24,7 @@ package enum Limits {
     package static let reportedRows = 256
     package static let reportedLine = 64
 
-    /// The longest that a request stays behind a reservation while the line does not move.
+    /// The longest that a request stays behind the reservation of a request that waits for other names.
     package static let longestReservation = Nanoseconds.seconds(60)
 
     /// By how much the nodes' clocks may be set before a request takes a new rank.

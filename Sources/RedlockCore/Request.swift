@@ -122,6 +122,8 @@ package struct Refusal: Hashable, Sendable {
         case notEverywhere
         /// The same, and readers hold the resource. They do not ask the arbiter first.
         case behindReaders
+        /// Behind a reservation that its next attempt passes.
+        case passing
     }
 
     package var reason: Reason

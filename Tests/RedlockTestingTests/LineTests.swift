@@ -76,10 +76,10 @@ struct LineTests {
         var tasks: [Task<Void, any Error>] = []
         for process in 1...6 { tasks.append(await scene.queue(process, as: process)) }
         #expect(try await scene.processes[0].status(of: "r").line.count == 6)
+        #expect(scene.positions.withLock { $0[6] } == 6)
         await lease.release()
         try await scene.end(tasks)
         #expect(scene.order == [1, 2, 3, 4, 5, 6])
-        #expect(scene.positions.withLock { $0[6] } == 6)
     }
 
     @Test("A task of the holder's process does not pass a process that came earlier")
@@ -207,6 +207,29 @@ struct LineTests {
         both.cancel()
         await b.release()
         try await scene.end()
+    }
+
+    @Test("A request that has met a reservation passes nobody when that is over")
+    func afterReservation() async throws {
+        let scene = try Scene(processes: 5)
+        let b = try await scene.hold(0, "b")
+        let both = await scene.queue(1, as: 1, ["a", "b"])
+        let reading = Task {
+            try await scene.processes[2].acquire(
+                "a", .shared, ttl: .seconds(10), waitingUpTo: .seconds(600), extendingItself: true)
+        }
+        await scene.nodes.wait { $0.lineLength(of: "a") == 2 }
+        await scene.clock.advance(by: .milliseconds(1))
+        let tasks = [await scene.queue(3, as: 3, "a"), await scene.queue(4, as: 4, "a", .shared)]
+        await scene.clock.advance(by: .seconds(5))
+        both.cancel()
+        let reader = try await reading.value
+        await b.release()
+        await scene.clock.advance(by: .seconds(70))
+        #expect(try await scene.processes[0].status(of: "a").line.count == 2)
+        await reader.release()
+        try await scene.end(tasks)
+        #expect(scene.order == [3, 4])
     }
 
     @Test("A leader that steps down keeps its lock until its work has ended")

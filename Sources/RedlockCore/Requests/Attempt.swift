@@ -28,8 +28,8 @@ struct Attempt: Sendable {
         /// The most requests that a node has ahead of this one.
         var ahead = 0
         var metReaders = false
-        /// Whether a node keeps a free key for another request.
-        var metReservation = false
+        /// The longest time for which a node keeps a free key for another request.
+        var reservation = Nanoseconds.zero
         var challenge: Challenge?
     }
 

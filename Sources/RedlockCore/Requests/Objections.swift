@@ -39,7 +39,7 @@ extension Attempt {
         case (.name(let position), .several): takenName = takenName ?? position
         case (.line(let ahead, let isReserved), _):
             remarks.ahead = max(remarks.ahead, ahead)
-            if isReserved { remarks.metReservation = true }
+            if isReserved { remarks.reservation = max(remarks.reservation, remaining ?? .zero) }
         case (.readers, _): remarks.metReaders = true
         default: break
         }

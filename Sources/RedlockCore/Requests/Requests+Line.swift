@@ -8,30 +8,21 @@ struct LineState: Sendable {
     var nodes = NodeSet()
     /// Whether it may stand in a line. After an outage it must not: it would keep out clients that do reach a quorum.
     var mayStand = true
-    /// The reservation that keeps it from a free key: when it first met it, and how many requests were ahead then. In a hand-over
-    /// the line moves on at once. `isLasting`: it has not, and then other requests that pass meanwhile change nothing.
-    var reservation: (since: Instant, ahead: Int, isLasting: Bool)?
+    /// When a lasting reservation first kept it from a free key, and whether the next attempt passes the line.
+    var keptOutSince: Instant?
+    var passes = false
     /// The number of requests ahead that was reported last.
     var ahead: Int?
 
-    /// Whether the next attempt passes the line.
+    /// Follows up a refusal by a node that keeps a free key for another request for this long.
     ///
-    /// A reservation can last: its request waits for another name, whose holder may wait for this one. So a request that is kept from
-    /// a free key passes after half of its wait. The other half is left for the next holder.
-    func passes(deadline: Instant, at now: Instant) -> Bool {
-        guard let (since, _, isLasting) = reservation, isLasting else { return false }
-        return now - since >= min((deadline - since) / 2, Limits.longestReservation)
-    }
-
-    /// Follows up a refusal with so many requests ahead.
-    mutating func watchReservation(isMet: Bool, ahead: Int, at now: Instant) {
-        if ahead == 0 { reservation = nil }
-        guard isMet, reservation?.isLasting != true else { return }
-        if let (since, before, _) = reservation, ahead >= before {
-            reservation?.isLasting = now - since > .milliseconds(2 * Int64(place.grace))
-        } else {
-            reservation = (now, ahead, false)
-        }
+    /// A reservation for a call ends with the grace. A longer one is for a request that waits for another name, whose holder may
+    /// wait for this one. So that is passed after half of the wait. The other half is left for the next holder.
+    mutating func meetReservation(for time: Nanoseconds, deadline: Instant, at now: Instant) {
+        guard time > .milliseconds(Int64(place.grace)) else { return }
+        let since = keptOutSince ?? now
+        keptOutSince = since
+        passes = now - since >= min((deadline - since) / 2, Limits.longestReservation)
     }
 }
 
@@ -63,7 +54,7 @@ extension Requests {
         let stay = stands ? min(policy.rules.stay(fallback: policy.parameters.fallbackDelay), left) + grace : .zero
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
-        line.place.isAdmitted = line.passes(deadline: request.deadline, at: batch.now)
+        (line.place.isAdmitted, line.passes) = (line.passes, false)
         return line
     }
 
@@ -83,10 +74,10 @@ extension Requests {
         guard let attempt = locks[place].attempt, var line = attempt.line else { return }
         line.mayStand = refusal.reason == .heldByAnother
         if !line.mayStand { line.place.stay = 0 }
-        if line.mayStand {
-            line.watchReservation(isMet: attempt.remarks.metReservation, ahead: refusal.aheadInLine, at: batch.now)
-        }
-        if line.nodes.count >= min(2, policy.parameters.nodes) {
+        line.meetReservation(for: attempt.remarks.reservation, deadline: locks[place].request.deadline, at: batch.now)
+        if line.passes {
+            refusal.standing = .passing
+        } else if line.nodes.count >= min(2, policy.parameters.nodes) {
             refusal.standing = .everywhere
         } else {
             refusal.standing = attempt.remarks.metReaders && line.place.stay > 0 ? .behindReaders : .notEverywhere

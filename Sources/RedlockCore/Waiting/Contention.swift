@@ -395,7 +395,8 @@ extension Contention {
                 refusal.votes.contains(where: \.isOurs) || watch?.value.forecast.knowsAnything != true
                 || refusal.standing == .notEverywhere
             let pause = isSoon ? min(retry * (1 << min(refusals - 1, 20)), fallback) : fallback
-            plan = Plan(latest: moment.now + (refusal.standing == .behindReaders ? .zero : pause))
+            let isAtOnce = refusal.standing == .behindReaders || refusal.standing == .passing
+            plan = Plan(latest: moment.now + (isAtOnce ? .zero : pause))
         }
         if missedPermits > 0 {
             let window = moment.rules.permitWindow(roundTrip: context.roundTrip, missed: missedPermits)
