@@ -127,10 +127,13 @@ extension InMemoryNodes {
         }
     }
 
-    /// How many requests have their place in the line of a key on every node that answers. Each instance of `Redlock` has one
-    /// there while it waits. Requests that were made at the same instant of a ``ManualClock`` have no order.
+    /// How many requests have their place in the line of a key on every node that works. Only the first request of an instance of
+    /// `Redlock` has one, and none while that instance holds the lock: its other tasks queue in the process. Requests that were made
+    /// at the same instant of a ``ManualClock`` have no order.
     public func lineLength(of key: some ResourceConvertible) -> Int {
-        filter(\.answers).map { $0.lineLength(of: key.lockResource) }.min() ?? 0
+        let refusing = state.withLock { $0.nodes.map { !$0.stored.errors.isEmpty } }
+        return indices.filter { self[$0].answers && !refusing[$0] }.map { self[$0].lineLength(of: key.lockResource) }
+            .min() ?? 0
     }
 
     /// Waits until a condition on the nodes holds. It is checked now, and after everything that happens on a node.

@@ -260,6 +260,19 @@ struct LineTests {
         try await scene.end()
     }
 
+    @Test("The length of a line does not count a node that refuses everything")
+    func refusingNode() async throws {
+        let scene = try Scene(processes: 2)
+        let lease = try await scene.hold(0)
+        let waiter = await scene.queue(1, as: 1)
+        scene.nodes[0].forget()
+        scene.nodes[0].refuse(with: "ERR broken")
+        #expect(scene.nodes.lineLength(of: "r") == 1)
+        waiter.cancel()
+        await lease.release()
+        try await scene.end()
+    }
+
     @Test("The next in line gets the lock at once if the first has left")
     func firstLeaves() async throws {
         let scene = try Scene(processes: 4)

@@ -102,7 +102,11 @@ extension Requests {
     func linePlace(forReleaseOf place: Int, at now: Instant) -> LinePlace? {
         guard policy.parameters.hasLines else { return nil }
         return locks[place].readHold { hold in
-            if let line = hold.attempt.line { return LinePlace(rank: line.place.rank) }
+            if let line = hold.attempt.line {
+                // A request that was never refused has no place, and must not delete that of another with the same rank.
+                let hasStood = hold.attempt.number > 1 || !hold.attempt.tally.refused.isEmpty
+                return hasStood ? LinePlace(rank: line.place.rank) : LinePlace()
+            }
             return now - hold.wonAt > Limits.briefHold || hold.attempt.adoption != nil ? LinePlace() : nil
         } ?? nil
     }
