@@ -7,8 +7,8 @@ extension StoredKeys {
     package struct Waiter: Sendable {
         package var entry: LineEntry
         package var endsAt: Int64
-        var length: Int64
-        var grace: Int64
+        package var length: Int64
+        package var grace: Int64
 
         /// A clock that is set back ends it too.
         func counts(at wall: Int64) -> Bool { (0...length).contains(endsAt - wall) }
@@ -81,8 +81,9 @@ extension StoredKeys {
 
     /// The obstacle if requests are ahead.
     mutating func ahead(of command: Command, _ resource: Int, _ wall: Int64) -> Obstacle? {
-        guard waiter(0, of: resource, before: command.place.rank, wall) != nil else { return nil }
-        return .line(ahead: position(of: command.place.rank, resource), isReserved: held(resource) == nil)
+        guard let first = waiter(0, of: resource, before: command.place.rank, wall) else { return nil }
+        let isLasting = keys[resource].map { $0.isReserved && $0.expiresAt - wall > first.grace + 1 } ?? false
+        return .line(ahead: position(of: command.place.rank, resource), isReserved: isLasting)
     }
 
     mutating func hasWaiter(_ resource: Int, _ wall: Int64) -> Bool { waiter(0, of: resource, wall) != nil }

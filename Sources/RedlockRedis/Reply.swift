@@ -28,7 +28,7 @@ extension Reply {
     static let done: Int64 = 3
     /// The same for readers that hold the resource.
     static let readers: Int64 = 4
-    /// The same for requests that are ahead in the line. Twice their number is added to it, and 1 if nobody holds the resource.
+    /// The same for requests that are ahead in the line. Twice their number is added to it, and 1 for a lasting reservation.
     static let line: Int64 = 16
 
     /// The text of an error that ends by itself. Redis 8 refuses a subscription while it has no free memory.

@@ -61,6 +61,9 @@ extension Script {
         if not other or other.want~=want or index+1>=room or index==\(Limits.passedInLine) then return other end end end \
         local function ahead(key) \
         return entry(key,0,'('..rank) and line(key,'zlexcount','-','('..rank) or 0 end \
+        local function lasting(key) \
+        local first=entry(key,0,'+') \
+        return first and redis.call('pttl',key)>first.grace+1 and 1 or 0 end \
         local function call(key,aloud) \
         local first=entry(key,0,'+') \
         local held,kept=value(key) \

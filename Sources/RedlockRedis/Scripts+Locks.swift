@@ -30,7 +30,7 @@ extension Script {
         for i=1,count do stand(KEYS[i]) callAloud(KEYS[i]) end \
         local key=KEYS[taken or behind] \
         local code=(count==1 or behind) and ahead(key) or 0 \
-        if code>0 then code=\(Reply.line)+2*code+(taken and 0 or 1) \
+        if code>0 then code=\(Reply.line)+2*code+(taken and 0 or lasting(key)) \
         elseif count>1 then code=-(taken or behind) \
         elseif held[1]=='\(StoredValue.readers)' then code=\(Reply.readers) end \
         return {code,redis.call('pttl',key)} end \
@@ -68,5 +68,5 @@ extension Script {
         for i=1,count do redis.call('set',KEYS[count+i],ARGV[5]) end \
         return {1,offer}
         """
-    package static let locksDigest = "dee9b039286fb41d05cf95cd1641b51ff957470a"
+    package static let locksDigest = "b46f71c626cfef3e5d37fb4fb41e549af8b8229b"
 }

@@ -56,7 +56,7 @@ extension Script {
         callAloud(key) \
         other=other and blocker(key,isOther and 0 or room) \
         local left=isOther and redis.call('pttl',key) or other and room>0 and other.left or (endOf(0) or now)-now \
-        return (other or isOther) and {other and \(Reply.line)+2*ahead(key)+(held and 0 or 1) or 0,left} or {left,free} end \
+        return (other or isOther) and {other and \(Reply.line)+2*ahead(key)+(held and 0 or lasting(key)) or 0,left} or {left,free} end \
         elseif not mine and (isOther or isTaken or verb=='extend') then return (isOther or isTaken) and -1 or 0 end \
         if mine then redis.call('pexpire',key,math.max(endOf(-1)-now,1)) else \
         if not isRows then redis.call('zcard',ends) redis.call('hlen',holders) redis.call('del',ends,holders) \
@@ -74,5 +74,5 @@ extension Script {
         tell(key,string.format('%.0f',math.max(endOf(permit and 0 or -1)-now,1))) end \
         return redis.status_reply('OK')
         """
-    package static let rowsDigest = "87fa635eec451ef9ffc556ecbefcf7705862eca2"
+    package static let rowsDigest = "159c57849498db5bff2babe3d29ef813d3eed3f3"
 }

@@ -128,7 +128,7 @@ extension InMemoryNodes {
     }
 
     /// How many requests have their place in the line of a key on every node that works. Only the first request of an instance of
-    /// `Redlock` has one, and none while that instance holds the lock: its other tasks queue in the process. Requests that were made
+    /// `Redlock` has one, and none while that instance holds the lock exclusively: its other tasks queue in the process. Requests that were made
     /// at the same instant of a ``ManualClock`` have no order.
     public func lineLength(of key: some ResourceConvertible) -> Int {
         let refusing = state.withLock { $0.nodes.map { !$0.stored.errors.isEmpty } }

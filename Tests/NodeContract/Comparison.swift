@@ -132,6 +132,8 @@ extension Comparison {
         guard let setClock = subject.setClock, wall + amount > lastExpiry + slowest * 2 + .seconds(1) else { return }
         let expiries = story.expiries.map(Nanoseconds.milliseconds)
         guard amount > .zero || expiries.allSatisfy({ $0 > wall + .seconds(1) }) else { return }
+        // A place counts again when the clock reaches the time at which it was written. That must not be in doubt.
+        guard amount != .seconds(-1) || story.model.lines.allSatisfy(\.waiters.isEmpty) else { return }
         skew = skew + amount
         setClock(amount)
         log.append("the clock is set by \(amount.millisecondsRoundedUp) ms")

@@ -25,6 +25,8 @@ struct Story {
     var expiries: [Int64] {
         model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt)
             + model.lines.flatMap { $0.waiters.map(\.endsAt) + [$0.expiresAt] }.filter { $0 > 0 }
+            // From then on, its reservation is no longer than that for a call.
+            + model.lines.flatMap(\.waiters).filter { $0.length > $0.grace }.map { $0.endsAt - $0.grace }
     }
 
     /// Returns the command as this client sends it.

@@ -209,6 +209,24 @@ struct LineTests {
         try await scene.end()
     }
 
+    @Test("A client with a long node timeout passes a reservation too")
+    func slowClient() async throws {
+        let scene = try Scene(processes: 2)
+        var configuration = Redlock.Configuration()
+        configuration.nodeTimeout = .seconds(2)
+        let slow = try Redlock(nodes: scene.nodes, configuration: configuration)
+        let b = try await scene.hold(0, "b")
+        let both = await scene.queue(1, as: 1, ["a", "b"])
+        let single = Task { try await slow.acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(20)) }
+        await scene.nodes.wait { $0.lineLength(of: "a") == 2 }
+        await scene.clock.advance(by: .seconds(21))
+        await (try await single.value).release()
+        both.cancel()
+        await b.release()
+        await slow.shutdown()
+        try await scene.end()
+    }
+
     @Test("A request that has met a reservation passes nobody when that is over")
     func afterReservation() async throws {
         let scene = try Scene(processes: 5)

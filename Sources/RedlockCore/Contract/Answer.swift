@@ -50,7 +50,8 @@ package enum Obstacle: Hashable, Sendable {
     case permitTaken(free: [Bool])
     /// Readers hold the resource.
     case readers
-    /// So many requests are ahead in the line: at least one. `isReserved`: nobody holds the resource.
+    /// So many requests are ahead in the line: at least one. `isReserved`: nobody holds the resource, and the node
+    /// keeps it for longer than for a call, because the first request waits for another name or node.
     case line(ahead: Int, isReserved: Bool = false)
 }
 

@@ -28,8 +28,8 @@ struct Attempt: Sendable {
         /// The most requests that a node has ahead of this one.
         var ahead = 0
         var metReaders = false
-        /// The longest time for which a node keeps a free key for another request.
-        var reservation = Nanoseconds.zero
+        /// Whether a node has a lasting reservation for another request.
+        var metReservation = false
         var challenge: Challenge?
     }
 

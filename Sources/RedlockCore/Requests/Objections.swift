@@ -39,7 +39,7 @@ extension Attempt {
         case (.name(let position), .several): takenName = takenName ?? position
         case (.line(let ahead, let isReserved), _):
             remarks.ahead = max(remarks.ahead, ahead)
-            if isReserved { remarks.reservation = max(remarks.reservation, remaining ?? .zero) }
+            if isReserved { remarks.metReservation = true }
         case (.readers, _): remarks.metReaders = true
         default: break
         }

@@ -14,12 +14,11 @@ struct LineState: Sendable {
     /// The number of requests ahead that was reported last.
     var ahead: Int?
 
-    /// Follows up a refusal by a node that keeps a free key for another request for this long.
+    /// Follows up a refusal by a lasting reservation.
     ///
-    /// A reservation for a call ends with the grace. A longer one is for a request that waits for another name, whose holder may
-    /// wait for this one. So that is passed after half of the wait. The other half is left for the next holder.
-    mutating func meetReservation(for time: Nanoseconds, deadline: Instant, at now: Instant) {
-        guard time > .milliseconds(Int64(place.grace)) else { return }
+    /// Its request waits for another name, whose holder may wait for this one. So it is passed after half of the wait. The other
+    /// half is left for the next holder.
+    mutating func meetReservation(deadline: Instant, at now: Instant) {
         let since = keptOutSince ?? now
         keptOutSince = since
         passes = now - since >= min((deadline - since) / 2, Limits.longestReservation)
@@ -74,7 +73,9 @@ extension Requests {
         guard let attempt = locks[place].attempt, var line = attempt.line else { return }
         line.mayStand = refusal.reason == .heldByAnother
         if !line.mayStand { line.place.stay = 0 }
-        line.meetReservation(for: attempt.remarks.reservation, deadline: locks[place].request.deadline, at: batch.now)
+        if attempt.remarks.metReservation {
+            line.meetReservation(deadline: locks[place].request.deadline, at: batch.now)
+        }
         if line.passes {
             refusal.standing = .passing
         } else if line.nodes.count >= min(2, policy.parameters.nodes) {
