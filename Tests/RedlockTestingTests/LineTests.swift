@@ -227,6 +227,29 @@ struct LineTests {
         try await scene.end()
     }
 
+    @Test("The reservation of a request that retries faster than the nodes answer is passed too")
+    func hastyRequest() async throws {
+        let scene = try Scene(processes: 2)
+        var configuration = Redlock.Configuration()
+        configuration.fallbackDelay = .milliseconds(1)
+        let hasty = try Redlock(nodes: scene.nodes, configuration: configuration)
+        let b = try await scene.hold(0, "b")
+        let both = Task { try await hasty.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .seconds(600)) }
+        await scene.nodes.wait { $0.lineLength(of: "a") == 1 }
+        await scene.clock.advance(by: .milliseconds(1))
+        let single = Task { try await scene.processes[1].acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(4)) }
+        await scene.nodes.wait { $0.lineLength(of: "a") == 2 }
+        for node in scene.nodes { node.delay(by: .milliseconds(40)) }
+        await scene.clock.advance(by: .seconds(5))
+        for node in scene.nodes { node.delay(by: .zero) }
+        both.cancel()
+        await scene.clock.advance(by: .milliseconds(100))
+        await (try await single.value).release()
+        await b.release()
+        await hasty.shutdown()
+        try await scene.end()
+    }
+
     @Test("A request that has met a reservation passes nobody when that is over")
     func afterReservation() async throws {
         let scene = try Scene(processes: 5)

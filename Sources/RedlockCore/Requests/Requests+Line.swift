@@ -50,7 +50,9 @@ extension Requests {
             line.mayStand && line.place.rank != .last && left > Limits.shortestWatchedWait && !isLast
             && policy.quorum.isMet(by: nodes.all.filter { nodes.isUsable($0, at: batch.now) })
         let grace = policy.rules.grace(nodeTimeout: policy.parameters.nodeTimeout)
-        let stay = stands ? min(policy.rules.stay(fallback: policy.parameters.fallbackDelay), left) + grace : .zero
+        // The next attempt takes a while too. Until it renews the place, more than a grace must be left: see ``Obstacle/line``.
+        let stay =
+            stands ? min(policy.rules.stay(fallback: policy.parameters.fallbackDelay) + grace, left) + grace : .zero
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
         (line.place.isAdmitted, line.passes) = (line.passes, false)
