@@ -51,7 +51,7 @@ extension WorldOptions {
         clientSettings = clientSettings.prefix(clients).map { settings in
             var settings = settings
             settings.nodeTimeout = nil
-            settings.ttl = settings.ttl.map { max($0, Self.shortestTTL) }
+            settings.ttl = settings.ttl.map { [ttl] in min(max($0, Self.shortestTTL), ttl) }
             settings.longestTTL = settings.longestTTL.map { max($0, Self.shortestTTL) }
             return settings
         }

@@ -51,6 +51,11 @@ extension Judge {
     /// Starts all waits anew, because a fault began or ended.
     mutating func restartWaits() {
         guard evidence == .everything else { return }
+        // Faults can hide a jump of a clock until now. A client bars the node from when it first reads the clock.
+        let longest = clients.reduce(options.ttl) { max($0, $1.rules.longestTTL.count) }
+        for node in nodes.indices where nodes[node].jumpedAt > -Clock.never {
+            nodes[node].doubtfulUntil = max(nodes[node].doubtfulUntil, now + options.reconnectBound + longest)
+        }
         for resource in waits.indices {
             waits[resource] = Starvation()
             waits[resource].triedAt = now
