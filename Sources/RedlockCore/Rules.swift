@@ -177,7 +177,7 @@ package struct Rules: Sendable {
         defect == .rankOfLatestAttempt ? made + waited : made
     }
 
-    /// How long a node keeps the place of a request that it does not hear from: longer than any pause between two attempts.
+    /// The part of the time in a line that covers the pause between two attempts: longer than any such pause.
     func stay(fallback: Nanoseconds) -> Nanoseconds { fallback * 2 }
 
     /// How long a node waits for a request that it has called: the call takes one way, and the take another.
