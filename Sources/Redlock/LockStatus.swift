@@ -107,8 +107,7 @@ public struct LockStatus: Hashable, Sendable {
     public let state: State
     /// The holder; in the states `leftover`, `split` and `unclear`, the client with keys on most nodes.
     public let owner: Owner?
-    /// Everybody who holds the lock, beside each other if it is for readers or has permits. Empty if nobody does. Of more
-    /// than 256 readers it has only some.
+    /// The holders: several if the lock is for readers or has permits, and at most 256. Empty if the lock is not held.
     public let holders: [Owner]
     /// The number of all holders.
     public let holderCount: Int

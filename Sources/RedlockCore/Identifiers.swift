@@ -53,7 +53,7 @@ enum Purpose: Hashable, Sendable {
     case repair(LockID, round: UInt32)
     case release(LockID)
     case survey(SurveyID)
-    /// A leader asks who stands in the line.
+    /// A leader reads the line of a node.
     case challenge(LockID)
     /// Nobody counts its vote.
     case none

@@ -13,8 +13,8 @@ package enum Limits {
     /// Readers of one resource at the same time. A node refuses more, with an error.
     package static let readers = 100_000
 
-    /// Requests in the line of one resource, which has one for each process that waits. Further requests wait behind all of these,
-    /// in no order.
+    /// Requests in the line of one resource. A process puts only its first request there. Further requests wait behind all of
+    /// these, in no order.
     package static let line = 4_096
 
     /// Requests in a line that a reader or a request for a permit may pass, because they do not exclude it.

@@ -62,12 +62,6 @@ package struct Rules: Sendable {
         }
     }
 
-    /// How long before the end of validity a lease is lost; a tenth of the ttl unless another time is wanted. Never more
-    /// than half of the ttl, which leaves room for extensions, or half of the maximum hold.
-    package static func lossMargin(_ wanted: Nanoseconds?, ttl: Nanoseconds, maximumHold: Nanoseconds?) -> Nanoseconds {
-        min(wanted ?? ttl / 10, min(ttl, maximumHold ?? .forever) / 2)
-    }
-
     /// Whether a won extension still counts. A lapsed lease is never brought back, because another client may have had
     /// the lock in between.
     package func mayExtend(validUntil: Instant, now: Instant) -> Bool {
@@ -177,8 +171,11 @@ package struct Rules: Sendable {
         defect == .rankOfLatestAttempt ? made + waited : made
     }
 
-    /// The part of the time in a line that covers the pause between two attempts: longer than any such pause.
-    func stay(fallback: Nanoseconds) -> Nanoseconds { fallback * 2 }
+    /// How long a node keeps a place in its line. That covers any pause between two attempts and the next attempt, but not more
+    /// than the rest of the wait. A grace is added, because more than that must be left at the renewal: see ``Obstacle/line``.
+    func stay(fallback: Nanoseconds, grace: Nanoseconds, left: Nanoseconds) -> Nanoseconds {
+        min(fallback * 2 + grace, left) + grace
+    }
 
     /// How long a node waits for a request that it has called: the call takes one way, and the take another.
     func grace(nodeTimeout: Nanoseconds) -> Nanoseconds { nodeTimeout * 2 }

@@ -70,9 +70,10 @@ extension Hold {
     }
 
     /// When the lease is lost if it is not extended: ahead of the end of validity, so that the holder can stop before
-    /// it.
+    /// it. Never ahead by more than half of the ttl, which leaves room for extensions, or half of the maximum hold.
     func lossInstant(_ policy: Policy) -> Instant {
-        validUntil - Rules.lossMargin(policy.parameters.lossMargin, ttl: request.ttl, maximumHold: request.maximumHold)
+        let longest = min(request.ttl, request.maximumHold ?? .forever) / 2
+        return validUntil - min(policy.parameters.lossMargin ?? request.ttl / 10, longest)
     }
 
     func lossReason(at now: Instant) -> Loss.Reason {

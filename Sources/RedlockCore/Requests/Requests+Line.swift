@@ -40,7 +40,7 @@ extension Requests {
                 priority: request.priority,
                 arrival: policy.rules.arrival(arrival, waited: batch.now - locks[place].requestedAt),
                 random: batch.moment.random())
-            // After a clock was set back, the old rank would be behind everybody who comes later.
+            // After a clock was set back, the old rank would be behind all later requests.
             let error = abs((rank.arrival - line.place.rank.arrival).count)
             if error > Limits.rankError.count { line.place.rank = rank }
         }
@@ -50,9 +50,8 @@ extension Requests {
             line.mayStand && line.place.rank != .last && left > Limits.shortestWatchedWait && !isLast
             && policy.quorum.isMet(by: nodes.all.filter { nodes.isUsable($0, at: batch.now) })
         let grace = policy.rules.grace(nodeTimeout: policy.parameters.nodeTimeout)
-        // The next attempt takes a while too. Until it renews the place, more than a grace must be left: see ``Obstacle/line``.
         let stay =
-            stands ? min(policy.rules.stay(fallback: policy.parameters.fallbackDelay) + grace, left) + grace : .zero
+            stands ? policy.rules.stay(fallback: policy.parameters.fallbackDelay, grace: grace, left: left) : .zero
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
         (line.place.isAdmitted, line.passes) = (line.passes, false)

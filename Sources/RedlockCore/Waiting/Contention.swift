@@ -107,7 +107,7 @@ extension Contention {
         case granted
         /// The front was granted the lock, and others can have the resource beside it. So the next request comes to the front.
         case grantedBesideOthers
-        /// The holder wants to hear who waits.
+        /// The holder is a leader, and subscribes to learn of requests with a higher priority.
         case listen
         /// The front was refused; `isFinal`: for good. `owned`: the nodes on which it had the key.
         case refused(Refusal, isFinal: Bool, owned: NodeSet, askedAt: Instant)
@@ -304,7 +304,7 @@ extension Contention {
     /// What follows a release: the next request of this process takes over, unless it has to let other processes go first.
     private func succession(after token: Token, _ context: Context, _ policy: Policy) -> Succession {
         guard !queue.isEmpty, !context.isShuttingDown else { return .atOnce(takingOverFrom: nil) }
-        // The lines decide who is next.
+        // The lines decide which process is next.
         if hasRivals, policy.parameters.hasLines { return .atOnce(takingOverFrom: nil) }
         return mustGiveWay(policy) ? .givingWay : .atOnce(takingOverFrom: token)
     }
@@ -477,7 +477,7 @@ extension Contention {
 // MARK: - Other processes
 
 extension Contention {
-    /// Whether this process had the resource often enough in a row, and others wait for whom no node keeps a line.
+    /// Whether this process had the resource often enough in a row while others wait. Only for stores without lines.
     private func mustGiveWay(_ policy: Policy) -> Bool {
         hasRivals && grantsInARow >= Limits.grantsInARow && !policy.parameters.hasLines
     }
