@@ -23,7 +23,7 @@ struct Contention: Sendable {
     /// The time in which one lease was held, on the machine's monotonic clock, in nanoseconds.
     struct Holding: Sendable {
         var contender: Int
-        var asked: Int64 = 0
+        var asked: Int64
         var granted: Int64
         /// When its release was requested.
         var released: Int64

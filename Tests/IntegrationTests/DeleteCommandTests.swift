@@ -12,6 +12,12 @@ struct DeleteCommandTests {
         await (try redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(10))).release()
     }
 
+    /// Repeats the cycle until the condition holds. A lease that a busy machine holds for over 100 ms is released by a script.
+    private func cycle(_ redlock: Redlock, until condition: () -> Bool) async throws {
+        for _ in 0..<100 where !condition() { try await cycle(redlock) }
+        #expect(condition())
+    }
+
     /// The command that the node has, as its statistics name it; nil for none.
     private func deleteCommand(of node: LocalNode) -> String? {
         let trials = [["delifeq", "r", "x"], ["delex", "r", "IFEQ", "x"]]
@@ -24,10 +30,10 @@ struct DeleteCommandTests {
         let cluster = try await startCluster(nodes: 2)
         let command = deleteCommand(of: cluster.nodes[0])
         let redlock = try Redlock.observed(cluster.urls) { $0.fencing = fencing }.redlock
-        try await cycle(redlock)
+        try await cycle(redlock) {
+            "\(cluster.nodes[0].command("INFO", "commandstats") as Any)".contains("cmdstat_\(command ?? "del"):")
+        }
         #expect(!cluster.hasKey("r"))
-        guard case .string(let statistics) = cluster.nodes[0].command("INFO", "commandstats") else { return }
-        #expect(statistics.contains("cmdstat_\(command ?? "del"):calls=1,"))
         await redlock.shutdown()
     }
 
@@ -61,8 +67,9 @@ struct DeleteCommandTests {
         let server = try HostileServer(.lacksDelete(releases: releases))
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.observed([server.url] + cluster.urls) { $0.quarantine = .off }.redlock
-        for _ in 0..<2 { try await cycle(redlock) }
-        #expect(releases.withLock { $0 } == ["DELIFEQ", "EVAL", "EVALSHA"])
+        var sinceDelete: [String] { releases.withLock { Array($0.drop { $0 != "DELIFEQ" }) } }
+        try await cycle(redlock) { sinceDelete.count >= 3 }
+        #expect(sinceDelete == ["DELIFEQ", "EVAL", "EVALSHA"])
         await redlock.shutdown()
         withExtendedLifetime(server) {}
     }

@@ -14,7 +14,7 @@ struct LineTests {
             "ZADD", "{r}:redlock-line", "0", "\(rank) \((time(nil) + end) * 1_000) \(length * 1_000) 200 x dead")
     }
 
-    /// Gives the resource this many readers, who never release it.
+    /// Gives the resource this many readers that never release it.
     private func plantReaders(_ count: Int, _ cluster: LocalCluster) {
         let script = """
             redis.call('set','r','redlock:readers','PX',600000) \
@@ -40,6 +40,17 @@ struct LineTests {
         plant(cluster, endingIn: 3_000, length: length)
         let redlock = try Redlock.patient(cluster.urls)
         #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) == nil) == counts)
+        await redlock.shutdown()
+    }
+
+    @Test("A reader passes other readers in the line, up to the limit", arguments: [(0, true), (1, false)])
+    func passing(beyondLimit: Int, isGranted: Bool) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let entry = "string.format('ff%014x \((time(nil) + 3_000) * 1_000) 3600000 200 r',i)"
+        let count = Limits.passedInLine + beyondLimit
+        cluster.onAll("EVAL", "for i=1,\(count) do redis.call('zadd','{r}:redlock-line',0,\(entry)) end", "0")
+        let redlock = try Redlock.patient(cluster.urls)
+        #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) != nil) == isGranted)
         await redlock.shutdown()
     }
 

@@ -96,7 +96,7 @@ struct OperatorTests {
         #expect(TestNodes(cluster).map(\.keyCount) == [0, 0, 0])
     }
 
-    @Test("status shows who waits, in order, and for whom a free lock is reserved")
+    @Test("status lists the waiters in order, and names the waiter that a free lock is reserved for")
     func reserved() async throws {
         let cluster = try await startCluster(nodes: 1)
         let end = (time(nil) + 600) * 1_000

@@ -24,7 +24,7 @@ import Testing
         #expect(DeleteCommand.canReplace(release()))
         let changes: [(inout Command) -> Void] = [
             { $0.notice = .node }, { $0.notice = .count }, { $0.notice = .everywhere }, { $0.isForeign = true },
-            { $0.spelling = .source }, { $0.mode = .shared }, { $0.mode = .several },
+            { $0.spelling = .source }, { $0.mode = .shared }, { $0.mode = .several }, { $0.line = LinePlace() },
             { $0.operation = .verb(.release(leaving: .lock(milliseconds: 1))) },
         ]
         for change in changes {

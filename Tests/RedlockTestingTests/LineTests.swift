@@ -12,12 +12,13 @@ private final class Scene: Sendable {
     let positions = Locked([Int: Int]())
     private let grants = Locked([Int]())
 
-    init(processes count: Int, clockGuard: Bool = true) throws {
+    /// - Parameter configure: Gets the configuration of each process, with its number.
+    init(processes count: Int, configure: (inout Redlock.Configuration, Int) -> Void = { _, _ in }) throws {
         let (nodes, positions) = (InMemoryNodes(3, clock: clock), positions)
         self.nodes = nodes
         processes = try (0..<count).map { number in
             var configuration = Redlock.Configuration()
-            configuration.clockGuard = clockGuard
+            configure(&configuration, number)
             configuration.observe { event in
                 if event.kind == .queued { positions.withLock { $0[number] = event.position } }
             }
@@ -71,7 +72,7 @@ private final class Scene: Sendable {
 struct LineTests {
     @Test("Processes get a lock in the order in which they came, and learn their places", arguments: [true, false])
     func order(clockGuard: Bool) async throws {
-        let scene = try Scene(processes: 7, clockGuard: clockGuard)
+        let scene = try Scene(processes: 7) { configuration, _ in configuration.clockGuard = clockGuard }
         let lease = try await scene.hold(0)
         var tasks: [Task<Void, any Error>] = []
         for process in 1...6 { tasks.append(await scene.queue(process, as: process)) }
@@ -80,6 +81,20 @@ struct LineTests {
         await lease.release()
         try await scene.end(tasks)
         #expect(scene.order == [1, 2, 3, 4, 5, 6])
+    }
+
+    @Test("A request stays ahead of later ones after the nodes' clocks were set back")
+    func clocksSetBack() async throws {
+        let scene = try Scene(processes: 2)
+        scene.nodes.occupy("r", for: .seconds(600))
+        let first = await scene.queue(0, as: 1)
+        for node in scene.nodes { node.setClock(ahead: .seconds(-3_600)) }
+        await scene.clock.advance(by: .seconds(120))
+        let second = await scene.queue(1, as: 2)
+        scene.nodes.takeAway("r")
+        await scene.clock.advance(by: .seconds(5))
+        try await scene.end([first, second])
+        #expect(scene.order == [0, 1])
     }
 
     @Test("A task of the holder's process does not pass a process that came earlier")
@@ -211,10 +226,8 @@ struct LineTests {
 
     @Test("A client with a long node timeout passes a reservation too")
     func slowClient() async throws {
-        let scene = try Scene(processes: 2)
-        var configuration = Redlock.Configuration()
-        configuration.nodeTimeout = .seconds(2)
-        let slow = try Redlock(nodes: scene.nodes, configuration: configuration)
+        let scene = try Scene(processes: 3) { if $1 == 2 { $0.nodeTimeout = .seconds(2) } }
+        let slow = scene.processes[2]
         let b = try await scene.hold(0, "b")
         let both = await scene.queue(1, as: 1, ["a", "b"])
         let single = Task { try await slow.acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(20)) }
@@ -223,16 +236,13 @@ struct LineTests {
         await (try await single.value).release()
         both.cancel()
         await b.release()
-        await slow.shutdown()
         try await scene.end()
     }
 
     @Test("The reservation of a request that retries faster than the nodes answer is passed too")
     func hastyRequest() async throws {
-        let scene = try Scene(processes: 2)
-        var configuration = Redlock.Configuration()
-        configuration.fallbackDelay = .milliseconds(1)
-        let hasty = try Redlock(nodes: scene.nodes, configuration: configuration)
+        let scene = try Scene(processes: 3) { if $1 == 2 { $0.fallbackDelay = .milliseconds(1) } }
+        let hasty = scene.processes[2]
         let b = try await scene.hold(0, "b")
         let both = Task { try await hasty.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .seconds(600)) }
         await scene.nodes.wait { $0.lineLength(of: "a") == 1 }
@@ -246,7 +256,6 @@ struct LineTests {
         await scene.clock.advance(by: .milliseconds(100))
         await (try await single.value).release()
         await b.release()
-        await hasty.shutdown()
         try await scene.end()
     }
 
