@@ -11,7 +11,7 @@ extension StoredKeys {
         package var grace: Int64
 
         /// A clock that is set back ends it too.
-        func counts(at wall: Int64) -> Bool { (0...length).contains(endsAt - wall) }
+        package func counts(at wall: Int64) -> Bool { (0...length).contains(endsAt - wall) }
     }
 
     /// The requests in the order of their ranks, with some that do not count any more, and the expiry of them all.

@@ -255,9 +255,14 @@ extension InMemoryNode {
         read { $0.subscribers[Channel.name(of: key.bytes)]?.count { $0.links != nil } ?? 0 }
     }
 
-    /// The number of requests in the line of a key.
+    /// The number of requests in the line of a key. Places that have ended do not count, although the node may still store them.
     package func lineLength(of key: Resource) -> Int {
-        read { node in node.resources[ResourceKey(bytes: key.bytes)].map { node.stored.lines[$0].waiters.count } ?? 0 }
+        let now = nodes.now
+        return read { node in
+            guard let resource = node.resources[ResourceKey(bytes: key.bytes)] else { return 0 }
+            let wall = StoredKeys.wall(now.wall + node.clockLead)
+            return node.stored.lines[resource].waiters.count { $0.counts(at: wall) }
+        }
     }
 
     /// The fencing number of a key; nil if there is none.

@@ -90,6 +90,7 @@ struct LineTests {
         let first = await scene.queue(0, as: 1)
         for node in scene.nodes { node.setClock(ahead: .seconds(-3_600)) }
         await scene.clock.advance(by: .seconds(120))
+        try #require(scene.nodes.lineLength(of: "r") == 1)
         let second = await scene.queue(1, as: 2)
         scene.nodes.takeAway("r")
         await scene.clock.advance(by: .seconds(5))
