@@ -10,8 +10,7 @@ final class KeyWatch: Sendable {
     private static let expiryPeriod = 25
 
     private let node: LiveNode
-    private let resources: Int
-    private let longestTTL: Int64
+    private let options: WorldOptions
     private let history: LiveHistory
     private let isStopped = Locked(false)
     private let finished = Signal()
@@ -22,8 +21,7 @@ final class KeyWatch: Sendable {
 
     init(_ node: LiveNode, _ options: WorldOptions, _ history: LiveHistory) {
         self.node = node
-        resources = options.resources
-        longestTTL = options.ttl
+        self.options = options
         keepsBusy = options.persistence == .aofEverySecond
         self.history = history
     }
@@ -43,8 +41,8 @@ final class KeyWatch: Sendable {
 
     private func watch() {
         var client: (BlockingClient, port: UInt16)?
-        var known = Array(repeating: "", count: resources)
-        let keys = (0..<resources).map(LiveKeys.key)
+        var known = Array(repeating: "", count: options.resources)
+        let keys = (0..<options.resources).map(LiveKeys.key)
         var count = 0
         while !isStopped.withLock({ $0 }) {
             let start = MachineClock.now()
@@ -55,11 +53,11 @@ final class KeyWatch: Sendable {
             let answer = client?.0.command(["MGET"] + keys)
             let to = MachineClock.now()
             switch answer {
-            case .array(let values) where values.count == resources:
-                note(values, &known, at: from)
+            case .array(let values) where values.count == keys.count:
+                record(values, &known, at: from)
                 history.looked(at: node.index, LiveHistory.Look(from: from, to: to))
                 count += 1
-                if count % Self.expiryPeriod == 0, let connection = client?.0 { checkExpiries(connection, known) }
+                if count % Self.expiryPeriod == 0, let connection = client?.0 { checkExpiries(connection, values) }
             case nil: client = nil
             // Usually the node is loading its data. Nothing was seen.
             default: break
@@ -68,24 +66,26 @@ final class KeyWatch: Sendable {
         }
     }
 
-    private func note(_ values: [BlockingClient.Answer], _ known: inout [String], at time: Int64) {
+    private func record(_ values: [BlockingClient.Answer], _ known: inout [String], at time: Int64) {
         for (resource, value) in values.enumerated() {
             var token = ""
-            if case .string(let text) = value { token = String(text.prefix(LockToken.length)) }
+            if case .string(let text) = value { token = LiveKeys.token(in: text) }
             guard token != known[resource] else { continue }
             known[resource] = token
             history.add(LiveRecord(.key(node: node.index, resource: resource, token: token), at: time))
         }
     }
 
-    /// Checks that every key of the library expires, and not later than the longest ttl.
-    private func checkExpiries(_ client: BlockingClient, _ known: [String]) {
-        for (resource, token) in known.enumerated() where !token.isEmpty {
-            guard case .integer(let left) = client.command("PTTL", LiveKeys.key(of: resource)), left != -2 else {
-                continue
-            }
+    /// Checks that every key expires, and not later than the library sets it.
+    private func checkExpiries(_ client: BlockingClient, _ values: [BlockingClient.Answer]) {
+        for case (let resource, .string(let value)) in values.enumerated() {
+            let key = LiveKeys.key(of: resource)
+            // The time may be that of a later key, unless the value is still the same.
+            guard case .integer(let left) = client.command("PTTL", key),
+                case .string(value) = client.command("GET", key)
+            else { continue }
             // A clock that is set back makes every key live longer.
-            let isTooLong = left > longestTTL / 1_000_000 && !node.clockWasSetBack
+            let isTooLong = left > LiveKeys.longestLife(of: value, options) / 1_000_000 && !node.clockWasSetBack
             if left == -1 || isTooLong {
                 history.add(
                     LiveRecord(

@@ -1,4 +1,5 @@
 internal import RedlockCore
+internal import RedlockSimulation
 
 /// The names of the resources of a live run, and their keys on the nodes.
 enum LiveKeys {
@@ -12,4 +13,22 @@ enum LiveKeys {
         for resource in 0..<count { numbers[Array(key(of: resource).utf8)] = resource }
         return numbers
     }
+
+    /// The token in the value of a key. Empty for a reservation, because nobody holds the lock then.
+    static func token(in value: String) -> String {
+        isReservation(value) ? "" : String(value.prefix(LockToken.length))
+    }
+
+    /// The longest time for which the library sets a key with this value, in nanoseconds.
+    static func longestLife(of value: String, _ options: WorldOptions) -> Int64 {
+        isReservation(value) ? longestReservation(options) : options.ttl
+    }
+
+    /// A reservation lasts as long as a place in the line, whatever the ttl is: docs/algorithm.md, "The line". Nodes round it
+    /// up to milliseconds.
+    static func longestReservation(_ options: WorldOptions) -> Int64 {
+        2 * options.fallbackDelay + 4 * options.nodeTimeout + WorldOptions.milliseconds(1)
+    }
+
+    private static func isReservation(_ value: String) -> Bool { StoredValue([UInt8](value.utf8)) == .reserved }
 }

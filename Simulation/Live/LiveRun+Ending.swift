@@ -21,7 +21,8 @@ extension LiveRun {
         let setBack = schedule.faults.reduce(Int64(0)) {
             $1.kind == .nodeClockJump ? $0 + max(0, -$1.amount) : $0
         }
-        let limit = MachineClock.now() + options.ttl + options.ttl / 5 + min(setBack, 4 * options.ttl) + 2_000_000_000
+        let life = max(options.ttl, LiveKeys.longestReservation(options))
+        let limit = MachineClock.now() + life + life / 5 + min(setBack, 4 * options.ttl) + 2_000_000_000
         while true {
             let left = nodes.flatMap { node in
                 (0..<options.resources).compactMap { resource -> LiveRecord? in

@@ -14,6 +14,17 @@ struct WireTests {
         Array("*\(words.count)\r\n".utf8) + words.flatMap { Array("$\($0.utf8.count)\r\n\($0)\r\n".utf8) }
     }
 
+    @Test("a reservation is nobody's key, and may last longer than the ttl")
+    func reservation() {
+        var options = WorldOptions()
+        options.ttl = options.fallbackDelay
+        let (reserved, held) = ("redlock:reserved ff00000000000000", "\(Self.token) web-1")
+        #expect(LiveKeys.token(in: reserved).isEmpty)
+        #expect(LiveKeys.token(in: held) == Self.token)
+        #expect(LiveKeys.longestLife(of: reserved, options) > 2 * options.ttl)
+        #expect(LiveKeys.longestLife(of: held, options) == options.ttl)
+    }
+
     @Test("the sniffer reads commands, however they are split", arguments: [1, 2, 7, 1_000])
     func sniffer(size: Int) {
         let commands = [

@@ -132,7 +132,7 @@ extension Judge {
             .orphanKey,
             left < 0
                 ? "the key of resource \(Format.letter(resource)) on node \(node) has no expiry"
-                : "the key of resource \(Format.letter(resource)) on node \(node) ends in \(left) ms, later than any ttl"
+                : "the key of resource \(Format.letter(resource)) on node \(node) ends in \(left) ms, later than the library sets it"
         )
     }
 
