@@ -91,11 +91,11 @@ struct ProcessTests {
             #expect(line.split(separator: " pending (no answer since)").count == 4, "\(line)")
             #expect(!line.contains("granted"), "\(line)")
         }
-        // The pause lasts from the due time of the extension at 1 s, or of an earlier command, to the end of the keys
-        // at 3 s.
+        // The pause lasts to the end of the keys at 3 s. It counts from the extension at 1 s, or from the node timeout at 2 s
+        // if the process was stopped in the turn of its grant.
         let pause = lines.compactMap { $0.split(separator: "pause of ").first?.split(separator: " ").first }
             .compactMap { Double($0) }.last
-        #expect(pause ?? 0 > 1_500, "\(lines)")
+        #expect(pause ?? 0 > 500, "\(lines)")
     }
 
     @Test("A slow node is not reported as a pause of the process", .slow("the ttl of 10 s passes in another process"))

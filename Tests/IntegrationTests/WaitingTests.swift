@@ -27,6 +27,11 @@ struct WaitingTests {
         await events.wait { $0.kind == .retry && $0.attempt >= 2 }
     }
 
+    /// Whether an attempt was refused although a node granted it.
+    private func isSplit(_ event: Redlock.Event) -> Bool {
+        event.kind == .retry && event.votes.contains { $0.kind == .granted }
+    }
+
     @Test(
         "A release wakes a waiter of another instance, also after a short hold",
         arguments: [1, 2, 3, 5].flatMap { count in (count == 3 ? Store.links : Store.all).map { (count, $0) } })
@@ -38,12 +43,18 @@ struct WaitingTests {
             // So long that its expiry cannot wake the waiter.
             let held = try await holder.acquire("resource", ttl: Self.wait, waitingUpTo: .seconds(60))
             let refusals = events.events.count { $0.kind == .retry }
-            async let next = redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait)
+            let next = Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
             if round == 1 { try await subscribed(nodes, events) }
             try await eventually("it is refused") { events.events.count { $0.kind == .retry } > refusals }
+            let (grants, before) = (events.events.count { $0.kind == .acquired }, events.events.count)
             await held.release()
-            try await eventually("it is woken") { events.events.count { $0.kind == .acquired } == round }
-            try await next.release()
+            // Its take can overtake the release on a node that announces nothing. Then it waits for the retry delay.
+            try await eventually("it is woken") {
+                events.events.count { $0.kind == .acquired } > grants
+                    || events.events.dropFirst(before).contains(where: isSplit)
+            }
+            next.cancel()
+            try? await next.value.release()
         }
         await holder.shutdown()
         await redlock.shutdown()

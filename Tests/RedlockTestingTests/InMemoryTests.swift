@@ -47,7 +47,7 @@ struct InMemoryTests {
         let nodes = InMemoryNodes(3)
         let one = try Redlock(nodes: nodes)
         let two = try Redlock(nodes: nodes)
-        let lease = try await one.acquire("job", ttl: .seconds(10))
+        let lease = try await one.acquire("job", ttl: .seconds(60), extendingItself: true)
         #expect(try await two.tryLock("job", ttl: .seconds(10)) == nil)
         async let second = two.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60))
         await nodes.wait { $0.waiters(for: "job") > 0 }
