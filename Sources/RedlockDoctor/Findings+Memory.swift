@@ -53,7 +53,7 @@ extension NodeFindings {
 
     package static func quarantine(_ server: ServerReport) -> [Finding] {
         // For a server that cannot be a node of a lock, another finding gives the reason.
-        guard let quarantine = server.quarantine, server.isReplica != true, !server.lacksSlots,
+        guard let quarantine = server.quarantine, server.isReplica != true, !server.lacksHashSlots,
             server.mode != .sentinel
         else { return [] }
         let left = server.quarantineLeft.secondsText
@@ -157,7 +157,7 @@ extension NodeFindings {
     /// Whether the server accepts keys at all. For replicas and other kinds that refuse, their kind is reported
     /// instead.
     package static func writing(_ server: ServerReport) -> [Finding] {
-        guard let refusal = server.refusal, !server.lacksSlots, server.mode != .sentinel,
+        guard let refusal = server.refusal, !server.lacksHashSlots, server.mode != .sentinel,
             server.isReplica != true, server.notReady == nil
         else { return [] }
         let change: Wording =

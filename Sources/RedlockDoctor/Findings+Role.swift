@@ -17,7 +17,7 @@ extension NodeFindings {
         case .standalone, .cluster, nil: break
         }
         // Replicas in a cluster follow it in all that matters here.
-        if server.lacksSlots { return clustered }
+        if server.lacksHashSlots { return clustered }
         if server.isReplica == true {
             return [
                 Finding(
@@ -43,18 +43,18 @@ extension NodeFindings {
         ]
     }
 
-    /// Cluster mode. A server that owns all slots is as good as one without it.
+    /// Cluster mode. A server that owns all hash slots is as good as one without it.
     private static func cluster(_ cluster: ServerReport.Cluster) -> Finding? {
         switch cluster {
         case .alone: nil
-        case .lacksSlots(let slots):
+        case .lacksHashSlots(let slots):
             Finding(
                 .problem, .cluster,
                 seen:
-                    "{it is|they are} in cluster mode, and {owns|own} \(slots) of \(ServerReport.Cluster.slots) slots",
-                risk: "{It refuses|They refuse} keys of the other slots (CLUSTERDOWN).",
+                    "{it is|they are} in cluster mode, and {owns|own} \(slots) of \(ServerReport.Cluster.hashSlots) hash slots",
+                risk: "{It refuses|They refuse} keys of the other hash slots (CLUSTERDOWN).",
                 change:
-                    "Give {it|each} all slots: redis-cli CLUSTER ADDSLOTSRANGE 0 16383. Or set `cluster-enabled no`.",
+                    "Give {it|each} all hash slots: redis-cli CLUSTER ADDSLOTSRANGE 0 16383. Or set `cluster-enabled no`.",
                 costsVote: true)
         case .shared:
             Finding(
@@ -63,14 +63,14 @@ extension NodeFindings {
                     "{It refuses|They refuse} most keys (MOVED), and a promoted replica grants locks that "
                     + "are still held.",
                 change:
-                    "Use {a separate server|separate servers} with `cluster-enabled no`, or with all slots.",
+                    "Use {a separate server|separate servers} with `cluster-enabled no`, or with all hash slots.",
                 costsVote: true)
         case .unknown(let reason):
             Finding(
                 .warning, .cluster,
                 seen:
                     "{it is|they are} in cluster mode, and {does not say whether it owns|do not say whether they own} "
-                    + "all slots (\(reason))",
+                    + "all hash slots (\(reason))",
                 risk: "If {it does|they do} not, {it refuses|they refuse} most keys (MOVED).",
                 change: "Grant +cluster|info to {its user|their users} (ACL SETUSER), and look again.")
         }

@@ -38,17 +38,17 @@ package struct ServerReport: Sendable {
 
     /// What a server in cluster mode says of its cluster.
     package enum Cluster: Hashable, Sendable {
-        /// It owns all slots, and knows no other server except its replicas. For a lock it is a server of its own.
+        /// It owns all hash slots, and knows no other server except its replicas. For a lock it is a server of its own.
         case alone
-        /// It is the only one, and owns no more than this many slots.
-        case lacksSlots(Int64)
+        /// It is the only one, and owns no more than this many hash slots.
+        case lacksHashSlots(Int64)
         /// Other servers belong to the cluster.
         case shared
         /// It does not say, for this reason.
         case unknown(String)
 
         /// The number of hash slots of every cluster.
-        package static let slots: Int64 = 16_384
+        package static let hashSlots: Int64 = 16_384
     }
 
     package struct Persistence: Hashable, Sendable {
@@ -162,9 +162,9 @@ package struct ServerReport: Sendable {
     package init() {}
 
     /// Whether the server refuses most keys because of its cluster.
-    package var lacksSlots: Bool {
+    package var lacksHashSlots: Bool {
         switch cluster {
-        case .lacksSlots, .shared: true
+        case .lacksHashSlots, .shared: true
         case .alone, .unknown, nil: false
         }
     }

@@ -116,7 +116,7 @@ extension ServerReport.Cluster {
         if nodes > 1, nodes - 1 > replicas {
             self = .shared
         } else {
-            self = slots == Self.slots ? .alone : .lacksSlots(slots)
+            self = slots == Self.hashSlots ? .alone : .lacksHashSlots(slots)
         }
     }
 }

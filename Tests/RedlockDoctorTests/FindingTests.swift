@@ -35,10 +35,10 @@ struct FindingTests {
         Case(.cluster, .problem, costsVote: true, "Cluster") {
             $0.server["redis_mode"] = "cluster"; $0.cluster["cluster_known_nodes"] = "6"
         },
-        Case(.cluster, .problem, costsVote: true, "owns 5461 of 16384 slots") {
+        Case(.cluster, .problem, costsVote: true, "owns 5461 of 16384 hash slots") {
             $0.server["redis_mode"] = "cluster"; $0.cluster["cluster_slots_assigned"] = "5461"
         },
-        Case(.cluster, .warning, "whether it owns all slots (NOPERM") {
+        Case(.cluster, .warning, "whether it owns all hash slots (NOPERM") {
             $0.server["redis_mode"] = "cluster"; $0.refusals["+cluster|info"] = noPermission
         },
         Case(.sentinel, .problem, costsVote: true, "Sentinel") { $0.server["redis_mode"] = "sentinel" },
