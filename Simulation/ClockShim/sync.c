@@ -16,7 +16,7 @@ static void stall(void) {
     syscall(SYS_nanosleep, &time, 0);
 }
 
-static void note(uint64_t inode, int64_t size) {
+static void record_synced(uint64_t inode, int64_t size) {
     int place = -1;
     for (int index = 0; index < REDLOCK_SYNCED_FILES; index++) {
         if (redlock_shim_page->synced[index].inode == inode) place = index;
@@ -36,7 +36,7 @@ static int synchronise(long call, int descriptor) {
     int is_known = fstat(descriptor, &status) == 0;
     stall();
     int result = (int)syscall(call, descriptor);
-    if (result == 0 && is_known) note(status.st_ino, status.st_size);
+    if (result == 0 && is_known) record_synced(status.st_ino, status.st_size);
     return result;
 }
 

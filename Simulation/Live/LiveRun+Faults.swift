@@ -98,7 +98,7 @@ extension LiveRun {
         lateness.withLock { $0 = max($0, late) }
     }
 
-    private func note(_ node: Int, _ text: String) {
+    private func trace(_ node: Int, _ text: String) {
         history.add(LiveRecord(.node(node, text), at: MachineClock.now()))
     }
 
@@ -108,12 +108,12 @@ extension LiveRun {
         switch fault.kind {
         case .nodeKill:
             nodes[node].kill(losingPower: false)
-            note(node, "killed")
+            trace(node, "killed")
         case .nodePowerLoss:
             // Clients must not notice the loss of power: the proxy holds back the end of the connections.
             for client in clients { client.proxy.block(node) }
             nodes[node].kill(losingPower: true)
-            note(node, "without power")
+            trace(node, "without power")
         case .nodePause: nodes[node].pause()
         case .nodeSlow: for client in clients { client.proxy.change(node) { $0.service += fault.amount } }
         case .fsyncStall: nodes[node].stallSync(by: fault.amount)
@@ -134,10 +134,10 @@ extension LiveRun {
             nodes[node].failOver(promoting: fault.kind == .nodeFailover)
             let port = nodes[node].port
             for client in clients { client.proxy.change(node) { $0.port = port } }
-            note(node, "a replica took its place")
+            trace(node, "a replica took its place")
         case .nodeSettings:
             nodes[node].setPersistence(WorldOptions.Persistence(rawValue: fault.text) ?? .none)
-            note(node, "keeps keys as \(fault.text) does")
+            trace(node, "keeps keys as \(fault.text) does")
         case .nodeInfoDenied: nodes[node].setInfoDenied(true)
         case .nodeMemory:
             let policy = Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction
@@ -157,7 +157,7 @@ extension LiveRun {
             let losesPower = fault.kind == .nodePowerLoss
             // Before the server is up. From its first answer on, other clients can get the keys that it lost.
             try nodes[node].restart { away in
-                note(node, "up")
+                trace(node, "up")
                 if nodes[node].wasReplaced || nodes[node].forgets(losingPower: losesPower) {
                     let hadKeys = away < options.ttl + options.ttl / 10
                     if hadKeys { loseKeys(of: node, isSeen: true) }
@@ -174,7 +174,7 @@ extension LiveRun {
             loseKeys(of: node, isSeen: true)
             nodes[node].promote()
             history.add(LiveRecord(.promoted(node), at: MachineClock.now()))
-            note(node, "promoted")
+            trace(node, "promoted")
         case .nodeSettings: nodes[node].setPersistence(options.persistence)
         case .nodeInfoDenied: nodes[node].setInfoDenied(false)
         case .nodeMemory: nodes[node].endShortage(Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction)
@@ -196,7 +196,7 @@ extension LiveRun {
     func jump(_ node: Int, by amount: Int64) {
         history.add(LiveRecord(.clockSet(node: node, by: amount), at: MachineClock.now()))
         nodes[node].jump(by: amount)
-        note(node, "clock set by \(Format.length(amount))")
+        trace(node, "clock set by \(Format.length(amount))")
     }
 
     /// Repairs bad numbers as the doctor advises: a bad number becomes the highest plausible one, unless a client may be raising
@@ -216,7 +216,7 @@ extension LiveRun {
     private func setRate(_ node: Int, _ rate: Int64) {
         history.add(LiveRecord(.clockRate(node: node, rate), at: MachineClock.now()))
         nodes[node].clock?.setRate(rate)
-        note(node, "clock off by \(Format.decimal(rate, per: 1_000)) ppm")
+        trace(node, "clock off by \(Format.decimal(rate, per: 1_000)) ppm")
     }
 
     // MARK: Clients

@@ -26,7 +26,7 @@ extension StoredKeys {
     /// The key of a resource, unless it is only reserved.
     func held(_ resource: Int) -> Entry? { keys[resource].flatMap { $0.isReserved ? nil : $0 } }
 
-    /// The request at this index among those that count and are before the bound. It drops the others that it meets.
+    /// Returns the unexpired waiter at this index, if its rank is below the bound. Removes expired entries on the way.
     private mutating func waiter(_ index: Int, of resource: Int, before bound: Rank? = nil, _ wall: Int64) -> Waiter? {
         while index < lines[resource].waiters.count, case let waiter = lines[resource].waiters[index],
             bound.map({ waiter.entry.rank < $0 }) ?? true

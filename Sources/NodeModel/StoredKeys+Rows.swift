@@ -93,7 +93,7 @@ extension StoredKeys {
         return .refused(line ?? (isOther ? .holder : .permitTaken(free: free)), milliseconds: left)
     }
 
-    /// After a grant: calls the next request if it fits too, or else says for how long it does not.
+    /// After a grant: calls the next waiter if it can hold the resource too. Otherwise publishes how long the resource stays taken.
     private mutating func callNext(after command: Command, _ resource: Int, _ wall: Int64) {
         leave(command, resource)
         guard callAloud(command, resource, wall) == nil, command.notice != .nothing, hasWaiter(resource, wall) else {

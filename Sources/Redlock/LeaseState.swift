@@ -149,14 +149,15 @@ extension LeaseState {
     }
 
     func released() {
-        let (first, others, handlers) = withLock { state in
+        let (first, others, doubting, handlers) = withLock { state in
             state.isReleased = true
             state.releaseBegun = true
             defer { state.alsoReleasing = [] }
-            return (state.releasing.take(), state.alsoReleasing + state.endDoubt(), state.takeLossHandlers())
+            return (state.releasing.take(), state.alsoReleasing, state.endDoubt(), state.takeLossHandlers())
         }
         first?.resume()
         for caller in others { caller.resume() }
+        for caller in doubting { caller.resume() }
         for handler in handlers { handler.tell(nil) }
     }
 }

@@ -112,8 +112,7 @@ extension LockKind {
         throw RedlockError(.invalidArgument, problem, resource: resource)
     }
 
-    /// Turns the request for an exclusive lock into one of this kind. The engine knows only what this writes: the mode, and what
-    /// a release leaves.
+    /// Turns the request for an exclusive lock into one of this kind. The engine knows the kind only by what this writes.
     func apply(to request: inout AcquireRequest, hasFencing: inout Bool, _ resource: Resource) throws(RedlockError) {
         try check(resource)
         switch form {

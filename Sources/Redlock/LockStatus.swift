@@ -128,7 +128,7 @@ public struct LockStatus: Hashable, Sendable {
     /// - `reserved`: until the first request is passed over, unless that renews its place.
     /// - `leftover`: until the last key of ``owner`` is gone.
     public let remaining: Duration?
-    /// Whether new readers are refused because a writer waits.
+    /// Whether new readers are refused because a writer waits, or a request for a permit.
     public let hasWaitingWriter: Bool
     /// Each node, in the order of the list.
     public let nodes: [Node]
@@ -254,7 +254,7 @@ extension LockStatus: CustomStringConvertible {
                 + (time ?? "for ever: the keys have no expiry")
         case .held:
             "'\(resource)' is held by \(who) \(time ?? "for ever: its keys have no expiry"), on \(of)"
-                + (hasWaitingWriter ? "; a writer waits, so new readers are refused" : "")
+                + (hasWaitingWriter ? "; a request that excludes readers waits, so new ones are refused" : "")
         case .reserved:
             "nobody holds '\(resource)'; it is reserved for \(line.first?.description ?? "a client that waits")"
         case .free: "'\(resource)' is free"

@@ -62,6 +62,7 @@ struct EventLog: Sendable {
             if let resource = event.resource { object.add("resource", resource.jsonText) }
             if let node = event.node { object.add("node", node) }
             if let lease = event.lease { object.add("lease", lease) }
+            if event.position > 0 { object.add("position", event.position) }
             if event.attempt > 0 { object.add("attempt", event.attempt) }
             if let token = event.fencingToken { object.add("fencing_token", Int(token)) }
             if let remaining = event.remaining { object.add("remaining_us", remaining.microseconds) }

@@ -12,6 +12,8 @@ package enum Invariant: String, CaseIterable, Sendable {
     case lostCount = "the contentions count every lost lease"
     case backlog = "every request in the backlog has something to send"
     case room = "nothing waits in the backlog while the nodes have room"
+    case line = "a request that must not stand in a line asks for no place there"
+    case challenge = "only a leader is challenged"
     case rivals = "the count of contentions with rivals is right"
     case demand = "the nodes listen if and only if a resource is watched"
     case subscriptions = "every subscription has a connection"
@@ -60,6 +62,10 @@ extension Engine {
             let waitsForRoom = requests.backlog.hasAttempt(place)
             if waitsForRoom || requests.backlog.hasExtension(place), !requests.needsRoom(place) { return .backlog }
             guard isUsed else { continue }
+            if let remarks = machine.attempt?.storedRemarks?.value {
+                if let line = remarks.line, !line.mayStand, line.place.stay > 0 { return .line }
+                if remarks.challenge != nil, !machine.request.stepsDown { return .challenge }
+            }
             let contends = machine.readAttempt { $0.adoption == nil } ?? true
             // The contention has given its turn, and does not know that the attempt waits.
             let standing = waitsForRoom ? .acquiring : contends ? machine.standing : nil

@@ -177,7 +177,7 @@ extension Engine {
     /// Follows up one input, or one answer of many, so that a batch has the same effect as its parts one by one.
     private mutating func finishInput(_ batch: inout Batch) {
         if nodes.hasNews { routeNews(&batch) }
-        requests.applyChanges(&waiting, &batch)
+        if requests.locks.hasChanges { requests.applyChanges(&waiting, &batch) }
         while waiting.advance(&batch) || !requests.backlog.isEmpty && requests.admitNext(&nodes, &waiting, &batch) {
             requests.takeTurns(&nodes, &waiting, &batch)
             requests.applyChanges(&waiting, &batch)

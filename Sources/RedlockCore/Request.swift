@@ -116,14 +116,14 @@ package struct Refusal: Hashable, Sendable {
     }
 
     /// Where a request that will try again stands in the nodes' lines.
-    enum Standing: Hashable, Sendable {
+    enum Presence: Hashable, Sendable {
         case everywhere
         /// Only on the arbiter, or nowhere. New clients can pass it.
         case notEverywhere
-        /// The same, and readers hold the resource. They do not ask the arbiter first.
+        /// On one node at most, and readers hold the resource. Readers skip the arbiter, so they can pass it.
         case behindReaders
-        /// Behind a reservation that its next attempt passes.
-        case passing
+        /// Behind a reservation, which it passes at this instant.
+        case passing(at: Instant)
     }
 
     package var reason: Reason
@@ -135,7 +135,7 @@ package struct Refusal: Hashable, Sendable {
     /// Whether this process acquired the lock for another request after this one had come.
     package var changedHands = false
     /// Nil if the attempt did not consult the lines.
-    var standing: Standing?
+    var presence: Presence?
     /// How many requests of other processes are ahead in the lines.
     package var aheadInLine = 0
     /// Whether another permit of the resource is free.

@@ -166,18 +166,21 @@ package struct Rules: Sendable {
 
     // MARK: Lines
 
+    /// Whether a request gives up its place if it got keys that another client could complete with nodes that it cannot reach.
+    var leavesLineIfCutOff: Bool { defect != .cutOffRequestStays }
+
     /// The arrival by which a request is ranked: when it was made, however often it was refused since.
     func arrival(_ made: Nanoseconds, waited: Nanoseconds) -> Nanoseconds {
         defect == .rankOfLatestAttempt ? made + waited : made
     }
 
     /// How long a node keeps a place in its line. That covers any pause between two attempts and the next attempt, but not more
-    /// than the rest of the wait. A grace is added, because more than that must be left at the renewal: see ``Obstacle/line``.
+    /// than the rest of the wait. One grace time is added, so that more than a grace time remains at a renewal: see ``Obstacle/line``.
     func stay(fallback: Nanoseconds, grace: Nanoseconds, left: Nanoseconds) -> Nanoseconds {
         min(fallback * 2 + grace, left) + grace
     }
 
-    /// How long a node waits for a request that it has called: the call takes one way, and the take another.
+    /// How long a node waits for a request that it has called: one node timeout for the message, and one for the take.
     func grace(nodeTimeout: Nanoseconds) -> Nanoseconds { nodeTimeout * 2 }
 
     /// The range of the pause before a request asks for a permit that a node has called free. The first time it asks at once, however

@@ -24,15 +24,15 @@ struct Contender: Sendable {
                 defer { timeline.leave(name) }
                 do {
                     try await Task.sleep(for: time)
-                    timeline.note("\(name) is done with the work")
+                    timeline.say("\(name) is done with the work")
                 } catch {
-                    timeline.note("\(name) stops working, \(Timeline.text(lease.remaining)) before the validity ends")
+                    timeline.say("\(name) stops working, \(Timeline.text(lease.remaining)) before the validity ends")
                 }
             }
         } catch let error as RedlockError {
-            timeline.note("\(name) gets the error \(error.code.rawValue): \(error.message)")
+            timeline.say("\(name) gets the error \(error.code.rawValue): \(error.message)")
         } catch {
-            timeline.note("\(name) failed: \(error)")
+            timeline.say("\(name) failed: \(error)")
         }
     }
 }

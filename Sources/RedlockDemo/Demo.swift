@@ -73,7 +73,7 @@ struct Demo {
         let bertsWork = Task { await bert.work(for: .milliseconds(1_500), waitingUpTo: .seconds(20)) }
         try await Task.sleep(for: .seconds(1))
         for node in cluster.nodes[..<3] { try node.start() }
-        timeline.note("nodes 1, 2 and 3 are back, with what they had on disk")
+        timeline.say("nodes 1, 2 and 3 are back, with what they had on disk")
 
         timeline.scene("Anna waits for Bert, and gets the lock when he is done: one at a time.")
         try await Task.sleep(for: .milliseconds(600))

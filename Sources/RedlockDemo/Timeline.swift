@@ -38,7 +38,7 @@ final class Timeline: Sendable {
         fflush(nil)
     }
 
-    func note(_ text: String) { line("", String(repeating: " ", count: nodes), text) }
+    func say(_ text: String) { line("", String(repeating: " ", count: nodes), text) }
 
     /// Notes that a contender has the lock. The demo fails if two contenders have it at once.
     func enter(_ name: String) {

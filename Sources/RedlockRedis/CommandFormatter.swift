@@ -33,6 +33,14 @@ package struct CommandFormatter {
             layouts[index].layout.write(command, to: &written)
             return WireCommand(bytes: written)
         }
+        return layOut(command, as: delete, form)
+    }
+
+    /// Spells the first command of a form, and keeps its layout. Inlined, it would make `format` copy every command.
+    @inline(never)
+    private mutating func layOut(_ command: Command, as delete: DeleteCommand?, _ form: CommandLayout.Form)
+        -> WireCommand
+    {
         let bytes = delete.map { spell($0, of: command) } ?? spell(command)
         let layout = CommandLayout(bytes, lengths: lengths, keyWord: keyWord, tokenWord: tokenWord)
         if layouts.count < Self.maximumLayouts {

@@ -110,6 +110,7 @@ final class Comparison {
                 "\(words): the server says \(real), and the model \(model)")
             log.append("\(words): \(real.comparable)")
             let name = command.verb.map { "\($0)" } ?? "\(command.operation)"
+            if case .refused(let obstacle, _) = real { seen.insert(String("\(obstacle)".prefix { $0 != "(" })) }
             seen.insert("\(name.prefix { $0 != "(" }) \(real.comparable.prefix { $0 != "(" })")
         }
         try hear(expected.flatMap(\.messages), slack: slack)

@@ -15,20 +15,24 @@ struct ContractTests {
         "release released", "release granted", "release refused", "release missing", "ask key",
     ]
 
+    /// Every reason for a refusal, on stores that have all kinds of locks.
+    private static let obstacles: Set = ["holder", "name", "done", "otherPermits", "permitTaken", "readers", "line"]
+
     /// Slow with the package traits: each store starts twice, and a key of etcd takes 10 s to expire.
     @Test(
         "Two clients get the model's answers and messages, while the clock is set and after a restart",
         arguments: Product.installed)
     func sameAnswers(product: Product) async throws {
-        let seen = try await onOwnThread {
+        let missing = try await onOwnThread {
             let subject = try product.start()
             let comparison = try Comparison(subject, seed: isThorough ? 2 : 1)
             let batches = subject.capabilities.hasAllModes ? (isThorough ? 4_000 : 1_500) : 500
             try comparison.run(batches: batches)
             try comparison.restart()
             try comparison.run(batches: batches)
-            return comparison.seen
+            return Self.answers.union(subject.capabilities.hasAllModes ? Self.obstacles : []).subtracting(
+                comparison.seen)
         }
-        #expect(Self.answers.subtracting(seen) == [])
+        #expect(missing == [])
     }
 }

@@ -24,6 +24,19 @@ struct ClockWatchTests {
 
     // MARK: When clocks are read
 
+    @Test("The guess of a clock begins in the middle of a sample, and moves only as far as a later sample demands")
+    func estimate() {
+        var watch = ClockWatch()
+        func offset(_ wall: Int64, from start: Int64, to end: Int64) -> Int64? {
+            watch.estimate(wall: Nanoseconds(wall), sentAt: Instant(nanoseconds: start), at: Instant(nanoseconds: end))
+            return watch.offset?.count
+        }
+        #expect(offset(1_000, from: 0, to: 60) == 970)
+        #expect(offset(1_100, from: 100, to: 900) == 970)
+        #expect(offset(2_000, from: 1_050, to: 1_060) == 950)
+        #expect(offset(3_000, from: 2_000, to: 2_010) == 990)
+    }
+
     @Test("The clock is read on connecting, and then only when needed")
     func firstReading() {
         Self.play { script in

@@ -16,6 +16,24 @@ import Testing
 
     // MARK: One round trip
 
+    @Test("A late node that has the raised number already is not offered it")
+    func lateAndEqual() {
+        play(nodes: 5) { script in
+            for node in 0..<3 { script.setNumber(7_000, on: node) }
+            script.setNumber(7_001, on: 3)
+            script.acquire(wallClock: 1_000)
+            for node in 0..<4 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
+            #expect(script.operations(0).last == .verb(.raise(to: 7_001)))
+            #expect(!script.operations(3).contains(.verb(.raise(to: 7_001))))
+        }
+    }
+
+    @Test("A number that a client can have raised to may be rising, and a higher one may not")
+    func rising() {
+        let highest = Limits.fencingProposal + Limits.fencingNumbersMissed
+        #expect(Rules().mayBeRising(highest) && !Rules().mayBeRising(highest + 1))
+    }
+
     @Test("The acquire itself proposes the time of the wall clock as the number")
     func proposal() {
         play(nodes: 3) { script in

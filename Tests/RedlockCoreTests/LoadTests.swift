@@ -281,11 +281,11 @@ import Testing
         play(nodes: 1, narrow) { script in
             _ = hold("a", script)
             var engine = script.engine
-            engine.requests.backlog.addExtension(0, rank: script.now)
+            engine.requests.backlog.addExtension(0, due: script.now)
             #expect(engine.check() == .room)
             script.acquire("b")
             engine = script.engine
-            engine.requests.backlog.addExtension(0, rank: script.now)
+            engine.requests.backlog.addExtension(0, due: script.now)
             #expect(engine.check() == .backlog)
         }
     }

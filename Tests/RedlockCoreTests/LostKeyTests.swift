@@ -35,6 +35,42 @@ struct LostKeyTests {
         script.engine.quarantine(of: node, at: script.now)
     }
 
+    @Test("A node that is barred for a lost key is reported")
+    func reported() {
+        Self.play { script in
+            let lock = Self.hold(script, [0, 1, 2, 3, 4])
+            Self.strobe(script, 0)
+            script.extend(lock)
+            for node in 0..<5 { script.serve(node) }
+            #expect(script.reports.count { if case .quarantined(node: 0, _) = $0 { true } else { false } } == 1)
+        }
+    }
+
+    @Test("A node that has lost the key of an attempt when its number is raised is barred")
+    func raise() {
+        Self.play(nodes: 3) { script in
+            for node in 0..<3 { script.setNumber(9_000, on: node) }
+            script.acquire(wallClock: 1_000)
+            for node in 0..<3 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
+            Self.strobe(script, 0)
+            script.serve(0)
+            guard case .keyGone = Self.quarantine(script, of: 0)?.reason else { return script.complain("not barred") }
+        }
+    }
+
+    @Test("A clock jump is reported once, however many samples show it")
+    func jumpReported() {
+        Self.play(nodes: 3) { script in
+            _ = Self.hold(script, [0, 1, 2])
+            script.setClock(0, by: .seconds(3_600))
+            for _ in 0..<60 {
+                script.advance(by: .milliseconds(50))
+                for node in 0..<3 { script.serve(node) }
+            }
+            #expect(script.reports.count { if case .quarantined(node: 0, _) = $0 { true } else { false } } == 1)
+        }
+    }
+
     @Test("If a needed node lost the key, its reply to the extension ends the lease")
     func neededNode() {
         Self.play { script in

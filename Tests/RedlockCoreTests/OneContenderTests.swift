@@ -13,6 +13,28 @@ import Testing
         for node in 0..<script.nodeCount { script.serve(node) }
     }
 
+    @Test("The list of watched resources stays right when one in its middle ends")
+    func watchedList() {
+        play(nodes: 1) { script in
+            let locks = ["a", "b", "c"].map { name in
+                defer { script.refuse(0) }
+                return script.acquire(name, wait: .seconds(60))
+            }
+            script.cancel(locks[0])
+            for _ in 0..<200 {
+                while let command = script.unanswered(0).first {
+                    if command.isTake { script.refuse(0) } else { script.reply(0, script.execute(command, on: 0)) }
+                }
+                script.listening(0)
+                script.advance(by: .milliseconds(50))
+            }
+            script.deafen(0)
+            while !script.isBeingListenedTo(0) { script.advance(by: .milliseconds(1)) }
+            script.listening(0)
+            #expect(script.subscriptions(0).sorted() == ["b", "c"])
+        }
+    }
+
     @Test("The release of a lost lease leaves its successor in front")
     func lateRelease() {
         play(nodes: 1) { script in

@@ -35,11 +35,24 @@ import Testing
         }
         all["a request waits for room for one thing"] = {
             $0.requests.backlog.addAttempt(0, .init(isContended: false), requestedAt: $0.batch.now)
-            $0.requests.backlog.addExtension(0, rank: $0.batch.now)
+            $0.requests.backlog.addExtension(0, due: $0.batch.now)
         }
         all["a lease makes no attempt"] = {
-            $0.requests.backlog.addExtension(0, rank: $0.batch.now)
+            $0.requests.backlog.addExtension(0, due: $0.batch.now)
             $0.requests.backlog.addAttempt(0, .init(isContended: false), requestedAt: $0.batch.now)
+        }
+        all["only a lost lease leaves the list"] = { $0.requests.lostLeases.remove(0, $0.request) }
+        all["only an undecided request fails for lack of room"] = {
+            $0.requests.locks[0] = $0.ended
+            $0.requests.failWithoutRoom(0, &$0.nodes, &$0.waiting, &$0.batch)
+        }
+        all["a request has a rank only if nodes keep lines"] = {
+            _ = $0.requests.line(forAttemptOf: 0, &$0.nodes, &$0.batch)
+        }
+        all["only a request that tries again stays in the lines"] = {
+            var refusal = Refusal(reason: .heldByAnother, attempts: 1, votes: [])
+            $0.requests.locks[0] = $0.ended
+            $0.requests.keepPlace(after: &refusal, 0, &$0.batch)
         }
         all["a window has room for a command"] = { _ in _ = Window(0...1) }
         all["a command is written after its batch"] = {

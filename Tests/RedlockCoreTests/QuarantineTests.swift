@@ -82,6 +82,17 @@ struct QuarantineTests {
 
     // MARK: Which nodes vote
 
+    @Test("A quarantine that ends no later than the known one is no news")
+    func noNews() {
+        var memory = NodeMemory()
+        let now = Instant(nanoseconds: 0)
+        let quarantine = Quarantine(.started, since: now, until: now + Self.length)
+        let (first, second) = (
+            memory.extendQuarantine(quarantine, at: now), memory.extendQuarantine(quarantine, at: now)
+        )
+        #expect(first && !second)
+    }
+
     @Test("A recently started node is barred until the longest ttl has passed since its start")
     func recentStart() throws {
         try Self.play { script in

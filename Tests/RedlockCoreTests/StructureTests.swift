@@ -54,6 +54,15 @@ import Testing
                 found { engine, _ in engine.requests.lostLeases.insert(0, engine.requests.locks[0].request) }
                     == .lostList)
 
+            func found(remarking change: (inout Attempt.Remarks) -> Void) -> Invariant? {
+                found { engine, batch in
+                    engine.requests.locks[0].changeAttempt { change(&$0.remarks) }
+                    engine.requests.applyChanges(&engine.waiting, &batch)
+                }
+            }
+            #expect(found(remarking: { $0.line = LineState(place: LinePlace(stay: 1), mayStand: false) }) == .line)
+            #expect(found(remarking: { $0.challenge = Challenge(since: script.now) }) == .challenge)
+
             let queued = script.acquire(wait: .seconds(60))
             #expect(found { $0.waiting.leave(0, hasEnded: false, &$1) } == .front)
             script.cancel(queued)

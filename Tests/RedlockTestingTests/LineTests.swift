@@ -225,6 +225,53 @@ struct LineTests {
         try await scene.end()
     }
 
+    @Test("A request passes a reservation after half of its wait, also before its next retry")
+    func shortWait() async throws {
+        let scene = try Scene(processes: 3)
+        let b = try await scene.hold(0, "b")
+        let both = await scene.queue(1, as: 1, ["a", "b"])
+        #expect(scene.positions.withLock { $0[1] } == nil, "a node that names a taken name does not count the line")
+        let single = Task {
+            try await scene.processes[2].acquire("a", ttl: .seconds(1), waitingUpTo: .milliseconds(800))
+        }
+        await scene.nodes.wait { $0.lineLength(of: "a") == 2 }
+        await scene.clock.advance(by: .milliseconds(390))
+        #expect(!scene.nodes.isHeld("a"))
+        await scene.clock.advance(by: .milliseconds(20))
+        #expect(scene.nodes.isHeld("a"))
+        await scene.clock.advance(by: .milliseconds(400))
+        await (try await single.value).release()
+        both.cancel()
+        await b.release()
+        try await scene.end()
+    }
+
+    @Test("A leader does not step down if that frees too few of the nodes at which the other request waits")
+    func strayKey() async throws {
+        let scene = try Scene(processes: 2)
+        _ = scene.nodes[0].occupy("r", for: .seconds(60))
+        let terms = Locked((begun: 0, ended: 0))
+        let leader = Task {
+            try await scene.processes[0].lead("r") { _ in
+                terms.withLock { $0.begun += 1 }
+                try? await Task.sleep(for: .seconds(600))
+                terms.withLock { $0.ended += 1 }
+            }
+        }
+        await scene.nodes.wait { $0.isHeld("r") && $0.waiters(for: "r") == 1 }
+        let holder = scene.nodes.holder(of: "r")
+        scene.nodes[2].hang()
+        let request = Task { try await scene.processes[1].handOver("r", waitingUpTo: .seconds(600)) }
+        await scene.nodes.wait { $0[1].lineLength(of: "r") == 1 }
+        await scene.clock.advance(by: .milliseconds(500))
+        #expect(scene.nodes.holder(of: "r") == holder)
+        #expect(terms.withLock { $0.ended } == 0)
+        request.cancel()
+        leader.cancel()
+        scene.nodes[2].resume()
+        try await scene.end()
+    }
+
     @Test("A client with a long node timeout passes a reservation too")
     func slowClient() async throws {
         let scene = try Scene(processes: 3) { if $1 == 2 { $0.nodeTimeout = .seconds(2) } }

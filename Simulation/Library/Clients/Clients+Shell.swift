@@ -141,7 +141,7 @@ extension Clients {
         let number = attempts.add(command.token)
         timeline.outcome.attempts += 1
         let resource = options.judged(SimulatedNode.resource(of: command))
-        attempts.note(number, client, resource)
+        attempts.makeLatest(number, client, resource)
         timeline.record(.attempt(number, client: client, resource: resource, ttl: milliseconds * 1_000_000))
         return number
     }

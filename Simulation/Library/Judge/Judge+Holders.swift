@@ -24,7 +24,6 @@ struct Hold: Sendable {
     /// The end of validity in true time.
     var end: Int64
     var isOpen = true
-    var closedAt: Int64 = -1
     /// Whether the belief ended because the validity ended, not because of the holder.
     var hasLapsed = false
     /// Whether the belief ended because of doubt. An extension by a quorum reopens it.
@@ -159,7 +158,6 @@ extension Judge {
         measure(index, at: min(moment, holders.all[index].end - 1))
         countExcused(index)
         holders.all[index].isOpen = false
-        holders.all[index].closedAt = moment
         let resource = holders.all[index].resource
         holders.believers[resource].removeAll { $0 == index }
         if evidence == .everything {

@@ -467,7 +467,7 @@ extension Judge {
         measureAll()
         lastFaultAt = now
         let fault = faults[index]
-        func note(_ scene: inout FaultScene) {
+        func update(_ scene: inout FaultScene) {
             scene.last = now
             if fault.duration > 0 { scene.active += isBeginning ? 1 : -1 }
         }
@@ -475,7 +475,7 @@ extension Judge {
         switch fault.kind.target {
         case .node:
             for node in fault.nodes {
-                note(&nodes[node].faults)
+                update(&nodes[node].faults)
                 if isBeginning, let words = fault.kind.harm { nodes[node].harm = (now, words) }
                 switch fault.kind {
                 case .nodeErrors, .nodeMemory: nodes[node].erredAt = now
@@ -485,12 +485,12 @@ extension Judge {
             }
         case .client:
             for client in fault.clients {
-                note(&clients[client].faults)
+                update(&clients[client].faults)
                 if isBeginning, let words = fault.kind.delay { clients[client].delay = words }
             }
         case .link:
             for client in fault.clients {
-                for node in fault.nodes { note(&links[linkIndex(client, node)].faults) }
+                for node in fault.nodes { update(&links[linkIndex(client, node)].faults) }
             }
         }
         guard evidence == .everything else { return }

@@ -107,14 +107,6 @@ package struct Fault: Hashable, Sendable {
         case changingRunID = "changing-run-id"
         /// The role alternates between replica and primary.
         case changingRole = "changing-role"
-
-        /// Whether the library can detect that the answer is invalid.
-        package var isMalformed: Bool {
-            switch self {
-            case .noRunID, .noUptime, .uptimeNoNumber, .unknownRole: true
-            case .longUptime, .changingRunID, .changingRole: false
-            }
-        }
     }
 
     package enum Direction: String, Hashable, Sendable, CaseIterable {

@@ -50,8 +50,8 @@ package enum Obstacle: Hashable, Sendable {
     case permitTaken(free: [Bool])
     /// Readers hold the resource.
     case readers
-    /// So many requests are ahead in the line: at least one. `isReserved`: nobody holds the resource, and the node
-    /// keeps it for longer than for a call, because the first request waits for another name or node.
+    /// So many requests are ahead in the line: at least one. `isReserved`: the key is free, but stays reserved beyond the
+    /// grace time, because the first request still needs another name or node.
     case line(ahead: Int, isReserved: Bool = false)
 }
 
@@ -63,7 +63,7 @@ package struct NodeError: Hashable, Sendable {
         case denied
         /// The server takes no writes, because it is a replica.
         case replica
-        /// The server must be sent the command again, with ``Command/Spelling/source``.
+        /// The server lacks the script or the ``DeleteCommand``. It must be sent the command again, with ``Command/Spelling/source``.
         case unknownScript
         /// The server's reply is no answer to the command.
         case invalid

@@ -31,6 +31,12 @@ package struct Capabilities: Hashable, Sendable {
         return "\(store) ends locks by whole seconds; the ttl must be \(shortestTTL.secondsRoundedUp) s or more"
     }
 
+    /// A leader steps down only if a quorum has the higher priority in its lines.
+    fileprivate func objection(to request: AcquireRequest) -> String? {
+        guard request.priority > 0, !hasAllModes else { return objection(to: request.mode, ttl: request.ttl) }
+        return "\(store) keeps no line of waiters; a priority or a hand-over needs a quorum of Redis or Valkey nodes"
+    }
+
     /// The answer to a command that the store cannot carry out; nil if it can.
     package func refusal(of command: Command) -> Answer? {
         let reason: String?
@@ -50,10 +56,7 @@ extension [Capabilities] {
     ///
     /// - Parameter lists: See ``Parameters/lists``.
     package func objection(to request: AcquireRequest, lists: [NodeSet]) -> String? {
-        guard request.priority == 0 || contains(where: \.hasAllModes) else {
-            return "\(self[0].store) keeps no line of waiters; a priority or a hand-over needs Redis or Valkey nodes"
-        }
-        let objections = map { $0.objection(to: request.mode, ttl: request.ttl) }
+        let objections = map { $0.objection(to: request) }
         let able = NodeSet(first: count).filter { objections[$0] == nil }
         guard able.count < count, !Quorum(nodes: count, lists: lists).isMet(by: able) else { return nil }
         return objections.lazy.compactMap { $0 }.first

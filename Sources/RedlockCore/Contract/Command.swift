@@ -31,8 +31,8 @@ package struct Command: Hashable, Sendable {
     package var spelling: Spelling
     package var notice: Notice
     package var mode: Mode
-    /// For a release: nil if it leaves the line alone. For a take: nil is the same as the last rank. A plain take and a numbered
-    /// one without a place see only the key, and its reservation. A store without lines ignores it.
+    /// For a release: nil if it leaves the line alone. For a contended take: nil is the last rank. A plain take ignores
+    /// the line, and so does a numbered take with nil; a reserved key still refuses both. A store without lines ignores it.
     package var line: LinePlace?
     /// Whether another process may have set the key, so that the label in its value is not known. Only a release without a
     /// notice needs it.
@@ -103,24 +103,6 @@ extension Command {
     /// The prefix of a marker's value. The token of the client that set it follows, reversed. So an operator who
     /// breaks a lease a moment too late does not delete its marker.
     package static let markerPrefix = "redlock:done "
-
-    /// What a node keeps beside the key of a lock.
-    package enum SideKey: String, CaseIterable, Sendable {
-        /// A sorted set of the requests that wait.
-        case line
-        /// A sorted set of the tokens of readers, or of holders of permits, by the end of their locks.
-        case ends
-        /// A hash with the permit and the label of each of these tokens.
-        case holders
-
-        /// `{r}:redlock-line` for the resource `r`, in the same hash slot; see ``Command/numberKey(of:)``. The two forms differ in
-        /// their separators, so that the resources `r` and `{r}` share nothing.
-        package func beside(_ key: [UInt8]) -> [UInt8] {
-            key.contains(UInt8(ascii: "}")) ? key + "/\(suffix)".utf8 : [UInt8(ascii: "{")] + key + "}:\(suffix)".utf8
-        }
-
-        package var suffix: String { "redlock-\(rawValue)" }
-    }
 
     /// Whether a node consults the line for it, and may call a request.
     package var usesLine: Bool {

@@ -8,12 +8,12 @@ package struct ResourceKey: Hashable, Sendable {
     package init(bytes: [UInt8], isList: Bool = false) {
         self.bytes = bytes
         var hasher = Hasher()
-        var word: UInt64 = 0
-        for (index, byte) in bytes.enumerated() {
-            word = word << 8 | UInt64(byte)
-            if index & 7 == 7 { hasher.combine(word) }
+        var start = 0
+        while start + 8 <= bytes.count {
+            hasher.combine((0..<8).reduce(0 as UInt64) { $0 | UInt64(bytes[start &+ $1]) &<< (8 &* $1) })
+            start += 8
         }
-        hasher.combine(word)
+        hasher.combine((start..<bytes.count).reduce(0 as UInt64) { $0 << 8 | UInt64(bytes[$1]) })
         hasher.combine(bytes.count)
         digest = hasher.finalize() & ~1 | (isList ? 1 : 0)
     }

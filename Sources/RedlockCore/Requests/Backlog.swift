@@ -24,9 +24,9 @@ struct Backlog: Sendable {
     func hasAttempt(_ place: Int) -> Bool { attempts.contains(place) }
 
     /// Adds the extension of a lease, or moves it.
-    mutating func addExtension(_ place: Int, rank: Instant) {
+    mutating func addExtension(_ place: Int, due: Instant) {
         precondition(!hasAttempt(place), "a request waits for room for one thing")
-        extensions.set(place, to: rank)
+        extensions.set(place, to: due)
         isEmpty = false
     }
 

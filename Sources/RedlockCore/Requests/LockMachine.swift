@@ -137,6 +137,14 @@ extension LockMachine {
     var isAcquiring: Bool { if case .acquiring = state { true } else { false } }
     var isHeld: Bool { if case .held = state { true } else { false } }
 
+    /// Whether an attempt or a release is being voted on.
+    var awaitsVotes: Bool {
+        switch state {
+        case .acquiring, .releasing: true
+        case .queued, .waiting, .held, .lost, .ended: false
+        }
+    }
+
     /// Whether the caller has no answer yet.
     var isUndecided: Bool {
         switch state {
@@ -161,6 +169,7 @@ extension LockMachine {
     var fencingNumber: Int64? { readAttempt { $0.fencing?.number } ?? nil }
 
     /// The command for a verb, with the key and the token of the last attempt. It is the only way of a request to a node.
+    @inline(__always)
     func command(_ verb: Verb, notice: Command.Notice = .node) -> Command {
         guard let token = readAttempt(\.token) else {
             preconditionFailure("a request has no token before its first attempt")

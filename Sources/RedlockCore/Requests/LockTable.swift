@@ -1,6 +1,6 @@
 /// The lock requests that are being served, by place, and those that changed since the engine last followed up.
 ///
-/// Code that changes a machine uses the subscript, which notes the change. So one place follows up every change:
+/// Code that changes a machine uses the subscript or ``count(in:_:)``, which record the change. So one place follows up every change:
 /// ``Requests/applyChanges(_:_:)``.
 struct LockTable: Sendable {
     /// What is kept about a place beside its machine.
@@ -39,6 +39,15 @@ struct LockTable: Sendable {
             scheduleFollowUp(of: place)
             yield &machines[place]
         }
+    }
+
+    /// Changes a machine by a vote. If its attempt or its release stays open, nothing follows from that. Four votes of ten are such.
+    @inline(__always)
+    mutating func count<Result>(in place: Int, _ vote: (inout LockMachine) -> Result) -> Result {
+        let wasOpen = machines[place].awaitsVotes
+        let result = vote(&machines[place])
+        if !wasOpen || !machines[place].awaitsVotes { scheduleFollowUp(of: place) }
+        return result
     }
 
     /// Notes that the machine in this place changed, and must be followed up.
@@ -87,7 +96,7 @@ extension LockTable {
         let place = Int(lock.place)
         precondition(!places[place].isUsed, "a lock's number is used once")
         places[place].isUsed = true
-        machines[place] = machine
+        machines[place] = consume machine
         places[place].isChanged = true
         changed.append(place)
         count += 1

@@ -14,6 +14,7 @@ struct LostLeases: Sendable {
     }
 
     mutating func remove(_ place: Int, _ request: AcquireRequest) {
+        precondition(count > 0, "only a lost lease leaves the list")
         for name in request.names {
             places[name]?.removeAll { $0 == place }
             if places[name]?.isEmpty == true { places[name] = nil }

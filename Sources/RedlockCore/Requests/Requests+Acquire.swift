@@ -2,12 +2,12 @@
 
 extension Requests {
     mutating func acquire(
-        _ lock: LockID, _ request: AcquireRequest, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ lock: LockID, _ request: consuming AcquireRequest, _ nodes: inout Nodes, _ waiting: inout Waiting,
+        _ batch: inout Batch
     ) {
-        var request = request
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
         request.key = waiting.join(Int(lock.place), key, deadline: request.deadline, &batch)
-        locks.begin(lock, LockMachine(request: request, at: batch.now))
+        locks.begin(lock, LockMachine(request: consume request, at: batch.now))
         takeTurns(&nodes, &waiting, &batch)
     }
 
@@ -120,7 +120,7 @@ extension Requests {
             waiting.apply(.voted(vote, node: node, remaining: remaining, askedAt: attempt.askedAt), for: place, &batch)
             takeTurns(&nodes, &waiting, &batch)
         }
-        if let step = locks[place].count(vote, of: node, attempt: number, at: &batch.moment) {
+        if let step = locks.count(in: place, { $0.count(vote, of: node, attempt: number, at: &batch.moment) }) {
             carryOut(step, place, &nodes, &waiting, &batch)
         }
     }

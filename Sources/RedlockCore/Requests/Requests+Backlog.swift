@@ -12,13 +12,13 @@ extension Requests {
     /// Begins the next extension or attempt of the backlog; false if there is none, or no room.
     mutating func admitNext(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) -> Bool {
         guard nodes.hasRoom(policy, waitsForStalled: true) else { return false }
-        if let (rank, place) = backlog.firstExtension,
+        if let (due, place) = backlog.firstExtension,
             backlog.firstAttempt == nil
                 || policy.rules.extendsFirst(
-                    left: rank - batch.now, ttl: locks[place].request.ttl, hasExtendedLast: backlog.hasExtendedLast)
+                    left: due - batch.now, ttl: locks[place].request.ttl, hasExtendedLast: backlog.hasExtendedLast)
         {
             backlog.hasExtendedLast = true
-            admitExtension(place, rank: rank, &nodes, &waiting, &batch)
+            admitExtension(place, due: due, &nodes, &waiting, &batch)
         } else if let place = backlog.firstAttempt {
             backlog.hasExtendedLast = false
             backlog.pace.advance(to: batch.now, nodeTimeout: policy.parameters.nodeTimeout)
@@ -83,6 +83,7 @@ extension Requests {
 
     /// Ends an attempt that gets no room in time. It asks no node.
     mutating func failWithoutRoom(_ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        precondition(locks[place].isUndecided, "only an undecided request fails for lack of room")
         reportOverload(&batch)
         backlog.remove(place)
         let token = Token(using: &batch.moment.generator)
@@ -99,17 +100,17 @@ extension Requests {
 extension Requests {
     mutating func postponeExtension(_ place: Int) {
         guard let lostAt = locks[place].readHold({ $0.lossInstant(policy) }) else { return }
-        backlog.addExtension(place, rank: lostAt)
+        backlog.addExtension(place, due: lostAt)
     }
 
     private mutating func admitExtension(
-        _ place: Int, rank: Instant, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ place: Int, due: Instant, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         let ttl = locks[place].request.ttl
-        let lostAt = locks[place].readHold { $0.lossInstant(policy) } ?? rank
+        let lostAt = locks[place].readHold { $0.lossInstant(policy) } ?? due
         // Under overload, the first lease is always about to be lost. If all room went to such leases, none would be kept.
-        if rank <= lostAt, policy.rules.isTooLate(left: lostAt - batch.now, ttl: ttl, policy.parameters.nodeTimeout) {
-            return backlog.addExtension(place, rank: lostAt + ttl)
+        if due <= lostAt, policy.rules.isTooLate(left: lostAt - batch.now, ttl: ttl, policy.parameters.nodeTimeout) {
+            return backlog.addExtension(place, due: lostAt + ttl)
         }
         backlog.remove(place)
         guard let round = locks[place].changeHeld({ $0.admitExtension(at: batch.now) }) else { return }

@@ -8,20 +8,20 @@ struct LineState: Sendable {
     var nodes = NodeSet()
     /// Whether it may stand in a line. After an outage it must not: it would keep out clients that do reach a quorum.
     var mayStand = true
-    /// When a lasting reservation first kept it from a free key, and whether the next attempt passes the line.
-    var keptOutSince: Instant?
-    var passes = false
+    /// From when on it passes a lasting reservation; nil until one has kept it from a free key.
+    var passesAt: Instant?
+    /// Whether the last attempt met a lasting reservation.
+    var isKeptOut = false
     /// The number of requests ahead that was reported last.
     var ahead: Int?
 
     /// Follows up a refusal by a lasting reservation.
     ///
-    /// Its request waits for another name, whose holder may wait for this one. So it is passed after half of the wait. The other
-    /// half is left for the next holder.
+    /// A reservation for several names can cause a deadlock. So this request ignores it after half of its remaining wait. The
+    /// other half is left for the next holder.
     mutating func meetReservation(deadline: Instant, at now: Instant) {
-        let since = keptOutSince ?? now
-        keptOutSince = since
-        passes = now - since >= min((deadline - since) / 2, Limits.longestReservation)
+        passesAt = passesAt ?? now + min((deadline - now) / 2, Limits.longestReservation)
+        isKeptOut = true
     }
 }
 
@@ -33,6 +33,7 @@ extension Requests {
 
     /// The state of the request for an attempt that begins now.
     func line(forAttemptOf place: Int, _ nodes: inout Nodes, _ batch: inout Batch) -> LineState {
+        precondition(policy.parameters.hasLines, "a request has a rank only if nodes keep lines")
         var line = locks[place].readAttempt(\.line).flatMap { $0 } ?? LineState()
         let request = locks[place].request
         if let arrival = nodes.wallClock(at: locks[place].requestedAt, &batch) {
@@ -49,13 +50,24 @@ extension Requests {
         let stands =
             line.mayStand && line.place.rank != .last && left > Limits.shortestWatchedWait && !isLast
             && policy.quorum.isMet(by: nodes.all.filter { nodes.isUsable($0, at: batch.now) })
+            && !mayBlockOthers(place)
         let grace = policy.rules.grace(nodeTimeout: policy.parameters.nodeTimeout)
         let stay =
             stands ? policy.rules.stay(fallback: policy.parameters.fallbackDelay, grace: grace, left: left) : .zero
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
-        (line.place.isAdmitted, line.passes) = (line.passes, false)
+        line.place.isAdmitted = line.isKeptOut && line.passesAt ?? .distantFuture <= batch.now
+        line.isKeptOut = false
         return line
+    }
+
+    /// Whether the keys of the last attempt were a quorum together with the nodes that it could not reach. Another client may
+    /// reach those, so this request must not keep the keys reserved.
+    private func mayBlockOthers(_ place: Int) -> Bool {
+        guard let tally = locks[place].readAttempt(\.tally), !tally.locked.isEmpty, !tally.failed.isEmpty else {
+            return false
+        }
+        return policy.rules.leavesLineIfCutOff && policy.quorum.isMet(by: tally.locked.union(tally.failed))
     }
 
     /// The place for a take that goes to these nodes now.
@@ -71,20 +83,23 @@ extension Requests {
 
     /// Decides whether a request that will try again keeps its place, and reports how many requests are ahead of it.
     mutating func keepPlace(after refusal: inout Refusal, _ place: Int, _ batch: inout Batch) {
+        precondition(locks[place].isUndecided, "only a request that tries again stays in the lines")
         guard let attempt = locks[place].attempt, var line = attempt.line else { return }
         line.mayStand = refusal.reason == .heldByAnother
         if !line.mayStand { line.place.stay = 0 }
         if attempt.remarks.metReservation {
             line.meetReservation(deadline: locks[place].request.deadline, at: batch.now)
         }
-        if line.passes {
-            refusal.standing = .passing
-        } else if line.nodes.count >= min(2, policy.parameters.nodes) {
-            refusal.standing = .everywhere
+        let isEverywhere = line.nodes.count >= min(2, policy.parameters.nodes)
+        if line.isKeptOut, let passesAt = line.passesAt, isEverywhere || line.place.stay == 0 || passesAt <= batch.now {
+            refusal.presence = .passing(at: passesAt)
+        } else if isEverywhere {
+            refusal.presence = .everywhere
         } else {
-            refusal.standing = attempt.remarks.metReaders && line.place.stay > 0 ? .behindReaders : .notEverywhere
+            refusal.presence = attempt.remarks.metReaders && line.place.stay > 0 ? .behindReaders : .notEverywhere
         }
-        if line.place.stay > 0, line.ahead != refusal.aheadInLine {
+        // A node that names a taken name does not count the requests ahead.
+        if line.place.stay > 0, refusal.takenName == nil, line.ahead != refusal.aheadInLine {
             line.ahead = refusal.aheadInLine
             batch.report(.queued(locks.lock(in: place), behind: refusal.aheadInLine + 1))
         }

@@ -99,7 +99,7 @@ extension Requests {
     ) {
         guard let place = locks.place(of: lock) else { return }
         let sign = keySign(ofRelease: vote, node, place, nodes, at: batch.moment)
-        let outcome = locks[place].countRelease(vote, of: node, sign, policy)
+        let outcome = locks.count(in: place) { [policy] in $0.countRelease(vote, of: node, sign, policy) }
         for node in outcome.gone { barForLostKey(on: node, early: outcome.early, &nodes, &waiting, &batch) }
         endRelease(outcome, lock, &batch)
     }

@@ -20,11 +20,15 @@ extension Requests {
         nodes.broadcast(question, to: targets, purpose: .challenge(locks.lock(in: front)), &batch)
     }
 
-    /// Counts the line of a node. It takes a quorum at about one time, because only then can that request get the lock.
+    /// Records that a node has a waiter with a higher priority. The leader steps down if a quorum reports one within half of
+    /// the fallback delay, because only then can the waiter get the lock.
     mutating func countChallenge(_ answer: Answer?, of node: Int, _ lock: LockID, _ batch: inout Batch) {
         guard let place = locks.place(of: lock), case .key(let report) = answer, let first = report.line.first,
             isOutranked(place, byPriority: first.rank.priority)
         else { return }
+        // To step down does not free a node that has another client's key.
+        let isOurs = report.value?.owner?.token == locks[place].readAttempt(\.token)
+        guard isOurs || report.value == nil || report.value == .reserved else { return }
         var challenge = locks[place].readAttempt(\.remarks.challenge).flatMap { $0 } ?? Challenge(since: batch.now)
         if batch.now - challenge.since > policy.parameters.fallbackDelay / 2 { challenge = Challenge(since: batch.now) }
         challenge.nodes.insert(node)

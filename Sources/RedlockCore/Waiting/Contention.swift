@@ -389,14 +389,14 @@ extension Contention {
         var plan = Plan(latest: moment.now + min(retry, fallback), followsWatch: false)
         if refusal.reason == .heldByAnother {
             grantsInARow = 0
-            if refusal.standing != nil { hasRivals = true }
+            if refusal.presence != nil { hasRivals = true }
             // The votes are split, or may be, or only the arbiter has its place: retry soon, then less and less often.
             let isSoon =
                 refusal.votes.contains(where: \.isOurs) || watch?.value.forecast.knowsAnything != true
-                || refusal.standing == .notEverywhere
+                || refusal.presence == .notEverywhere
             let pause = isSoon ? min(retry * (1 << min(refusals - 1, 20)), fallback) : fallback
-            let isAtOnce = refusal.standing == .behindReaders || refusal.standing == .passing
-            plan = Plan(latest: moment.now + (isAtOnce ? .zero : pause))
+            plan = Plan(latest: moment.now + (refusal.presence == .behindReaders ? .zero : pause))
+            if case .passing(let instant) = refusal.presence { plan.latest = min(plan.latest, instant) }
         }
         if missedPermits > 0 {
             let window = moment.rules.permitWindow(roundTrip: context.roundTrip, missed: missedPermits)
@@ -404,7 +404,7 @@ extension Contention {
         }
         if watch?.value.isUnchecked == true { plan.latest = moment.now }
         // Waiters need not hold back for each other if the lines choose between them.
-        let isOrdered = refusal.standing != nil && !refusal.votes.contains(where: \.isOurs)
+        let isOrdered = refusal.presence != nil && !refusal.votes.contains(where: \.isOurs)
         watch?.value.backOff(afterCollision: triesFree, window: isOrdered ? .zero : context.wakeWindow, at: &moment)
         return plan
     }

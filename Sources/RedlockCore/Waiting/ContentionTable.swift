@@ -107,6 +107,8 @@ struct ContentionTable: Sendable {
         }
     }
 
+    var hasVacated: Bool { !vacated.isEmpty }
+
     mutating func scheduleAdvance(_ index: Int) { vacated.append(id(of: index)) }
 
     mutating func popVacated() -> Int? {

@@ -90,8 +90,9 @@ struct Waiting: Sendable {
     }
 
     /// Brings the next request to a front that was vacated; false if there is no such front.
+    @inline(__always)
     mutating func advance(_ batch: inout Batch) -> Bool {
-        guard let index = contentions.popVacated() else { return false }
+        guard contentions.hasVacated, let index = contentions.popVacated() else { return false }
         apply(.advance, at: index, &batch)
         return true
     }

@@ -54,7 +54,7 @@ struct Watch: Sendable {
 
     /// Follows up a message of a node.
     ///
-    /// - Parameter ours: The rank of the front. A call for a later rank shows that the node has not got this one in its line.
+    /// - Parameter ours: The rank of the front. If the node calls a later rank, the front is missing from its line.
     mutating func hear(_ message: Channel.Message, from node: Int, ours: Rank?, at moment: borrowing Moment) {
         switch message {
         case .released:

@@ -1,0 +1,89 @@
+import Testing
+
+@testable import RedlockCore
+
+/// What a request says to the nodes' lines. RedlockTestingTests has the order that results.
+@Suite("The place of a request in the lines")
+struct LineTests {
+    /// Nodes with lines, whose clocks were read a moment ago.
+    private func play(nodes: Int = 3, script: (Script) throws -> Void) rethrows {
+        try RedlockCoreTests.play(nodes: nodes, { ($0.hasLines, $0.watchesClocks) = (true, true) }) { stage in
+            for node in 0..<nodes { stage.serve(node) }
+            try script(stage)
+        }
+    }
+
+    /// Lets each node answer takes like this, until an attempt has asked all nodes with a place.
+    private func stand(_ script: Script, _ answer: (Int) -> Answer) -> LinePlace? {
+        for _ in 0..<400 {
+            var place: LinePlace?
+            for node in 0..<script.nodeCount {
+                while let command = script.unanswered(node).first {
+                    if command.isTake { place = command.line ?? place }
+                    script.reply(node, command.isTake ? answer(node) : script.execute(command, on: node))
+                }
+            }
+            if let place { return place }
+            script.advance(by: .milliseconds(5))
+        }
+        return nil
+    }
+
+    @Test("A rank has 16 digits, and one that arrives beyond all clocks is still before the last")
+    func ranks() {
+        #expect(Rank("ff") == nil && Rank("ff00000000000001") != nil)
+        let latest = Rank(arrival: .forever, random: 0xff)
+        #expect(latest < .last && latest.priority == 0 && latest > Rank(arrival: .seconds(4_000_000_000)))
+        #expect(!LinePlace().isAdmitted)
+    }
+
+    @Test("A rank is the time of the median clock")
+    func median() {
+        RedlockCoreTests.play(nodes: 5, { ($0.hasLines, $0.watchesClocks) = (true, true) }) { script in
+            for node in 0..<5 {
+                script.setClock(node, by: .seconds(Int64(100 * node)))
+                script.serve(node)
+            }
+            let arrival = Nanoseconds.seconds(1_700_000_200) + Nanoseconds(script.now.nanoseconds)
+            script.acquire(wait: .seconds(60))
+            let error = (stand(script) { _ in .refused(milliseconds: 60_000) }?.rank.arrival ?? .zero) - arrival
+            #expect(abs(error.count) < Nanoseconds.milliseconds(1).count)
+        }
+    }
+
+    @Test("A request gives up its place while its keys are a quorum only with a node that fails, and then comes back")
+    func cutOff() {
+        play { script in
+            let held = Answer.refused(milliseconds: 60_000)
+            let split: [Answer] = [held, .granted, .failed(.other, "ERR busy")]
+            script.acquire(wait: .seconds(60))
+            let first = stand(script) { _ in held }
+            #expect(first?.stay ?? 0 > 0)
+            _ = stand(script) { split[$0] }
+            #expect(stand(script) { $0 == 2 ? split[2] : held }?.stay == 0)
+            let again = stand(script) { _ in held }
+            #expect(again?.stay ?? 0 > 0 && again?.rank == first?.rank)
+        }
+    }
+
+    @Test("Only the release of a hold that was not brief looks for a line", arguments: [false, true])
+    func briefHold(isLong: Bool) {
+        play { script in
+            let lock = script.acquire()
+            for node in 0..<3 { script.serve(node) }
+            script.advance(by: Limits.briefHold + Nanoseconds(isLong ? 1 : 0))
+            script.release(lock)
+            #expect((script.sent(0).last?.line != nil) == isLong)
+        }
+    }
+
+    @Test("One node that calls a permit free is enough to ask for it at once")
+    func freePermit() {
+        var attempt = Attempt(
+            number: 1, token: Token(number: 1), start: Instant(nanoseconds: 0), tally: Tally(nodes: 3))
+        attempt.countFreePermits([false, false])
+        #expect(!attempt.hasFreePermit)
+        attempt.countFreePermits([false, true])
+        #expect(attempt.hasFreePermit)
+    }
+}
