@@ -140,7 +140,7 @@ sim:
 	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	@sim=$(dir $(built))redlock-sim; set -e; \
-	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds 10000; \
+	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" explore --depth 1; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds 10000; \
 	"$$sim" sweep --profile fencing --first 72000000 --seeds 10000; \
 	for profile in clock amnesia chaos fencing operators rollout modes stores; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \

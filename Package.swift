@@ -156,7 +156,8 @@ let package = Package(
         .executableTarget(
             name: "Benchmarks",
             dependencies: [
-                "CHiredis", "CLinux", "CommandSupport", "HostSystem", "LocalCluster", "NodeLinks", "Platform",
+                "CHiredis", "CLinux", "CommandSupport", "HostSystem", "JSONText", "LocalCluster", "NodeLinks",
+                "Platform",
                 "PrintableText", "Redlock", "RedlockCLI", "RedlockCore", "RedlockRedis", "RedlockTesting", "TCPProxy",
             ],
             swiftSettings: strict),
@@ -296,6 +297,13 @@ if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {
         "SimulationTests",
     ]
     package.targets.removeAll { portable.contains($0.name) }
+}
+
+// For `redlock-sim mutate`: its copy of the core, and the tests that need no servers.
+if Context.environment["REDLOCK_MUTATED_CORE"] != nil {
+    package.targets.first { $0.name == "RedlockCore" }?.path = ".build-mutation/core"
+    let quick = ["RedlockCoreTests", "RedlockTestingTests", "RedlockTests"]
+    package.targets.removeAll { $0.isTest && !quick.contains($0.name) }
 }
 
 // For .ci/fuzz. libFuzzer has the `main`, so this target links only with it.

@@ -13,8 +13,8 @@ enum RedlockSim {
         [
             RunCommand.subcommand, SweepCommand.sweep, SearchCommand.subcommand, ReplayCommand.replay,
             ReplayCommand.shrink, ReplayCommand.explain, ScenarioCommand.subcommand, MutantCommand.subcommand,
-            SweepCommand.determinism, SweepCommand.exhaust, ExperimentCommand.subcommand, LiveCommand.subcommand,
-            AgreeCommand.subcommand,
+            MutateCommand.subcommand, SweepCommand.determinism, SweepCommand.exhaust, ExploreCommand.subcommand,
+            ExperimentCommand.subcommand, LiveCommand.subcommand, AgreeCommand.subcommand,
         ])
 
     static func profile(_ arguments: Arguments) -> Profile {

@@ -1,0 +1,93 @@
+/// A schedule of a ``SmallWorld`` with some deviations from the natural run.
+///
+/// Each message of the run is a point at which the next deviation can happen. A bound on the number of deviations keeps the tree
+/// finite (delay bounding: Emmi, Qadeer and Rakamarić 2011). A deviation is an ordinary fault or step, so each branch can be replayed.
+package struct Branch: Sendable {
+    package private(set) var schedule: Schedule
+    /// The time of the last deviation. Later ones are not before it, so no set of them is tried in two orders.
+    private var last: Int64 = 0
+
+    package init(_ world: SmallWorld, mutant: String? = nil) {
+        schedule = world.schedule
+        schedule.mutant = mutant
+    }
+
+    /// The result of a run, and what can deviate from it.
+    package struct Visit: Sendable {
+        package let outcome: Outcome
+        /// Equal for runs in which clients and nodes did the same at the same times, whatever the faults were.
+        package let history: Int
+        package let branches: [Branch]
+    }
+
+    /// Runs a branch at the greatest depth. That needs no trace, which takes most of the time.
+    package func run() -> Outcome {
+        var world = World(schedule)
+        return world.run()
+    }
+
+    package func visit() -> Visit {
+        var world = World(schedule, tracing: true)
+        let outcome = world.run()
+        var history = Hasher()
+        var deviations: [Deviation] = []
+        for record in world.trace where record.kind != .fault && record.kind != .faultEnd {
+            history.combine(record)
+            // Schedules have whole microseconds.
+            let time = record.at / 1_000 * 1_000
+            if (last..<schedule.healAt).contains(time) { deviations += Self.deviations(at: record, time) }
+        }
+        var seen = Set(schedule.faults.map(Deviation.fault) + schedule.script.map(Deviation.step))
+        let branches = deviations.filter { seen.insert($0).inserted }.map(adding)
+        return Visit(outcome: outcome, history: history.finalize(), branches: branches)
+    }
+
+    private enum Deviation: Hashable {
+        case fault(Fault)
+        case step(Schedule.Step)
+    }
+
+    private func adding(_ deviation: Deviation) -> Branch {
+        var branch = self
+        switch deviation {
+        case .fault(let fault):
+            branch.schedule.faults.append(fault)
+            branch.last = fault.at
+        case .step(let step):
+            branch.schedule.script.append(step)
+            branch.last = step.at
+        }
+        return branch
+    }
+
+    /// The deviations that begin just before a message is sent, executed or read.
+    private static func deviations(at record: TraceRecord, _ time: Int64) -> [Deviation] {
+        func fault(_ kind: Fault.Kind, for length: Int64 = 0, _ direction: Fault.Direction = .both) -> Fault {
+            var fault = Fault(kind, at: time, for: WorldOptions.milliseconds(length))
+            if kind.target != .client { fault.nodes = [record.node] }
+            if kind.target != .node { fault.clients = [record.client] }
+            fault.direction = direction
+            return fault
+        }
+        // A message comes at TCP's second or third try, or never.
+        func late(_ direction: Fault.Direction) -> [Fault] {
+            [fault(.partition, for: 1, direction), fault(.partition, for: 300, direction), fault(.linkReset)]
+        }
+        switch record.kind {
+        case .send:
+            // Others overtake it, within the node timeout.
+            return [.fault(fault(.linkDelay, for: 1).with(amount: WorldOptions.milliseconds(SmallWorld.nodeTimeout)))]
+        case .execute:
+            return (late(.toNode) + [fault(.nodeKill, for: 10), fault(.nodePowerLoss, for: 10)]).map(Deviation.fault)
+        case .reply:
+            // After a pause, timers and answers are due together.
+            let pauses = [SmallWorld.nodeTimeout * 2, SmallWorld.ttl].map { fault(.clientPause, for: $0) }
+            let steps = [Schedule.Step.Action.cancel, .extend, .release].map {
+                Schedule.Step($0, at: time, worker: record.client)
+            }
+            return (late(.toClient) + pauses + [fault(.clientCrash, for: 10)]).map(Deviation.fault)
+                + steps.map(Deviation.step)
+        default: return []
+        }
+    }
+}

@@ -1,0 +1,52 @@
+/// A world with two clients and one resource, small enough to try every deviation from its natural run.
+package struct SmallWorld: Sendable {
+    package let name: String
+    package let schedule: Schedule
+
+    /// TCP sends again after 200 ms and after 600 ms: later than the node timeout, and later than the ttl.
+    static let ttl: Int64 = 500
+    static let nodeTimeout: Int64 = 20
+
+    package static let all = [2, 3].flatMap { nodes in
+        [
+            SmallWorld("plain", nodes) { $0.contend() },
+            SmallWorld("fencing", nodes) { schedule in
+                // The clock of client 0 is ahead, so client 1 has to raise its number.
+                schedule.options.fencedClients = 2
+                schedule.fault(.clientClockJump, at: 50, clients: [0], amount: 30_000)
+                schedule.contend()
+                schedule.acquire(1, at: 450, wait: 500)
+            },
+            SmallWorld("extension", nodes) { schedule in
+                schedule.acquire(0, at: 100, extendsItself: true)
+                schedule.acquire(1, at: 450, wait: 700)
+                schedule.then(.release, 0, at: 700)
+            },
+        ]
+    }
+
+    private init(_ name: String, _ nodes: Int, _ script: (inout Schedule) -> Void) {
+        var schedule = Schedule(seed: 1)
+        (schedule.options.nodes, schedule.options.clients, schedule.options.scripted) = (nodes, 2, true)
+        schedule.options.ttl = WorldOptions.milliseconds(Self.ttl)
+        schedule.options.nodeTimeout = WorldOptions.milliseconds(Self.nodeTimeout)
+        schedule.options.jitter = 0
+        // A killed node keeps its keys, and one that loses power does not.
+        schedule.options.persistence = .aofEverySecond
+        schedule.healAt = WorldOptions.milliseconds(1_000)
+        schedule.endAt = WorldOptions.milliseconds(1_800)
+        script(&schedule)
+        self.name = "\(name)-\(nodes)"
+        self.schedule = schedule
+    }
+}
+
+extension Schedule {
+    /// Both clients ask at almost the same time, and release after a while.
+    fileprivate mutating func contend() {
+        for client in 0..<2 {
+            acquire(client, at: 100 + Double(client) / 4, wait: 700)
+            for time in [120, 400] { then(.release, client, at: Double(time + client)) }
+        }
+    }
+}

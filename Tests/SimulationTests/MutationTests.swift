@@ -1,0 +1,67 @@
+import HostSystem
+import RedlockSimulation
+import Testing
+
+@Suite("Mutations of the core's lines")
+struct MutationTests {
+    private static let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+
+    private func changes(in body: String) -> [String] {
+        Mutation.all(in: "func f() {\n\(body)\n}", file: "F.swift").map { mutation in
+            String(mutation.name.drop { $0 != "⟦" }.dropFirst().prefix { $0 != "⟧" })
+        }
+    }
+
+    @Test("operators, conditions, constants and statements are changed")
+    func kinds() {
+        #expect(changes(in: "    return min(a, b) <= c") == ["<= → <", "min → max"])
+        #expect(changes(in: "    let x = a + 1") == ["+ → -", "1 → 1 + 1"])
+        #expect(changes(in: "    guard let a, f(a, b) else { return false }") == ["false → !false", "f(a, b) → true"])
+        #expect(changes(in: "    if a { b() }") == ["a → true", "a → false"])
+        #expect(changes(in: "    a.b(c)\n    d = e") == ["a.b(c) → nothing", "d = e → nothing"])
+    }
+
+    @Test(
+        "text, preconditions, defects, values and parts of statements are left alone",
+        arguments: [
+            "    // a < b", "    let a = \"b < c\"", "    precondition(\n        a < b)", "    return defect == .a",
+            "    a.b(c)", "    let a =\n        b(c)\n    return a", "    let a: Set<Int> = b.min()",
+        ])
+    func leftAlone(body: String) {
+        #expect(changes(in: body) == [])
+    }
+
+    @Test("mutations of one line nest in the rewritten text")
+    func nesting() {
+        let text = "func f() {\n    if a < 2 { b() }\n    c = true\n}"
+        let mutations = Mutation.all(in: text, file: "F.swift").enumerated().map { (number: $0, mutation: $1) }
+        #expect(
+            Mutation.rewrite(text, with: mutations) == """
+                func f() {
+                    if forced(3, to: false, forced(2, to: true, a ⊕ raised(1, 2))) { b() }
+                    if !isMutated(5) { c = flipped(4, true) }
+                }
+                """)
+    }
+
+    @Test("a sample keeps its members if other lines go")
+    func sample() {
+        let all = Mutation.all(in: (0..<50).map { "let a\($0) = b < c" }.joined(separator: "\n"), file: "F.swift")
+        let sample = Mutation.sample(10, of: all, seed: 0)
+        #expect(sample.count == 10 && sample != Mutation.sample(10, of: all, seed: 1))
+        let kept = Mutation.sample(10, of: Array(all[..<25]), seed: 0)
+        #expect(sample.filter { $0.line <= 25 }.allSatisfy(kept.contains))
+    }
+
+    @Test("each mutation that is argued to be equivalent exists, and has a reason")
+    func equivalents() throws {
+        let text = try #require(Folder.text(of: "\(Self.root)/\(Equivalents.path)"))
+        let reasons = Equivalents(text).reasons
+        let names = text.split(separator: "\n").filter { $0.contains("⟦") }.map { String($0) }
+        #expect(Set(names) == Set(reasons.keys))
+        for (file, names) in Dictionary(grouping: names, by: { String($0.prefix { $0 != "," }) }) {
+            let source = Folder.text(of: "\(Self.root)/Sources/RedlockCore/\(file)") ?? ""
+            #expect(Set(names).subtracting(Mutation.all(in: source, file: file).map(\.name)) == [])
+        }
+    }
+}
