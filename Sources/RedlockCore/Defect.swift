@@ -30,7 +30,6 @@ package enum Defect: String, Sendable, CaseIterable {
     // Lines
     case rankOfLatestAttempt = "rank-of-latest-attempt"
     case placeOutlivesRequest = "place-outlives-request"
-    case cutOffRequestStays = "cut-off-request-stays"
     case permitSoughtLate = "permit-sought-late"
 
     // Repair, risk and deadlines

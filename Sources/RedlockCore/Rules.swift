@@ -166,9 +166,6 @@ package struct Rules: Sendable {
 
     // MARK: Lines
 
-    /// Whether a request gives up its place if it got keys that another client could complete with nodes that it cannot reach.
-    var leavesLineIfCutOff: Bool { defect != .cutOffRequestStays }
-
     /// The arrival by which a request is ranked: when it was made, however often it was refused since.
     func arrival(_ made: Nanoseconds, waited: Nanoseconds) -> Nanoseconds {
         defect == .rankOfLatestAttempt ? made + waited : made

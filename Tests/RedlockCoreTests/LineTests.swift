@@ -51,21 +51,6 @@ struct LineTests {
         }
     }
 
-    @Test("A request gives up its place while its keys are a quorum only with a node that fails, and then comes back")
-    func cutOff() {
-        play { script in
-            let held = Answer.refused(milliseconds: 60_000)
-            let split: [Answer] = [held, .granted, .failed(.other, "ERR busy")]
-            script.acquire(wait: .seconds(60))
-            let first = stand(script) { _ in held }
-            #expect(first?.stay ?? 0 > 0)
-            _ = stand(script) { split[$0] }
-            #expect(stand(script) { $0 == 2 ? split[2] : held }?.stay == 0)
-            let again = stand(script) { _ in held }
-            #expect(again?.stay ?? 0 > 0 && again?.rank == first?.rank)
-        }
-    }
-
     @Test("Only the release of a hold that was not brief looks for a line", arguments: [false, true])
     func briefHold(isLong: Bool) {
         play { script in

@@ -54,9 +54,6 @@ extension Mutant {
                 killedBy: [.overtaking],
                 hunt: { $0.standInLine(for: .plain) }),
             without(
-                .cutOffRequestStays, "a waiter reserves nodes that are a quorum only with one that it cannot reach",
-                killedBy: [.load], hunt: { $0.become("cut-off-waiter") }),
-            without(
                 .placeOutlivesRequest, "a request that is cancelled keeps its place in the lines", killedBy: [.idle],
                 hunt: {
                     $0.standInLine(for: .plain)

@@ -73,7 +73,7 @@ extension Schedule {
     fileprivate static let crowd = 24
 
     /// Replaces the world with that of a scenario, and keeps the seed.
-    mutating func become(_ name: String) {
+    fileprivate mutating func become(_ name: String) {
         guard var schedule = Scenario.named(name)?.schedule else { preconditionFailure("no scenario is named \(name)") }
         schedule.seed = seed
         self = schedule

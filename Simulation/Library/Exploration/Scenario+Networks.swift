@@ -52,13 +52,6 @@ extension Scenario {
                 $0.acquire(0, at: 100, wait: 1_000)
                 $0.acquire(1, at: 2_500)
             },
-            Scenario(
-                "cut-off-waiter",
-                "the first waiter reaches a free node and a stray key; another client reaches a quorum",
-                grants: 3
-            ) {
-                $0.waitBesideStrayKey()
-            },
             Scenario("split-vote", "two clients, each close to half of four nodes, compete for one lock") {
                 $0.options.scripted = false
                 $0.splitVotes()

@@ -163,19 +163,6 @@ extension Schedule {
         acquire(1, at: 1_500)
     }
 
-    /// Leaves a key of client 2 on node 0. Client 0 waits, and cannot reach node 2. Then client 1 asks once.
-    mutating func waitBesideStrayKey() {
-        (options.nodes, options.clients, options.ttl) = (3, 3, WorldOptions.milliseconds(6_000))
-        acquire(2, at: 100)
-        fault(.partition, at: 150, nodes: [0], clients: [2], for: 60_000)
-        then(.release, 2, at: 200)
-        fault(.partition, at: 250, nodes: [2], clients: [0], for: 60_000)
-        acquire(0, at: 300, wait: 7_000)
-        acquire(1, at: 2_500)
-        then(.release, 1, at: 2_600)
-        options.hasCapacity = true
-    }
-
     mutating func driftBeyond() {
         options.nodeRates = Array(repeating: 200_000_000, count: 5)
         acquire(0, at: 100)

@@ -42,7 +42,7 @@ package struct WorldOptions: Hashable, Sendable {
     package var window = 0
     /// How long after its decision a client writes a command.
     package var writeDelay: Int64 = 0
-    /// Whether the nodes can serve all requests in time, and each finds its resource free within its wait. Then none may fail.
+    /// Whether the nodes can serve all requests in time, and no two want the same resource. Then none may fail.
     package var hasCapacity = false
     /// How many clients, starting with the first, do not publish their releases, like other libraries.
     package var foreignClients = 0

@@ -50,7 +50,6 @@ extension Requests {
         let stands =
             line.mayStand && line.place.rank != .last && left > Limits.shortestWatchedWait && !isLast
             && policy.quorum.isMet(by: nodes.all.filter { nodes.isUsable($0, at: batch.now) })
-            && !mayBlockOthers(place)
         let grace = policy.rules.grace(nodeTimeout: policy.parameters.nodeTimeout)
         let stay =
             stands ? policy.rules.stay(fallback: policy.parameters.fallbackDelay, grace: grace, left: left) : .zero
@@ -59,15 +58,6 @@ extension Requests {
         line.place.isAdmitted = line.isKeptOut && line.passesAt ?? .distantFuture <= batch.now
         line.isKeptOut = false
         return line
-    }
-
-    /// Whether the keys of the last attempt were a quorum together with the nodes that it could not reach. Another client may
-    /// reach those, so this request must not keep the keys reserved.
-    private func mayBlockOthers(_ place: Int) -> Bool {
-        guard let tally = locks[place].readAttempt(\.tally), !tally.locked.isEmpty, !tally.failed.isEmpty else {
-            return false
-        }
-        return policy.rules.leavesLineIfCutOff && policy.quorum.isMet(by: tally.locked.union(tally.failed))
     }
 
     /// The place for a take that goes to these nodes now.
