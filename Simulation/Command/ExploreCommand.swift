@@ -7,7 +7,9 @@ enum ExploreCommand {
     static let subcommand = Subcommand(
         "explore", operands: "[WORLD...]", summary: "tries every set of a few deviations in small worlds",
         options: [
-            .init("depth", .text("N"), "deviations in a run, 1 to 4 (2)"), .mutant, .jobs, .timeLimit, .saveFolder,
+            .init("depth", .text("N"), "deviations in a run, 1 to 4 (2)"),
+            .init("delays", "instead: all combinations of delays of the first messages"), .mutant, .jobs, .timeLimit,
+            .saveFolder,
         ],
         run: { try await run($0).rawValue })
 
@@ -16,6 +18,7 @@ enum ExploreCommand {
         let depth = try arguments.number("depth", 1...4, otherwise: 2)
         let mutant = try arguments.value("mutant").map { name throws(UsageError) in try RedlockSim.mutant(name) }
         let jobs = try RedlockSim.jobs(arguments)
+        guard !arguments.has("delays") else { return await exhaust(jobs: jobs) }
         let deadline = try arguments.time("time-limit").map { ContinuousClock.now + $0 }
         var exitCode = ExitCode.asExpected
         for world in named.isEmpty ? SmallWorld.all : named {
@@ -40,6 +43,32 @@ enum ExploreCommand {
         }
         Console.say("no violation. Not covered: more deviations, clocks, adoption, other kinds of locks, other stores")
         return exitCode
+    }
+
+    private static func exhaust(jobs: Int) async -> ExitCode {
+        let worlds = Exhaustive(nodes: 3, clients: 2)
+        let count = worlds.count
+        let begin = ContinuousClock.now
+        let (violations, grants) = await Parallel.run(
+            count: count, jobs: jobs, start: { ([(Int, String)](), 0) },
+            progress: { Console.progress("\(Format.grouped($0)) of \(Format.grouped(count)) worlds") },
+            work: { number, total in
+                let outcome = worlds.run(number)
+                total.1 += outcome.grants
+                if let worst = outcome.worst { total.0.append((number, "\(worst.oracle.rawValue): \(worst.message)")) }
+                return total.0.count < 10
+            },
+            add: { sum, total in
+                sum.0 += total.0
+                sum.1 += total.1
+            })
+        Console.endProgress()
+        for (number, message) in violations.sorted(by: { $0.0 < $1.0 }) { Console.say("world \(number): \(message)") }
+        Console.say(
+            "\(violations.count) of \(Format.grouped(count)) worlds violated, \(Format.grouped(grants)) grants, in "
+                + "\(begin.duration(to: .now).milliseconds) ms"
+                + (count < worlds.count ? " (of \(Format.grouped(worlds.count)) in all)" : ""))
+        return violations.isEmpty ? .asExpected : .safety
     }
 
     private static func world(_ name: String) throws -> SmallWorld {

@@ -13,7 +13,7 @@ enum RedlockSim {
         [
             RunCommand.subcommand, SweepCommand.sweep, SearchCommand.subcommand, ReplayCommand.replay,
             ReplayCommand.shrink, ReplayCommand.explain, ScenarioCommand.subcommand, MutantCommand.subcommand,
-            MutateCommand.subcommand, SweepCommand.determinism, SweepCommand.exhaust, ExploreCommand.subcommand,
+            MutateCommand.subcommand, SweepCommand.determinism, ExploreCommand.subcommand,
             ExperimentCommand.subcommand, LiveCommand.subcommand, AgreeCommand.subcommand,
         ])
 

@@ -2,7 +2,7 @@ import CommandSupport
 internal import JSONText
 import RedlockSimulation
 
-/// `sweep`, `determinism` and `exhaust`: run many worlds on all cores.
+/// `sweep` and `determinism`: run many worlds on all cores.
 enum SweepCommand {
     static let sweep = Subcommand(
         "sweep", summary: "runs many seeds on all cores, after all known failures",
@@ -18,14 +18,6 @@ enum SweepCommand {
         "determinism", summary: "runs every seed twice, and checks that both runs are the same",
         options: [.seeds, .jobs, .profile],
         run: { try await determinism($0).rawValue })
-
-    static let exhaust = Subcommand(
-        "exhaust", summary: "tries every combination of delays for the first messages",
-        options: [
-            .init("nodes", .text("N"), "1 to 3 (3)"), .init("clients", .text("N"), "1 or 2 (2)"), .jobs,
-            .init("limit", .text("N"), "only the first N worlds"),
-        ],
-        run: { try await exhaust($0).rawValue })
 
     private static func sweep(_ arguments: Arguments) async throws -> ExitCode {
         _ = try arguments.words(atMost: 0)
@@ -99,35 +91,5 @@ enum SweepCommand {
             "\(Format.grouped(seeds)) seeds twice, \(tally.nondeterministic.count) of them not the same; "
                 + "hash of all draws and events: \(String(tally.hash, radix: 16))")
         return tally.nondeterministic.isEmpty ? .asExpected : .nondeterminism
-    }
-
-    private static func exhaust(_ arguments: Arguments) async throws -> ExitCode {
-        _ = try arguments.words(atMost: 0)
-        let nodes = try arguments.number("nodes", 1...3, otherwise: 3)
-        let clients = try arguments.number("clients", 1...2, otherwise: 2)
-        let jobs = try RedlockSim.jobs(arguments)
-        let worlds = Exhaustive(nodes: nodes, clients: clients)
-        let count = try arguments.number("limit", 1...worlds.count, otherwise: worlds.count)
-        let begin = ContinuousClock.now
-        let (violations, grants) = await Parallel.run(
-            count: count, jobs: jobs, start: { ([(Int, String)](), 0) },
-            progress: { Console.progress("\(Format.grouped($0)) of \(Format.grouped(count)) worlds") },
-            work: { number, total in
-                let outcome = worlds.run(number)
-                total.1 += outcome.grants
-                if let worst = outcome.worst { total.0.append((number, "\(worst.oracle.rawValue): \(worst.message)")) }
-                return total.0.count < 10
-            },
-            add: { sum, total in
-                sum.0 += total.0
-                sum.1 += total.1
-            })
-        Console.endProgress()
-        for (number, message) in violations.sorted(by: { $0.0 < $1.0 }) { Console.say("world \(number): \(message)") }
-        Console.say(
-            "\(violations.count) of \(Format.grouped(count)) worlds violated, \(Format.grouped(grants)) grants, in "
-                + "\(begin.duration(to: .now).milliseconds) ms"
-                + (count < worlds.count ? " (of \(Format.grouped(worlds.count)) in all)" : ""))
-        return violations.isEmpty ? .asExpected : .safety
     }
 }

@@ -28,7 +28,7 @@ struct CommandTests {
             ("", 64), ("dance", 64), ("run --seed -1", 64), ("run --profile calm", 64), ("run --mutant none", 64),
             ("run --fault nodes=0", 64), ("sweep", 64), ("sweep --seeds 0", 64), ("search", 64),
             ("search --seeds 4 --rounds -1", 64), ("replay", 64), ("replay /nowhere/at-all.json", 64),
-            ("shrink SCENARIO", 64), ("scenario run nonsense", 64), ("exhaust --nodes 9", 64),
+            ("shrink SCENARIO", 64), ("scenario run nonsense", 64),
             ("explore nonsense", 64), ("explore --depth 0", 64), ("mutate --count 0", 64),
         ] as [(String, Int32)])
     func exitCodes(line: String, expected: Int32) throws {
