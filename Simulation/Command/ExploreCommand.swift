@@ -66,8 +66,7 @@ enum ExploreCommand {
         for (number, message) in violations.sorted(by: { $0.0 < $1.0 }) { Console.say("world \(number): \(message)") }
         Console.say(
             "\(violations.count) of \(Format.grouped(count)) worlds violated, \(Format.grouped(grants)) grants, in "
-                + "\(begin.duration(to: .now).milliseconds) ms"
-                + (count < worlds.count ? " (of \(Format.grouped(worlds.count)) in all)" : ""))
+                + "\(begin.duration(to: .now).milliseconds) ms")
         return violations.isEmpty ? .asExpected : .safety
     }
 
