@@ -18,7 +18,12 @@ enum ExploreCommand {
         let depth = try arguments.number("depth", 1...4, otherwise: 2)
         let mutant = try arguments.value("mutant").map { name throws(UsageError) in try RedlockSim.mutant(name) }
         let jobs = try RedlockSim.jobs(arguments)
-        guard !arguments.has("delays") else { return await exhaust(jobs: jobs) }
+        if arguments.has("delays") {
+            guard named.isEmpty, !["depth", "mutant", "time-limit", "save"].contains(where: arguments.has) else {
+                throw UsageError("--delays has a world of its own, and takes no other option than --jobs")
+            }
+            return await exhaust(jobs: jobs)
+        }
         let deadline = try arguments.time("time-limit").map { ContinuousClock.now + $0 }
         var exitCode = ExitCode.asExpected
         for world in named.isEmpty ? SmallWorld.all : named {

@@ -11,7 +11,7 @@ enum MutateCommand {
         options: [
             .init("count", .text("N"), "number of mutations (420)"),
             .init("seed", .text("N"), "which sample of all mutations (0)"),
-            .init("only", .text("TEXT"), "run only those whose name has this text; repeatable"),
+            .init("only", .text("TEXT"), "run only mutations with TEXT in their name; repeatable"),
             .init("tests-only", "do not build and run the simulator"),
             .init("list", "print the sample, and run nothing"),
             .jobs,

@@ -13,7 +13,7 @@ import Testing
         for node in 0..<script.nodeCount { script.serve(node) }
     }
 
-    @Test("The list of watched resources stays right when one in its middle ends")
+    @Test("The list of watched resources stays right when its first watch ends")
     func watchedList() {
         play(nodes: 1) { script in
             let locks = ["a", "b", "c"].map { name in

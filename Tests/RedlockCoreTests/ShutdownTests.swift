@@ -2,20 +2,20 @@ import Testing
 
 @testable import RedlockCore
 
-@Test("After the shutdown, no lease is detached")
-func detachAfterwards() {
-    play(nodes: 1) { script in
-        let lock = script.hold()
-        script.release(lock)
-        script.serve(0)
-        script.shutdown()
-        guard case .answer(.detached(lock, false))? = script.handle(.detach(lock)).first else {
-            return script.complain("detached")
+@Suite struct ShutdownTests {
+    @Test("After the shutdown, no lease is detached")
+    func detachAfterwards() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.serve(0)
+            script.shutdown()
+            guard case .answer(.detached(lock, false))? = script.handle(.detach(lock)).first else {
+                return script.complain("detached")
+            }
         }
     }
-}
 
-@Suite struct ShutdownTests {
     @Test("An idle engine closes at once")
     func idle() {
         play(nodes: 3) { script in

@@ -250,12 +250,11 @@ struct LineTests {
     func strayKey() async throws {
         let scene = try Scene(processes: 2)
         _ = scene.nodes[0].occupy("r", for: .seconds(60))
-        let terms = Locked((begun: 0, ended: 0))
+        let hasEnded = Locked(false)
         let leader = Task {
             try await scene.processes[0].lead("r") { _ in
-                terms.withLock { $0.begun += 1 }
                 try? await Task.sleep(for: .seconds(600))
-                terms.withLock { $0.ended += 1 }
+                hasEnded.withLock { $0 = true }
             }
         }
         await scene.nodes.wait { $0.isHeld("r") && $0.waiters(for: "r") == 1 }
@@ -265,7 +264,7 @@ struct LineTests {
         await scene.nodes.wait { $0[1].lineLength(of: "r") == 1 }
         await scene.clock.advance(by: .milliseconds(500))
         #expect(scene.nodes.holder(of: "r") == holder)
-        #expect(terms.withLock { $0.ended } == 0)
+        #expect(!hasEnded.withLock { $0 })
         request.cancel()
         leader.cancel()
         scene.nodes[2].resume()

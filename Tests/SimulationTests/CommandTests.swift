@@ -30,6 +30,7 @@ struct CommandTests {
             ("search --seeds 4 --rounds -1", 64), ("replay", 64), ("replay /nowhere/at-all.json", 64),
             ("shrink SCENARIO", 64), ("scenario run nonsense", 64),
             ("explore nonsense", 64), ("explore --depth 0", 64), ("mutate --count 0", 64),
+            ("explore --delays --mutant canary", 64),
         ] as [(String, Int32)])
     func exitCodes(line: String, expected: Int32) throws {
         try check(line, expected)
