@@ -251,11 +251,11 @@ extension MySQLConnection {
 }
 
 extension SQLResult {
-    /// Reads the first row.
     init(_ rows: UnsafeMutablePointer<MYSQL_RES>) {
-        guard let values = unsafe libmariadb.mysql_fetch_row(rows) else { return }
-        row = (0..<Int(unsafe libmariadb.mysql_num_fields(rows))).map { column in
-            unsafe values[column].map { unsafe String(cString: $0) }
+        while let values = unsafe libmariadb.mysql_fetch_row(rows) {
+            row += (0..<Int(unsafe libmariadb.mysql_num_fields(rows))).map { column in
+                unsafe values[column].map { unsafe String(cString: $0) }
+            }
         }
     }
 }

@@ -75,7 +75,9 @@ enum MySQLStatements {
     static func texts(for statement: SQLStatement, _ dialect: Dialect) -> [String] {
         switch statement {
         case .take(let key, let token, let milliseconds, let label, let isContended):
-            take(literal(key), "'\(token)', \(end(milliseconds)), \(literal(label.utf8))", isContended: isContended)
+            take(literal(key), values(token, milliseconds, label), isContended: isContended)
+        case .together(let changes):
+            together(changes)
         case .extend(let key, let token, let milliseconds):
             ["UPDATE redlock SET expires = GREATEST(expires, \(end(milliseconds))) WHERE \(own(key, token))"]
         case .shorten(let key, let token, let milliseconds):
@@ -144,18 +146,41 @@ enum MySQLStatements {
         "resource = \(literal(key)) AND token = '\(token)' AND expires > UTC_TIMESTAMP(6)"
     }
 
+    private static func values(_ token: Token, _ milliseconds: Int64, _ label: String) -> String {
+        "'\(token)', \(end(milliseconds)), \(literal(label.utf8))"
+    }
+
+    private static let insert = "INSERT INTO redlock (resource, token, expires, holder)"
+
+    /// A key that another token holds is left as it is. The token is assigned first.
+    private static let update = """
+        ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), redlock.token),
+        expires = IF(redlock.token = VALUES(token), VALUES(expires), redlock.expires),
+        holder = IF(redlock.token = VALUES(token), VALUES(holder), redlock.holder)
+        """
+
+    /// A release is a take that ended in 1970. It succeeds if its token holds the key before, and a take if it does after.
+    private static func together(_ changes: [SQLChange]) -> [String] {
+        func holders(of changes: [SQLChange]) -> [String] {
+            let keys = changes.map { literal($0.key) }.joined(separator: ",")
+            let text = """
+                SELECT LOWER(HEX(resource)), token, 0 FROM redlock WHERE resource IN (\(keys)) AND expires > UTC_TIMESTAMP(6)
+                """
+            return changes.isEmpty ? [] : [text]
+        }
+        let rows = changes.map {
+            let rest = $0.isTake ? values($0.token, $0.milliseconds, $0.label) : "'\($0.token)', '1970-01-01', ''"
+            return "(\(literal($0.key)), \(rest))"
+        }
+        let change = "\(insert) VALUES \(rows.joined(separator: ",")) \(update)"
+        return holders(of: changes.filter { !$0.isTake }) + [change] + holders(of: changes.filter(\.isTake))
+    }
+
     /// Without contention it is one statement, which locks the row also if it refuses. With contention, a row that another client
     /// is taking is left to that client.
     ///
     /// - Parameter values: The token, the expiry and the holder.
     private static func take(_ key: String, _ values: String, isContended: Bool) -> [String] {
-        let insert = "INSERT INTO redlock (resource, token, expires, holder)"
-        // A key that is held is left as it is. The token is assigned first.
-        let update = """
-            ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), redlock.token),
-            expires = IF(redlock.token = VALUES(token), VALUES(expires), redlock.expires),
-            holder = IF(redlock.token = VALUES(token), VALUES(holder), redlock.holder)
-            """
         guard isContended else { return ["\(insert) VALUES (\(key), \(values)) \(update)"] }
         // A variable joins the statements: an UPDATE of a join can crash MariaDB 10.11.
         return [

@@ -40,13 +40,21 @@ extension SQLStatement {
         case .state(let key, let token):
             return [.prepared(.state, [.bytes(key), .text(token.description)])]
         case .free(let key, let token, let notice):
-            let name = PostgreSQLChannel(key).name
-            let token = token.description
-            return switch notice {
-            case .nothing: notifying(.free, key, token, channel: nil, [])
-            case .count: notifying(.free, key, token, channel: name, [])
-            case .message(let message): notifying(.free, key, token, channel: name, message)
+            let channel = notice == .nothing ? nil : PostgreSQLChannel(key).name
+            return notifying(.free, key, token.description, channel: channel, notice.message)
+        case .together(let changes):
+            // No element needs an escape: keys and labels are hexadecimal digits.
+            func array(_ element: (SQLChange) -> String) -> PostgreSQLCall.Parameter {
+                .text("{\"\(changes.map(element).joined(separator: "\",\""))\"}")
             }
+            let parameters = [
+                array { #"\\x"# + $0.key.hexadecimal }, array(\.token.description), array { String($0.milliseconds) },
+                array { $0.label.utf8.hexadecimal },
+                array { $0.notice == .nothing ? "" : PostgreSQLChannel($0.key).name },
+                array { String(decoding: $0.notice.message, as: UTF8.self) },
+                array { String(PostgreSQLChannel($0.key).number) },
+            ]
+            return [.prepared(.together, parameters)]
         case .announceTaken(let key, let token, let message):
             return notifying(.announceTaken, key, token.description, channel: PostgreSQLChannel(key).name, message)
         case .announce(let key, let message):

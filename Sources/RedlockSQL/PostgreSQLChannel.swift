@@ -21,22 +21,22 @@ package struct PostgreSQLChannel {
 
     var name: String { "redlock:" + String(UInt64(bitPattern: number), radix: 16) }
 
-    /// Sends the message `$4` to the channel `$3` with the number `$5`, unless it is empty or nobody listens. Its value is 0, 1,
-    /// or 2 for more subscribers than one.
-    static let notification = """
-        CASE WHEN NOT \(isFree("$5::bigint")) THEN \(send) + greatest(1, (SELECT count(*) FROM
-        (SELECT FROM generate_series(1, \(seats)) seat WHERE NOT \(isFree("$5 | seat")) LIMIT 2) taken))
-        WHEN NOT \(isFree("(\(anyChannel))::bigint")) THEN \(send) ELSE 0 END
-        """
+    /// Sends a message to a channel, unless the message is empty or nobody listens. Its value is 0, 1, or 2 for more subscribers
+    /// than one. The arguments are expressions of SQL.
+    static func notification(name: String = "$3", message: String = "$4", number: String = "$5") -> String {
+        let send = "CASE WHEN \(message)::text = '' THEN 0 ELSE length(pg_notify(\(name)::text, \(message))::text) END"
+        return """
+            CASE WHEN NOT \(isFree("\(number)::bigint")) THEN \(send) + greatest(1, (SELECT count(*) FROM
+            (SELECT FROM generate_series(1, \(seats)) seat WHERE NOT \(isFree("\(number) | seat")) LIMIT 2) taken))
+            WHEN NOT \(isFree("(\(anyChannel))::bigint")) THEN \(send) ELSE 0 END
+            """
+    }
 
     /// Counts the subscribers of the channel with the number `$1`, for people.
     static let subscribers = """
         SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock' AND objsubid = 1
         AND classid = ($1::bigint >> 32 & 4294967295) AND objid = ($1 & 4294967295)
         """
-
-    /// Its value is 0.
-    private static let send = "CASE WHEN $4::text = '' THEN 0 ELSE length(pg_notify($3::text, $4)::text) END"
 
     private static func isFree(_ number: String) -> String {
         "CASE WHEN pg_try_advisory_lock(\(number)) THEN pg_advisory_unlock(\(number)) ELSE false END"

@@ -304,10 +304,11 @@ extension PostgreSQLConnection {
 extension SQLResult {
     init(_ result: OpaquePointer) {
         changed = Int(unsafe String(cString: libpq.PQcmdTuples(result)!)) ?? 0
-        guard unsafe libpq.PQntuples(result) > 0 else { return }
-        row = (0..<(unsafe libpq.PQnfields(result))).map { column in
-            unsafe libpq.PQgetisnull(result, 0, column) == 1
-                ? nil : unsafe String(cString: libpq.PQgetvalue(result, 0, column)!)
+        for line in 0..<(unsafe libpq.PQntuples(result)) {
+            row += (0..<(unsafe libpq.PQnfields(result))).map { column in
+                unsafe libpq.PQgetisnull(result, line, column) == 1
+                    ? nil : unsafe String(cString: libpq.PQgetvalue(result, line, column)!)
+            }
         }
     }
 }

@@ -10,6 +10,7 @@ enum PostgreSQLStatements: String, CaseIterable {
     case raise
     case state
     case free
+    case together
     case announceTaken
     case announce
     case holder
@@ -27,25 +28,26 @@ enum PostgreSQLStatements: String, CaseIterable {
             // A refusal locks no row. Otherwise contenders would have to wait for each other's commits, one after the other. So a row
             // that another client is taking is left to it.
             """
-            WITH taken AS (
-            UPDATE redlock SET token = $2::text, holder = $4::text, expires = clock_timestamp() + $3::bigint * interval '1 ms'
-            WHERE resource = (SELECT resource FROM redlock WHERE resource = $1::bytea AND expires <= clock_timestamp()
-            FOR NO KEY UPDATE SKIP LOCKED) RETURNING 1),
+            WITH found AS MATERIALIZED (SELECT \(Self.place(of: "$1::bytea")) AS place),
+            taken AS (
+            UPDATE redlock SET token = $2::text, holder = $4::text, expires = \(Self.end("$3::bigint"))
+            FROM found WHERE \(Self.isTakeable("$1")) RETURNING 1),
             made AS (
             INSERT INTO redlock (resource, token, expires, holder)
-            SELECT $1, $2, clock_timestamp() + $3 * interval '1 ms', $4
-            WHERE NOT EXISTS (SELECT FROM redlock WHERE resource = $1)
+            SELECT $1, $2, \(Self.end("$3")), $4 FROM found WHERE place IS NULL
             ON CONFLICT (resource) DO NOTHING RETURNING 1)
             SELECT FROM taken UNION ALL SELECT FROM made
             """
+        case .together:
+            Self.togetherText
         case .extend:
             """
-            UPDATE redlock SET expires = greatest(expires, clock_timestamp() + $3::bigint * interval '1 ms')
+            UPDATE redlock SET expires = greatest(expires, \(Self.end("$3::bigint")))
             WHERE resource = $1 AND token = $2 AND expires > clock_timestamp()
             """
         case .shorten:
             """
-            UPDATE redlock SET expires = clock_timestamp() + $3::bigint * interval '1 ms'
+            UPDATE redlock SET expires = \(Self.end("$3::bigint"))
             WHERE resource = $1 AND token = $2 AND expires > clock_timestamp()
             """
         case .raise:
@@ -58,19 +60,21 @@ enum PostgreSQLStatements: String, CaseIterable {
             SELECT (token = $2)::int,
             least(ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint, \(Self.changing)),
             \(Self.highest)
-            FROM redlock WHERE resource = $1 AND expires > clock_timestamp()
+            FROM redlock WHERE \(Self.isRow(Self.place(of: "$1::bytea"), of: "$1")) AND expires > clock_timestamp()
             """
         case .free:
             """
-            WITH gone AS (
-            UPDATE redlock SET token = '', expires = 'epoch'
-            WHERE resource = $1 AND token = $2 AND expires > clock_timestamp() RETURNING 1)
-            SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification) END FROM gone
+            WITH gone AS (\(Self.freeing) WHERE \(Self.isRow(Self.place(of: "$1::bytea"), of: "$1"))
+            AND token = $2::text AND expires > clock_timestamp() RETURNING 1),
+            moved AS (\(Self.freeing) WHERE NOT EXISTS (TABLE gone) AND resource = $1
+            AND token = $2 AND expires > clock_timestamp() RETURNING 1)
+            SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification()) END
+            FROM (TABLE gone UNION ALL TABLE moved) freed
             """
         case .announceTaken:
-            "SELECT \(PostgreSQLChannel.notification) FROM redlock WHERE resource = $1 AND token = $2"
+            "SELECT \(PostgreSQLChannel.notification()) FROM redlock WHERE resource = $1 AND token = $2"
         case .announce:
-            "SELECT \(PostgreSQLChannel.notification) WHERE $1::bytea IS NOT NULL AND $2::text IS NOT NULL"
+            "SELECT \(PostgreSQLChannel.notification()) WHERE $1::bytea IS NOT NULL AND $2::text IS NOT NULL"
         case .holder:
             """
             SELECT rtrim(token || ' ' || holder), ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint
@@ -95,6 +99,59 @@ enum PostgreSQLStatements: String, CaseIterable {
             Self.cleanText
         }
     }
+
+    private static func end(_ milliseconds: String) -> String {
+        "clock_timestamp() + \(milliseconds) * interval '1 ms'"
+    }
+
+    /// Where the row of a key is; null if it has none.
+    ///
+    /// While an old snapshot is open, the server keeps every version of a row, and `resource = key` visits all of them. This reads
+    /// the index backwards, so it begins with the newest. But a change by place misses a row that another transaction moves
+    /// meanwhile. A take is then repeated, a release looks again by key, and all other changes go by key.
+    private static func place(of key: String) -> String {
+        "(SELECT ctid FROM redlock WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
+    }
+
+    /// Each partition of a table has the same places. The `||` keeps the planner from the index.
+    private static func isRow(_ place: String, of key: String) -> String {
+        "ctid = \(place) AND resource || '' = \(key)"
+    }
+
+    /// Locks the row at `place` if its key has expired.
+    private static func isTakeable(_ key: String) -> String {
+        let expired = """
+            (SELECT ctid FROM redlock WHERE \(isRow("place", of: key)) AND expires <= clock_timestamp()
+            FOR NO KEY UPDATE SKIP LOCKED)
+            """
+        return isRow(expired, of: key)
+    }
+
+    private static let freeing = "UPDATE redlock SET token = '', expires = 'epoch'"
+
+    /// ``take`` and ``free`` for arrays. No join has an equality of keys, because a plan that was made for a small table would
+    /// then read the whole table.
+    private static let togetherText = """
+        WITH asked AS MATERIALIZED (
+        SELECT *, convert_from(decode(digits, 'hex'), 'UTF8') AS label, \(place(of: "key")) AS place
+        FROM unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bigint[])
+        AS asked (key, ours, ttl, digits, channel, message, channel_number)),
+        taken AS (
+        UPDATE redlock SET token = ours, holder = label, expires = \(end("ttl"))
+        FROM asked WHERE ttl > 0 AND \(isTakeable("key")) RETURNING resource, token),
+        made AS (
+        INSERT INTO redlock (resource, token, expires, holder)
+        SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND place IS NULL
+        ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
+        gone AS (\(freeing) FROM asked WHERE ttl = 0 AND \(isRow("place", of: "key"))
+        AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
+        moved AS (\(freeing) FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone) AND resource BETWEEN key AND key
+        AND token = ours AND expires > clock_timestamp() RETURNING asked.*)
+        SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
+        UNION ALL SELECT encode(key, 'hex'), ours, CASE WHEN channel = '' THEN 0
+        ELSE \(PostgreSQLChannel.notification(name: "channel", message: "message", number: "channel_number")) END
+        FROM (TABLE gone UNION ALL TABLE moved) freed
+        """
 
     /// The fencing number of a row, or the floor if it has none.
     private static let highest = """

@@ -14,6 +14,8 @@ struct SQLBatch {
     private var open: [Int]
     private var repetitionsLeft = repetitions
     private var decisionsLeft = repetitions
+    /// False after a failure, because a statement for several commands does not say which of them failed.
+    private var joins = true
 
     init(_ scripts: [SQLScript]) {
         self.scripts = scripts
@@ -22,10 +24,16 @@ struct SQLBatch {
             let (first, second) = (scripts[one].key, scripts[other].key)
             return first == second ? one < other : first.lexicographicallyPrecedes(second)
         }
+        plan()
     }
 
     /// The statements of the transaction that is to be made next.
-    var statements: [SQLStatement] { open.flatMap { scripts[$0].statements } }
+    private(set) var statements: [SQLStatement] = []
+
+    private mutating func plan() {
+        statements = open.flatMap { scripts[$0].statements }
+        if joins { statements = statements.joined }
+    }
 
     /// All answers, in the order of the commands; nil while one is missing.
     var result: [Answer]? {
@@ -34,7 +42,8 @@ struct SQLBatch {
 
     /// The transaction was committed.
     mutating func succeeded(_ results: [SQLResult]) {
-        var rest = results[...]
+        defer { plan() }
+        var rest = zip(statements, results).flatMap { $0.split($1) }[...]
         var undecided: [Int] = []
         for (place, index) in open.enumerated() {
             let script = scripts[index]
@@ -55,6 +64,9 @@ struct SQLBatch {
 
     /// The transaction was rolled back: nothing of it was done.
     mutating func failed(_ failure: SQLFailure) {
+        defer { plan() }
+        joins = false
+        if statements.contains(where: { if case .together = $0 { true } else { false } }) { return }
         if failure.scope == .passing, repetitionsLeft > 0 {
             repetitionsLeft -= 1
             return

@@ -19,6 +19,9 @@ enum SQLStatement: Hashable, Sendable {
     /// Frees the key if it holds the token. Returns or changes a row if so, and returns whether no client, one or more (2) are
     /// subscribed to the key, if the server knows. They get the message, if there is one.
     case free(key: [UInt8], token: Token, Notice)
+    /// Takes and frees different keys, in their order. Reads three columns for each key that it changed: the key in hexadecimal
+    /// digits, the token, and the subscribers. It may also read other keys, with their own tokens.
+    case together([SQLChange])
     /// Sends a message to the clients that are subscribed to the key, if it holds the token.
     case announceTaken(key: [UInt8], token: Token, message: [UInt8])
     /// Sends a message to the clients that are subscribed to the key.
@@ -47,12 +50,15 @@ enum SQLStatement: Hashable, Sendable {
         case nothing
         case count
         case message([UInt8])
+
+        /// Empty if there is none.
+        var message: [UInt8] { if case .message(let message) = self { message } else { [] } }
     }
 }
 
 /// What a statement did.
 struct SQLResult: Hashable, Sendable {
-    /// The values of the first row; empty if there is no row.
+    /// The values of all rows, one after the other; empty if there is no row.
     var row: [String?] = []
     /// How many rows were changed.
     var changed = 0

@@ -19,31 +19,50 @@ struct SQLBatchTests {
     private static let none = SQLResult()
     private static func held(_ milliseconds: Int) -> SQLResult { SQLResult(row: ["0", "\(milliseconds)", "0"]) }
 
+    /// The keys of each statement.
     private static func keys(_ batch: SQLBatch) -> [String] {
         batch.statements.compactMap {
             switch $0 {
             case .take(let key, _, _, _, _), .free(let key, _, _): String(decoding: key, as: UTF8.self)
+            case .together(let changes): String(decoding: changes.flatMap(\.key), as: UTF8.self)
             default: nil
             }
         }
     }
 
-    @Test("Statements are sorted by key, and a release still follows its SET")
+    /// Takes whose common statement has failed.
+    private static func apart(_ keys: [String]) -> SQLBatch {
+        var batch = SQLBatch(keys.map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        #expect(Self.keys(batch) == [keys.joined()])
+        batch.failed(SQLFailure(scope: .statement, statement: 0, reason: "one of them"))
+        #expect(Self.keys(batch) == keys)
+        return batch
+    }
+
+    @Test("Statements are sorted by key, neighbours are joined, and a release still follows its SET")
     func order() {
         var batch = SQLBatch([
             Self.script(.verb(.take(milliseconds: 9)), "b"), Self.script(.verb(.release()), "b"),
             Self.script(.verb(.take(milliseconds: 9)), "a"),
         ])
-        #expect(Self.keys(batch) == ["a", "b", "b"])
-        batch.succeeded([Self.none, Self.changed, SQLResult(row: ["0"], changed: 1)])
+        #expect(Self.keys(batch) == ["ab", "b"])
+        let holders = ["62", "\(Self.token)", "0", "61", "\(Token(number: 8))", "0"]
+        batch.succeeded([SQLResult(row: holders), SQLResult(row: ["0"], changed: 1)])
         #expect(Self.keys(batch) == ["a"], "only a second transaction asks why a key was refused")
         batch.succeeded([Self.none, Self.held(5)])
         #expect(batch.result == [.granted, .released(subscribers: 0), .refused()], "in the order of the commands")
     }
 
+    @Test("No statement is joined across another one")
+    func neighbours() {
+        let verbs: [Verb] = [.release(), .take(milliseconds: 9), .take(milliseconds: 9, .contended), .release()]
+        let batch = SQLBatch(zip(verbs, ["a", "b", "c", "d"]).map { Self.script(.verb($0), $1) })
+        #expect(Self.keys(batch) == ["ab", "c", "d"])
+    }
+
     @Test("If a statement fails, its command gets the error, and the others are carried out")
     func failure() {
-        var batch = SQLBatch(["a", "b", "c"].map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        var batch = Self.apart(["a", "b", "c"])
         batch.failed(SQLFailure(scope: .statement, statement: 1, reason: "ERR no"))
         #expect(Self.keys(batch) == ["a", "c"])
         batch.succeeded([Self.changed, Self.changed])
@@ -52,7 +71,7 @@ struct SQLBatchTests {
 
     @Test("A deadlock is repeated three times, then its statement counts as failed")
     func deadlock() {
-        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        var batch = Self.apart(["a", "b"])
         let failure = SQLFailure(scope: .passing, statement: 0, reason: "ERR deadlock")
         for _ in 1...3 {
             batch.failed(failure)
@@ -64,7 +83,7 @@ struct SQLBatchTests {
 
     @Test("If the server can carry out nothing, all commands get the error")
     func server() {
-        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        var batch = Self.apart(["a", "b"])
         batch.failed(SQLFailure(scope: .server, statement: 0, reason: "READONLY no"))
         #expect(batch.result == [.failed(.other, "READONLY no"), .failed(.other, "READONLY no")])
     }

@@ -1,0 +1,60 @@
+internal import RedlockCore
+
+/// A take without contention, or a release. A server does many of them in one statement at a fraction of the cost.
+struct SQLChange: Hashable, Sendable {
+    var key: [UInt8]
+    var token: Token
+    /// The ttl of a take; zero for a release.
+    var milliseconds: Int64 = 0
+    var label = ""
+    var notice = SQLStatement.Notice.nothing
+
+    var isTake: Bool { milliseconds > 0 }
+
+    /// Nil for any other statement.
+    init?(_ statement: SQLStatement) {
+        switch statement {
+        case .take(let key, let token, let milliseconds, let label, isContended: false):
+            (self.key, self.token, self.milliseconds, self.label) = (key, token, milliseconds, label)
+        case .free(let key, let token, let notice):
+            (self.key, self.token, self.notice) = (key, token, notice)
+        default:
+            return nil
+        }
+    }
+}
+
+extension [SQLStatement] {
+    /// The same statements, with neighbours joined. The order stays, because it keeps clients from deadlocks.
+    var joined: [SQLStatement] {
+        var joined: [SQLStatement] = []
+        var start = 0
+        while start < count {
+            var (changes, keys) = ([SQLChange](), Set<[UInt8]>())
+            for statement in self[start...] {
+                guard let change = SQLChange(statement), keys.insert(change.key).inserted else { break }
+                changes.append(change)
+            }
+            joined.append(changes.count > 1 ? .together(changes) : self[start])
+            start += Swift.max(changes.count, 1)
+        }
+        return joined
+    }
+}
+
+extension SQLStatement {
+    /// The results of the statements that this one stands for.
+    func split(_ result: SQLResult) -> [SQLResult] {
+        guard case .together(let changes) = self else { return [result] }
+        var rows: [String?: ArraySlice<String?>] = [:]
+        for start in stride(from: 0, to: result.row.count - 2, by: 3) {
+            rows[result.row[start]] = result.row[start + 1...start + 2]
+        }
+        return changes.map { change in
+            guard let row = rows[change.key.hexadecimal], row.first == change.token.description else {
+                return SQLResult()
+            }
+            return SQLResult(row: Array(row.suffix(1)), changed: 1)
+        }
+    }
+}
