@@ -14,7 +14,7 @@ struct CommandSniffer {
         bytes += more
         var start = 0
         while let (words, end) = command(from: start) {
-            found(words)
+            LockToken.commands(in: words).forEach(found)
             start = end
         }
         bytes.removeFirst(start)
@@ -22,7 +22,7 @@ struct CommandSniffer {
     }
 
     private func command(from start: Int) -> (words: [[UInt8]], end: Int)? {
-        guard let (count, first) = number(after: UInt8(ascii: "*"), from: start), (0...64).contains(count) else {
+        guard let (count, first) = number(after: UInt8(ascii: "*"), from: start), (0...80).contains(count) else {
             return nil
         }
         var place = first
@@ -63,6 +63,16 @@ enum LockToken {
             && word.prefix(length).allSatisfy {
                 (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) || (0x61...0x66).contains($0)
             }
+    }
+
+    /// Splits a script for many keys, which has all tokens in one word, into a command for each key.
+    static func commands(in words: [[UInt8]]) -> [[[UInt8]]] {
+        guard words.count > 4, let count = Int(String(decoding: words[2], as: UTF8.self)),
+            (2..<words.count - 3).contains(count), case let tokens = words[3 + count], tokens.count == count * length,
+            !tokens.contains(0x20)
+        else { return [words] }
+        let argument = words[(4 + count)...].prefix(1).filter { !$0.isEmpty }
+        return (0..<count).map { [words[0], words[3 + $0], Array(tokens[($0 * length)...].prefix(length))] + argument }
     }
 
     struct Sight: Hashable, Sendable {

@@ -51,6 +51,8 @@ package struct Right: Hashable, Sendable {
         Right("+del", .vote, "release", failedVote, ["DEL", key]),
         Right("+pttl", .vote, "read a lock's remaining time", failedVote, ["PTTL", key]),
         Right("+pexpire", .vote, "extend", failedVote, ["PEXPIRE", key, "1"]),
+        Right("+mget", .comfort, "check the owners of many locks at once", oneByOne, ["MGET", key]),
+        Right("+exists", .comfort, "look for the lines of many locks at once", oneByOne, ["EXISTS", key]),
         Right("+eval", .vote, "send a new script", failedVote, ["EVAL", script, "1", key]),
         Right("+evalsha", .vote, "run a script by its digest", failedVote, ["EVALSHA", scriptDigest, "1", key]),
         Right(
@@ -70,6 +72,8 @@ package struct Right: Hashable, Sendable {
     private static let scriptDigest = "06d3d9b2060dd51343d5f19f0e531f15c507e3d1"
     private static let failedVote: Wording =
         "Each command that {it refuses|they refuse} counts as a failed vote."
+    private static let oneByOne: Wording =
+        "Busy clients release and extend their locks one by one, which is slower. Each of their connections adds an entry to ACL LOG."
     private static let byTheClock: Wording =
         "A release does not wake waiting clients: they retry about once a second."
 

@@ -1,19 +1,35 @@
-package import RedlockCore
+internal import RedlockCore
 
 /// Turns the replies of one connection into answers. A reply has a meaning only with its command, so it keeps what was sent.
-package struct AnswerReader {
+struct AnswerReader {
+    /// What one reply answers.
+    struct Expectation {
+        let operation: Command.Operation
+        /// More than one for a ``Run``.
+        let count: Int32
+
+        init(_ operation: Command.Operation, count: Int = 1) {
+            self.operation = operation
+            self.count = Int32(count)
+        }
+    }
+
     /// The commands without an answer, from ``oldest`` on.
-    private var expected: [Command.Operation] = []
+    private var expected: [Expectation] = []
     private var oldest = 0
     /// The replies so far to the oldest command, if that is a question.
     private var gathered: [Reply] = []
     /// How many answers come before a reply that answers no command; negative if there is no such reply.
     private var answersBeforeSkip = -1
     /// Whether a release may have been sent as a ``DeleteCommand``.
-    package var expectsDeletes = false
-    private var hasDeleteFailed = false
+    private let expectsDeletes: Bool
+    /// Those that have not failed.
+    private(set) var shortcuts: Shortcuts
 
-    package init() {}
+    init(_ shortcuts: Shortcuts = Shortcuts()) {
+        self.shortcuts = shortcuts
+        expectsDeletes = shortcuts.delete != nil
+    }
 
     /// Drops the reply that follows those of all expected commands. False if an earlier one is still to be dropped.
     mutating func skipNextExpected() -> Bool {
@@ -22,7 +38,7 @@ package struct AnswerReader {
         return true
     }
 
-    package mutating func expect(_ operations: [Command.Operation]) {
+    mutating func expect(_ operations: [Expectation]) {
         // Usually all nodes share one array.
         guard !expected.isEmpty else { return expected = operations }
         if oldest > expected.count / 2 {
@@ -32,44 +48,53 @@ package struct AnswerReader {
         expected += operations
     }
 
-    /// Reads a reply, and all that have come after it. Returns whether a ``DeleteCommand`` may have failed on this connection.
+    /// Reads a reply, and all that have come after it.
     mutating func read(_ first: Reply, andAllOf reader: ReplyReader, into answers: inout [Answer]) throws(ReplyReader
-        .ProtocolError) -> Bool
+        .ProtocolError)
     {
-        if let answer = try read(first) { answers.append(answer) }
-        while let reply = try reader.next() {
-            if let answer = try read(reply) { answers.append(answer) }
-        }
-        return hasDeleteFailed
+        try read(first, into: &answers)
+        while let reply = try reader.next() { try read(reply, into: &answers) }
     }
 
-    /// Returns the answer that the reply completes; nil if more replies belong to it.
-    package mutating func read(_ reply: Reply) throws(ReplyReader.ProtocolError) -> Answer? {
-        guard answersBeforeSkip != 0 else {
-            answersBeforeSkip = -1
-            return nil
-        }
+    /// Appends the answers that the reply completes; none if more replies belong to the command.
+    mutating func read(_ reply: Reply, into answers: inout [Answer]) throws(ReplyReader.ProtocolError) {
+        guard answersBeforeSkip != 0 else { return answersBeforeSkip = -1 }
         guard oldest < expected.count else {
             throw ReplyReader.ProtocolError(description: "it answered what was not asked")
         }
-        let answer: Answer
-        switch expected[oldest] {
+        switch expected[oldest].operation {
+        case .verb(let verb) where expected[oldest].count > 1:
+            readRun(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
         case .verb(.release(.nothing)) where expectsDeletes:
-            answer = readRelease(reply)
+            answers.append(readRelease(reply))
         case .verb(let verb):
-            answer = Answer(reply, to: verb)
+            answers.append(Answer(reply, to: verb))
         case .announce:
-            answer = if case .integer(0...) = reply { .granted } else { .failed(NodeError(reply)) }
+            if case .integer(0...) = reply {
+                answers.append(.granted)
+            } else {
+                answers.append(.failed(NodeError(reply)))
+            }
         case .ask(let question):
             gathered.append(reply)
-            guard gathered.count == question.replies else { return nil }
-            answer = Answer(gathered, to: question)
+            guard gathered.count == question.replies else { return }
+            answers.append(Answer(gathered, to: question))
             gathered = []
         }
         oldest += 1
         if answersBeforeSkip > 0 { answersBeforeSkip -= 1 }
         if oldest == expected.count { (expected, oldest) = ([], 0) }
-        return answer
+    }
+
+    /// Asks for the plain script of each command that the run has not done. If there is an error, that script reports it.
+    private mutating func readRun(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
+        guard let replies = Run.replies(in: reply, count: count) else {
+            shortcuts.takesRuns = false
+            return answers += repeatElement(.failed(.unknownScript, NodeError(reply).text), count: count)
+        }
+        for reply in replies {
+            answers.append(reply.map { Answer($0, to: verb) } ?? .failed(.unknownScript, "the resource has a line"))
+        }
     }
 
     /// Asks for the script if a release fails. The user may lack the right to the delete command, or a proxy may not know
@@ -80,7 +105,7 @@ package struct AnswerReader {
         guard case .failed(let error) = answer, error.kind != .replica, error.kind != .unknownScript,
             !error.text.contains("@user_script")
         else { return answer }
-        hasDeleteFailed = true
+        shortcuts.delete = nil
         return .failed(.unknownScript, error.text)
     }
 }

@@ -168,12 +168,7 @@ package struct CommandFormatter {
     }
 
     private mutating func addNoticeOfRelease(_ command: Command) {
-        switch command.notice {
-        case .nothing: break
-        case .count: add("?")
-        case .node: add("0")
-        case .everywhere: add(Channel.released)
-        }
+        if let argument = command.notice.argument { add(argument) }
     }
 
     /// Formats a subscription to a key's channel, or the end of one.
@@ -279,4 +274,16 @@ package struct WireCommand {
 extension Command {
     /// Whether it releases an exclusive lock and looks for a line, in which its request never stood.
     var isBareRelease: Bool { isRelease && line == LinePlace() && !mode.hasRows }
+}
+
+extension Command.Notice {
+    /// What the script of a release gets for it.
+    var argument: String? {
+        switch self {
+        case .nothing: nil
+        case .count: "?"
+        case .node: "0"
+        case .everywhere: Channel.released
+        }
+    }
 }

@@ -32,8 +32,8 @@ package final class NodeConnection {
     /// Nil for a connection without TLS, and before the socket is connected.
     private var security: (any TransportSecurity)?
     private let handler: (LinkEvent) -> Void
-    /// Called before the connection opens, and again if the node refuses the command.
-    private let useDelete: (DeleteCommand?) -> Void
+    /// Called before the connection opens, and again if the node refuses one of them.
+    private let use: (Shortcuts) -> Void
     private let reader = ReplyReader()
     private var answerReader = AnswerReader()
     /// Whether it is for subscriptions.
@@ -50,7 +50,7 @@ package final class NodeConnection {
 
     init(
         to address: NodeAddress, loop: EventLoop, resolver: Resolver, connector: TLSConnector? = nil,
-        name: String? = nil, isListener: Bool = false, useDelete: @escaping (DeleteCommand?) -> Void = { _ in },
+        name: String? = nil, isListener: Bool = false, use: @escaping (Shortcuts) -> Void = { _ in },
         handler: @escaping (LinkEvent) -> Void
     ) {
         self.address = address
@@ -59,7 +59,7 @@ package final class NodeConnection {
         self.isListener = isListener
         self.loop = loop
         self.resolver = resolver
-        self.useDelete = useDelete
+        self.use = use
         self.handler = handler
     }
 
@@ -109,7 +109,7 @@ package final class NodeConnection {
     }
 
     /// Adds the bytes of commands, which ``flush()`` sends.
-    func take(_ bytes: [UInt8], of operations: [Command.Operation]) {
+    func take(_ bytes: [UInt8], of operations: [AnswerReader.Expectation]) {
         guard case .open = phase else { return }
         answerReader.expect(operations)
         if output.isEmpty { output = bytes } else { output += bytes }
@@ -270,9 +270,8 @@ extension NodeConnection {
         }
         do throws(NodeFactsReader.NotReady) {
             let greeting = try NodeFactsReader.greeting(facts)
-            let delete = DeleteCommand(facts[0])
-            answerReader.expectsDeletes = delete != nil
-            useDelete(delete)
+            answerReader = AnswerReader(Shortcuts(delete: DeleteCommand(facts[0]), takesRuns: true))
+            use(answerReader.shortcuts)
             phase = .open
             handler(.connected(greeting))
         } catch {
@@ -360,8 +359,9 @@ extension NodeConnection {
                     if let text = reply.passingError { throw ReplyReader.ProtocolError(description: text) }
                     if let push = reply.push { pushes.append(push) }
                 case .open:
-                    let hasDeleteFailed = try answerReader.read(reply, andAllOf: reader, into: &answers)
-                    if hasDeleteFailed { useDelete(nil) }
+                    let shortcuts = answerReader.shortcuts
+                    try answerReader.read(reply, andAllOf: reader, into: &answers)
+                    if answerReader.shortcuts != shortcuts { use(answerReader.shortcuts) }
                     break replies
                 case .resolving, .dialling, .securing, .closed: return
                 }

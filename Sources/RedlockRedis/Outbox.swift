@@ -11,7 +11,25 @@ struct Outbox {
         var nodes = NodeSet()
         var bytes: [UInt8] = []
         /// What the bytes ask, for the reader of the replies.
-        var operations: [Command.Operation] = []
+        var expected: [AnswerReader.Expectation] = []
+        /// The last commands, which are not in ``bytes`` yet.
+        var run = Run()
+
+        mutating func append(_ words: WireCommand, _ operation: Command.Operation?) {
+            words.append(to: &bytes)
+            if let operation { expected.append(AnswerReader.Expectation(operation)) }
+        }
+
+        mutating func endRun(_ formatter: inout CommandFormatter) {
+            guard !run.commands.isEmpty else { return }
+            if Run.lengths.contains(run.commands.count) {
+                run.write(to: &bytes)
+                expected.append(AnswerReader.Expectation(run.commands[0].operation, count: run.commands.count))
+            } else {
+                for command in run.commands { append(formatter.format(command), command.operation) }
+            }
+            run.removeAll()
+        }
     }
 
     private var formatter: CommandFormatter
@@ -22,6 +40,8 @@ struct Outbox {
     private var spare: [Stream] = []
     /// The nodes that have each ``DeleteCommand``.
     private var deleting = (delifeq: NodeSet(), delex: NodeSet())
+    /// The nodes that get a ``Run``.
+    private var running = NodeSet()
 
     /// - Parameter label: See ``CommandFormatter/init(label:)``.
     init(label: String = "") {
@@ -33,7 +53,26 @@ struct Outbox {
     /// Adds a command. It is formatted once for all targets that get the same bytes.
     mutating func add(_ command: Command, for targets: NodeSet) {
         let rest = command.isRelease ? addDeletes(for: command, targets) : targets
-        if !rest.isEmpty { add(formatter.format(command), command.operation, for: rest) }
+        guard let form = Run.Form(command) else { return addAlone(command, for: rest) }
+        addAlone(command, for: addToRuns(command, form, rest.intersection(running)))
+        addAlone(command, for: rest.subtracting(running))
+    }
+
+    @inline(__always)
+    private mutating func addAlone(_ command: Command, for targets: NodeSet) {
+        if !targets.isEmpty { add(formatter.format(command), command.operation, for: targets) }
+    }
+
+    /// Adds a command to the runs of the streams that have only these nodes. Returns the other nodes. So the first command of a
+    /// turn is written at once, and a single caller pays nothing for runs.
+    private mutating func addToRuns(_ command: Command, _ form: Run.Form, _ targets: NodeSet) -> NodeSet {
+        var others = targets
+        for index in streams.indices where streams[index].nodes.subtracting(targets).isEmpty {
+            if !streams[index].run.takes(form) { streams[index].endRun(&formatter) }
+            streams[index].run.append(command, form)
+            others = others.subtracting(streams[index].nodes)
+        }
+        return others
     }
 
     /// Adds a release for the nodes that need no script for it. Returns the others.
@@ -45,10 +84,11 @@ struct Outbox {
         return targets.subtracting(delifeq).subtracting(delex)
     }
 
-    /// Sets how a node is sent releases from now on; nil for the script.
-    mutating func use(_ delete: DeleteCommand?, at node: Int) {
-        if delete == .delifeq { deleting.delifeq.insert(node) } else { deleting.delifeq.remove(node) }
-        if delete == .delex { deleting.delex.insert(node) } else { deleting.delex.remove(node) }
+    /// Sets what a node is sent from now on.
+    mutating func use(_ shortcuts: Shortcuts, at node: Int) {
+        if shortcuts.delete == .delifeq { deleting.delifeq.insert(node) } else { deleting.delifeq.remove(node) }
+        if shortcuts.delete == .delex { deleting.delex.insert(node) } else { deleting.delex.remove(node) }
+        if shortcuts.takesRuns { running.insert(node) } else { running.remove(node) }
     }
 
     mutating func add(subscription isWanted: Bool, to key: [UInt8], for node: Int) {
@@ -62,19 +102,18 @@ struct Outbox {
             let apart = nodes.subtracting(targets)
             guard apart != nodes else { continue }
             others = others.subtracting(nodes)
+            streams[index].endRun(&formatter)
             if !apart.isEmpty {
                 streams[index].nodes = nodes.subtracting(apart)
                 begin(for: apart)
                 streams[streams.count - 1].bytes += streams[index].bytes
-                streams[streams.count - 1].operations += streams[index].operations
+                streams[streams.count - 1].expected += streams[index].expected
             }
-            words.append(to: &streams[index].bytes)
-            if let operation { streams[index].operations.append(operation) }
+            streams[index].append(words, operation)
         }
         guard !others.isEmpty else { return }
         begin(for: others)
-        words.append(to: &streams[streams.count - 1].bytes)
-        if let operation { streams[streams.count - 1].operations.append(operation) }
+        streams[streams.count - 1].append(words, operation)
     }
 
     private mutating func begin(for nodes: NodeSet) {
@@ -82,7 +121,7 @@ struct Outbox {
         stream.nodes = nodes
         // Clear the buffer only now: while a connection still sent its bytes, clearing it would have copied it.
         stream.bytes.removeAll(keepingCapacity: true)
-        stream.operations.removeAll(keepingCapacity: true)
+        stream.expected.removeAll(keepingCapacity: true)
         streams.append(stream)
     }
 
@@ -94,10 +133,11 @@ struct Outbox {
     }
 
     /// Passes each node its bytes. Returns the nodes that got some.
-    mutating func handOut(_ take: (_ node: Int, _ bytes: [UInt8], [Command.Operation]) -> Void) -> NodeSet {
+    mutating func handOut(_ take: (_ node: Int, _ bytes: [UInt8], [AnswerReader.Expectation]) -> Void) -> NodeSet {
+        for index in streams.indices { streams[index].endRun(&formatter) }
         var all = NodeSet()
         for stream in streams {
-            for node in stream.nodes { take(node, stream.bytes, stream.operations) }
+            for node in stream.nodes { take(node, stream.bytes, stream.expected) }
             all = all.union(stream.nodes)
             if stream.bytes.capacity <= Limits.keptBytes { spare.append(stream) }
         }

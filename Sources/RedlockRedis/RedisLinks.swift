@@ -39,7 +39,7 @@ package final class RedisLinks: NodeLinks {
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         let connection = NodeConnection(
             to: nodes[node].address, loop: loop, resolver: nodes[node].resolver, connector: nodes[node].connector,
-            name: identity.connectionName, useDelete: { [self] in outbox.use($0, at: node) }, handler: handler)
+            name: identity.connectionName, use: { [self] in outbox.use($0, at: node) }, handler: handler)
         nodes[node].connection = connection
         outbox.drop(node)
         connection.open(attempt: nodes[node].dials)

@@ -42,6 +42,16 @@ struct WireTests {
         #expect(found == commands)
     }
 
+    @Test("the sniffer splits a script for many keys")
+    func manyKeys() {
+        var sniffer = CommandSniffer()
+        var found: [[String]] = []
+        sniffer.feed(Self.wire(["EVAL", "script", "2", "a", "b", Self.token + Self.digest, "100"])) { words in
+            found.append(words.map { String(decoding: $0, as: UTF8.self) })
+        }
+        #expect(found == [["EVAL", "a", Self.token, "100"], ["EVAL", "b", Self.digest, "100"]])
+    }
+
     @Test("the sniffer gives up on bytes that are not a command, and keeps no more than its limit")
     func nonsense() {
         var sniffer = CommandSniffer()

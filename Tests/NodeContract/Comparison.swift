@@ -117,11 +117,42 @@ final class Comparison {
         return true
     }
 
-    private func beginStory() throws {
+    private func beginStory(names: Int = 3) throws {
         stories += 1
-        story = Story(number: stories, subject.capabilities, server: story.model)
+        story = Story(number: stories, names: names, subject.capabilities, server: story.model)
         (log, storyBegan, slowest, lastExpiry) = ([], wall, .zero, .zero)
         try subscribe()
+    }
+}
+
+// MARK: - Many names at once
+
+extension Comparison {
+    /// Compares large batches of plain locks, which links send as few scripts or statements. No key expires meanwhile.
+    func runCrowds(batches: Int) throws {
+        setOutOfMemory(false)
+        try beginStory(names: 90)
+        for _ in 0..<batches {
+            let client = random.choose(0..<2)
+            var open = story.nextCrowd(&random).map { story.send($0, from: client) }
+            while !open.isEmpty {
+                let (before, answers) = (wall, try ask(open, over: links[client]))
+                var again: [Command] = []
+                for (var command, real) in zip(open, answers) {
+                    guard real.errorKind != .unknownScript || command.spelling == .source else {
+                        command.spelling = .source
+                        again.append(command)
+                        continue
+                    }
+                    let model = story.execute(command, needsScript: false, at: before)
+                    try require(real.comparable == model.answer.comparable, "\(command): \(real), not \(model.answer)")
+                    let tolerance = wall - storyBegan + overtime + .seconds(1)
+                    try require(abs((real.time - model.answer.time).count) <= tolerance.count, "\(command): \(real)")
+                    try hear(model.messages, slack: tolerance)
+                }
+                open = again
+            }
+        }
     }
 }
 

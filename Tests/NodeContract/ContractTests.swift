@@ -30,6 +30,7 @@ struct ContractTests {
             try comparison.run(batches: batches)
             try comparison.restart()
             try comparison.run(batches: batches)
+            try comparison.runCrowds(batches: 40)
             return Self.answers.union(subject.capabilities.hasAllModes ? Self.obstacles : []).subtracting(
                 comparison.seen)
         }

@@ -2,7 +2,7 @@ import NodeModel
 import RedlockCore
 import SeededRandom
 
-/// Random commands on three names that the server has not seen before, and what the model answers.
+/// Random commands on names that the server has not seen before, and what the model answers.
 struct Story {
     /// A third client is subscribed to the first.
     let names: [[UInt8]]
@@ -14,8 +14,8 @@ struct Story {
     private var setters: [Token: Set<Int>] = [:]
 
     /// - Parameter server: A model with the scripts and the memory that the server has now.
-    init(number: Int, _ store: Capabilities, server: StoredKeys) {
-        names = ["a", "b", "c"].map { [UInt8]("\(number)\($0)".utf8) }
+    init(number: Int, names count: Int = 3, _ store: Capabilities, server: StoredKeys) {
+        names = (0..<count).map { [UInt8]("\(number):\($0)".utf8) }
         self.store = store
         model = server.emptied()
         for _ in names { _ = model.addResource() }
@@ -68,6 +68,34 @@ extension Story {
         if Bool.random(using: &random) { command.spelling = .source }
         if command.isTake || command.verb == .release() { command.line = place(&random) }
         return command
+    }
+
+    /// A command for most names, with long rows of one kind. Most tokens are those of the holders.
+    mutating func nextCrowd(_ random: inout SplitMix64) -> [Command] {
+        let verbs: [Verb] = [
+            .take(milliseconds: 600_000), .take(milliseconds: 600_000), .extend(milliseconds: 900_000), .release(),
+            .release(),
+        ]
+        var (verb, notice, line) = (verbs[0], Command.Notice.nothing, LinePlace?.none)
+        return names.indices.compactMap { index in
+            if index == 0 || random.next() % 25 == 0 {
+                (verb, notice) = (random.choose(verbs), random.choose([.nothing, .count, .node, .everywhere]))
+                line = verb == .release() ? random.choose([nil, LinePlace()]) : nil
+            }
+            let fresh = Token(number: random.next())
+            var command = Command(.verb(verb), key: names[index], token: fresh, notice: notice, line: line)
+            switch random.next() % 60 {
+            case 0...3: return nil
+            case 4...5: return Command(asking: .key, key: names[index])
+            case 6 where store.hasAllModes && model.keys[index]?.form == .lock:
+                command = Command(.verb(.take(milliseconds: 600_000, .contended)), key: names[index], token: fresh)
+                command.line = LinePlace(rank: Rank(arrival: .seconds(1)), stay: 600_000, grace: 600_000)
+            case 15... where !command.isTake && model.keys[index]?.form == .lock:
+                command.token = model.keys[index]?.token ?? fresh
+            default: break
+            }
+            return command
+        }
     }
 
     /// One of a few ranks, so that requests come again.

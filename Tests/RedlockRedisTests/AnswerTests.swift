@@ -1,6 +1,7 @@
 import RedlockCore
-import RedlockRedis
 import Testing
+
+@testable import RedlockRedis
 
 /// What the replies of Redis mean. Tests/NodeContract has the replies that a real server gives.
 @Suite struct AnswerTests {
@@ -15,9 +16,9 @@ import Testing
     @Test("A question has one answer for all its replies, and a reply without a command is an error")
     func order() throws {
         var reader = AnswerReader()
-        reader.expect([.announce, .announce, .ask(.key)])
+        reader.expect(.announce, .announce, .ask(.key))
         var answers = try [.integer(0), .integer(0), .null, .integer(-2)].map { try reader.read($0) }
-        reader.expect([.verb(.release())])
+        reader.expect(.verb(.release()))
         answers += try [.null, .null, .null, .integer(3)].map { try reader.read($0) }
         #expect(answers == [.granted, .granted, nil, nil, nil, nil, .key(KeyReport()), .released(subscribers: 2)])
         #expect(throws: ReplyReader.ProtocolError.self) { try reader.read(.ok) }
@@ -154,7 +155,18 @@ import Testing
 extension Reply {
     fileprivate func vote(on operation: Command.Operation) -> Vote? {
         var reader = AnswerReader()
-        reader.expect([operation])
+        reader.expect(operation)
         return try? reader.read(self)?.vote
+    }
+}
+
+extension AnswerReader {
+    mutating func expect(_ operations: Command.Operation...) { expect(operations.map { Expectation($0) }) }
+
+    /// The answer that the reply completes.
+    mutating func read(_ reply: Reply) throws -> Answer? {
+        var answers: [Answer] = []
+        try read(reply, into: &answers)
+        return answers.first
     }
 }

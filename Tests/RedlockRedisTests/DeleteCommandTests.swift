@@ -38,9 +38,9 @@ import Testing
     func bytes() {
         var outbox = Outbox(label: "me")
         var formatter = CommandFormatter()
-        for node in 0..<3 { outbox.use(.delifeq, at: node) }
-        outbox.use(.delex, at: 1)
-        outbox.use(nil, at: 2)
+        for node in 0..<3 { outbox.use(Shortcuts(delete: .delifeq), at: node) }
+        outbox.use(Shortcuts(delete: .delex), at: 1)
+        outbox.use(Shortcuts(), at: 2)
         // The second is written from the layout of the first.
         for (key, token) in [("a", 1), ("a longer name", 2)] as [(String, UInt64)] {
             outbox.add(release(key, token: token), for: NodeSet(first: 3))
@@ -57,9 +57,8 @@ import Testing
     @Test("A release that fails asks for the script, unless the node is a replica or was sent the script")
     func failure() throws {
         func kind(_ error: String, expectsDeletes: Bool) throws -> NodeError.Kind? {
-            var reader = AnswerReader()
-            reader.expectsDeletes = expectsDeletes
-            reader.expect([.verb(.release())])
+            var reader = AnswerReader(Shortcuts(delete: expectsDeletes ? .delex : nil))
+            reader.expect(.verb(.release()))
             return try reader.read(.error(error))?.errorKind
         }
         #expect(try kind("NOPERM x", expectsDeletes: true) == .unknownScript)
