@@ -99,9 +99,8 @@ extension StoredKeys {
         }
         let held = held(resource)
         switch (held?.form, first.entry.want) {
-        case (nil, _), (.rows(.readers), .share): break
-        case (.rows(.permits(let count)), .permit(let wanted)) where count == wanted && rows[resource].count < count:
-            break
+        case (nil, _): break
+        case (.rows(let want), let wanted) where want == wanted && rows[resource].count < want.permits ?? .max: break
         default: return nil
         }
         let rank = first.entry.rank

@@ -83,7 +83,7 @@ extension StoredKeys {
     private mutating func refusal(of command: Command, _ resources: [Int], _ wall: Int64) -> Answer? {
         let taken = resources.prefix(defects.checksFirstName ? 1 : .max).firstIndex {
             guard let entry = held($0), !defects.setsOverOthers else { return false }
-            return !(defects.writersIgnoreReaders && entry.form == .rows(.readers))
+            return !(defects.writersIgnoreReaders && entry.form == .rows(.share))
         }
         if command.mode == .once, let marker = held(resources[0]), marker.form == .marker {
             return .refused(.done, milliseconds: marker.expiresAt - wall)
@@ -98,7 +98,7 @@ extension StoredKeys {
         let (resource, isOne) = (resources[name], resources.count == 1)
         let line = isOne || taken == nil ? ahead(of: command, resource, wall) : nil
         let holder: Obstacle =
-            !isOne ? .name(UInt8(name)) : keys[resource]?.form == .rows(.readers) ? .readers : .holder
+            !isOne ? .name(UInt8(name)) : keys[resource]?.form == .rows(.share) ? .readers : .holder
         return .refused(line ?? holder, milliseconds: (keys[resource]?.expiresAt ?? wall) - wall)
     }
 

@@ -9,8 +9,7 @@ extension StoredKeys {
         case .lock: entry.token.description
         case .marker: Command.markerPrefix + entry.token.reversed.description
         case .reserved(let rank): "\(StoredValue.reservedPrefix)\(rank)"
-        case .rows(.readers): StoredValue.readers
-        case .rows(.permits(let count)): "\(StoredValue.permitsPrefix)\(count)"
+        case .rows(let want): want.permits.map { "\(StoredValue.permitsPrefix)\($0)" } ?? StoredValue.readers
         }
     }
 
@@ -18,12 +17,13 @@ extension StoredKeys {
     mutating func executeOnRows(
         _ command: Command, _ origin: Origin, _ resource: Int, subscribers: Int, _ wall: Int64
     ) -> (answer: Answer, effect: Effect) {
-        var (heading, permit): (Heading, UInt16?) = (.readers, nil)
+        let want = Want(command.mode)
+        var permit: UInt16?
         if case .permit(let number, let count) = command.mode {
             guard number < count else { return (.error("ERR no such permit"), .nothing) }
-            (heading, permit) = (.permits(count), number)
+            permit = number
         }
-        let isRows = keys[resource]?.form == .rows(heading)
+        let isRows = keys[resource]?.form == .rows(want)
         let isOther = !isRows && held(resource).map { !(defects.readersIgnoreWriters && $0.form == .lock) } == true
         var others = isRows ? rows[resource].filter { $0.expiresAt >= wall } : []
         let mine = others.firstIndex { $0.token == command.token }.map { others.remove(at: $0) }
@@ -31,13 +31,13 @@ extension StoredKeys {
             return (.error(error), .nothing)
         }
         if isRows, case let live = others + (mine.map { [$0] } ?? []), live.count < rows[resource].count {
-            store(live, heading, origin, resource, wall)
+            store(live, want, origin, resource, wall)
         }
-        let isTaken = mine == nil && isTaken(permit, heading, others)
+        let isTaken = mine == nil && isTaken(permit, want, others)
         let ttl: Int64
         switch command.verb {
         case .take(let milliseconds, _):
-            if let refusal = refusal(of: command, resource, heading, others, isOther: isOther, isTaken: isTaken, wall) {
+            if let refusal = refusal(of: command, resource, want, others, isOther: isOther, isTaken: isTaken, wall) {
                 return (refusal, .nothing)
             }
             ttl = milliseconds
@@ -46,7 +46,7 @@ extension StoredKeys {
             guard mine != nil || command.setsKey else { return (.missing, .nothing) }
             ttl = milliseconds
         case .release(.nothing):
-            if mine != nil { store(others, heading, origin, resource, wall) }
+            if mine != nil { store(others, want, origin, resource, wall) }
             let isFreed = mine != nil && (permit != nil || others.isEmpty)
             let counts = afterRelease(command, resource, isFreed: isFreed, isDeleted: mine != nil, wall)
             return mine == nil ? (.missing, .nothing) : (.released(subscribers: counts ? subscribers : 0), .freed)
@@ -58,30 +58,30 @@ extension StoredKeys {
         }
         others.append(
             Row(token: command.token, expiresAt: max(mine?.expiresAt ?? 0, wall + ttl), permit: mine?.permit ?? permit))
-        store(others, heading, origin, resource, wall)
+        store(others, want, origin, resource, wall)
         if command.isTake { callNext(after: command, resource, wall) }
         return (.granted, .nothing)
     }
 
-    private func isTaken(_ permit: UInt16?, _ heading: Heading, _ others: [Row]) -> Bool {
-        guard case .permits(let count) = heading, !defects.permitsAreUnlimited else { return false }
+    private func isTaken(_ permit: UInt16?, _ want: Want, _ others: [Row]) -> Bool {
+        guard case .permit(let count) = want, !defects.permitsAreUnlimited else { return false }
         return defects.countsPermits ? others.count >= Int(count) : others.contains { $0.permit == permit }
     }
 
     /// Why a take is refused; nil if it is granted. A request that is refused gets its place in the line.
     private mutating func refusal(
-        of command: Command, _ resource: Int, _ heading: Heading, _ others: [Row], isOther: Bool, isTaken: Bool,
+        of command: Command, _ resource: Int, _ want: Want, _ others: [Row], isOther: Bool, isTaken: Bool,
         _ wall: Int64
     ) -> Answer? {
         var free: [Bool] = []
-        if case .permits(let count) = heading {
-            if isOther, case .rows(.permits(let other)) = keys[resource]?.form {
+        if case .permit(let count) = want {
+            if isOther, case .rows(.permit(let other)) = keys[resource]?.form {
                 return .refused(.otherPermits(Int(other)))
             }
             free = Array(repeating: true, count: Int(count))
             for row in others { free[Int(row.permit ?? 0)] = false }
         }
-        let room = isOther ? 0 : heading == .readers ? Int.max : free.count { $0 }
+        let room = isOther ? 0 : want.permits == nil ? Int.max : free.count { $0 }
         let isBlocked = blocker(of: command, resource, room: room, wall) != nil
         guard isBlocked || isOther || isTaken else { return nil }
         stand(command, resource, wall)
@@ -100,12 +100,12 @@ extension StoredKeys {
             return
         }
         let ends = rows[resource].map(\.expiresAt)
-        let end = (command.mode == .shared ? ends.max() : ends.min()) ?? wall
+        let end = (Want(command.mode).permits == nil ? ends.max() : ends.min()) ?? wall
         published.append((resource, .taken(.milliseconds(max(end - wall, 1)))))
     }
 
     private mutating func store(
-        _ rows: [Row], _ heading: Heading, _ origin: Origin, _ resource: Int, _ wall: Int64
+        _ rows: [Row], _ want: Want, _ origin: Origin, _ resource: Int, _ wall: Int64
     ) {
         recordChange(resource)
         let last = rows.map(\.expiresAt).max()
@@ -115,7 +115,7 @@ extension StoredKeys {
         }
         keys[resource] = last.map {
             var entry = Entry(token: Token(number: 0), expiresAt: max($0, wall + 1), origin: origin)
-            entry.form = .rows(heading)
+            entry.form = .rows(want)
             return entry
         }
     }

@@ -31,15 +31,9 @@ package struct StoredKeys: Sendable {
         /// A marker that the token's client has done the work.
         case marker
         /// Rows for holders that share the resource. The token is nobody's.
-        case rows(Heading)
+        case rows(Want)
         /// The key is kept for the first request of the line. The token is nobody's.
         case reserved(Rank)
-    }
-
-    /// Which holders have rows in a key.
-    package enum Heading: Hashable, Sendable {
-        case readers
-        case permits(UInt16)
     }
 
     /// A holder of a resource that others can hold too.

@@ -169,8 +169,7 @@ extension LockStatus {
         line = report.line.map { Waiter($0) }
         (kind, permits) =
             switch report.key {
-            case .rows(permits: nil, _): (.shared, nil)
-            case .rows(let permits, _): (.permits, permits)
+            case .rows(let want, _): (Kind(want), want.permits)
             case .done: (.done, nil)
             case .lock, .reserved, .other, nil: (.exclusive, nil)
             }
@@ -209,13 +208,18 @@ extension LockStatus.Owner {
 
 extension LockStatus.Waiter {
     init(_ entry: LineEntry) {
-        let kind: LockStatus.Kind =
-            switch entry.want {
+        self.init(name: entry.label, kind: LockStatus.Kind(entry.want), priority: Int(entry.rank.priority))
+    }
+}
+
+extension LockStatus.Kind {
+    fileprivate init(_ want: Want) {
+        self =
+            switch want {
             case .whole: .exclusive
             case .share: .shared
             case .permit: .permits
             }
-        self.init(name: entry.label, kind: kind, priority: Int(entry.rank.priority))
     }
 }
 

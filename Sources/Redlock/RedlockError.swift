@@ -47,21 +47,31 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let system = Code(rawValue: "system")
     }
 
+    /// On the heap, because each lease and each request has room for an error, and few get one.
+    private indirect enum Storage: Hashable, Sendable {
+        case parts(Code, message: String, Resource?, [NodeVote])
+    }
+
+    private let storage: Storage
+
+    private var parts: (code: Code, message: String, resource: Resource?, votes: [NodeVote]) {
+        switch storage {
+        case .parts(let code, let message, let resource, let votes): (code, message, resource, votes)
+        }
+    }
+
     /// The kind of the error.
-    public let code: Code
+    public var code: Code { parts.code }
     /// What happened, in a sentence.
-    public let message: String
+    public var message: String { parts.message }
     /// The resource; nil if the error concerns none.
-    public let resource: Resource?
+    public var resource: Resource? { parts.resource }
     /// The vote of each node; empty if no node was asked.
-    public let votes: [NodeVote]
+    public var votes: [NodeVote] { parts.votes }
 
     /// Creates an error as the library throws it, for tests of code that handles errors.
     public init(_ code: Code, _ message: String, resource: Resource? = nil, votes: [NodeVote] = []) {
-        self.code = code
-        self.message = message
-        self.resource = resource
-        self.votes = votes
+        storage = .parts(code, message: message, resource, votes)
     }
 }
 

@@ -62,7 +62,7 @@ extension LockStatus {
         owner?.add(to: &object)
         if kind != .exclusive { object.add("kind", kind.rawValue) }
         if let permits { object.add("permits", permits) }
-        if kind == .shared || kind == .permits {
+        if kind != .exclusive, kind != .done {
             object.add("holders", holders.map(\.json))
             object.add("holder_count", holderCount)
         }

@@ -17,6 +17,25 @@ struct OnHeap<Value> {
 
 extension OnHeap: Sendable where Value: Sendable {}
 
+/// A large optional value that is nil in most owners, of which there may be very many. It takes one word there.
+@propertyWrapper
+struct Boxed<Value> {
+    private var box: OnHeap<Value>?
+
+    init(wrappedValue: Value?) {
+        box = wrappedValue.map { OnHeap($0) }
+    }
+
+    var wrappedValue: Value? {
+        get { box?.value }
+        set {
+            if let newValue, box != nil { box?.value = newValue } else { self = Boxed(wrappedValue: newValue) }
+        }
+    }
+}
+
+extension Boxed: Sendable where Value: Sendable {}
+
 extension Array {
     /// Empties the array, and keeps its capacity unless that is above this limit.
     @inlinable

@@ -53,9 +53,8 @@ extension SetFindings {
     private static func holder(_ value: StoredValue, _ report: LockReport) -> String {
         guard let (token, label) = value.owner else { return "a client of another kind" }
         let name = label.isEmpty ? "a client without a name (token \(token.description.prefix(12)))" : label.printable
-        guard case .rows(let permits, _) = report.key, report.holderCount > 1 else { return name }
-        let all = permits.map { "\(report.holderCount) of \($0) permits" } ?? "\(report.holderCount) readers"
-        return "\(all), among them \(name)"
+        guard case .rows(let want, _) = report.key, report.holderCount > 1 else { return name }
+        return "\(want.holders(report.holderCount)), among them \(name)"
     }
 
     /// How to take the lock away. The command has a line of its own.

@@ -272,9 +272,9 @@ extension InMemoryNodes.State {
         switch report.value {
         case .lock(let token, _): report.value = .lock(token, label: label)
         case .done(let token, _): report.value = .done(token, label: label)
-        case .rows(let permits, var rows) where !rows.isEmpty:
+        case .rows(let want, var rows) where !rows.isEmpty:
             rows[rows.count - 1].label = label
-            report.value = .rows(permits: permits, rows)
+            report.value = .rows(want, rows)
         case .rows, .reserved, .other, nil: break
         }
         return .key(report)

@@ -20,7 +20,7 @@ extension Answer {
         case .clock: return "clock"
         case .key(let report):
             let form =
-                if case .rows(let permits, _) = report.value { "rows of \(permits ?? 0)" } else {
+                if case .rows(let want, _) = report.value { "rows of \(want)" } else {
                     report.value?.isMarker == true ? "marker" : report.value == .reserved ? "reserved" : "lock"
                 }
             let tokens = (report.value?.holders ?? []).map { $0.owner?.token.description ?? "" }.sorted()

@@ -130,7 +130,7 @@ import Testing
             for _ in 1...2 { $0.requests.surveys.begin(.look([[1]]), SurveyID(number: 1), &$0.nodes, &$0.batch) }
         }
         all["only a lost lease is released as one"] = { $0.apply(.lostLeaseReleased(NodeSet())) }
-        all["a resource has one contention"] = { _ = $0.contentions.make(for: $0.key) }
+        all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
         all["a request leaves the queue once"] = {
             var queue = WaiterQueue()
             for place in 0...1 { _ = queue.append(Waiter(place: place, deadline: $0.batch.now, grantsBefore: 0)) }
@@ -138,7 +138,7 @@ import Testing
         }
         all["only a request that is served changes"] = { $0.requests.locks.scheduleFollowUp(of: 1) }
         all["all turns are taken"] = {
-            for place in 0...1 { _ = $0.waiting.join(place, $0.key, deadline: .distantFuture, &$0.batch) }
+            for place in 0...2 { _ = $0.waiting.join(place, $0.key, deadline: .distantFuture, &$0.batch) }
         }
         all["a request joins once"] = {
             for _ in 1...2 { _ = $0.waiting.join(0, $0.key, deadline: .distantFuture, &$0.batch) }
@@ -202,7 +202,7 @@ private final class Parts {
         for _ in 1...2 { _ = requests.locks.newLock() }
         requests.locks.begin(used, machine)
         ended.endInQueue()
-        _ = contentions.make(for: key)
+        _ = contentions.add(Contention(key: key))
         apply(.joined(place: 0, deadline: .distantFuture))
     }
 

@@ -3,12 +3,14 @@ import Testing
 
 @testable import RedlockCore
 
-/// The memory of a request that waits behind others. There can be very many of them.
+/// The memory of leases, and of requests that wait behind others. There can be very many of them.
 @Suite struct SizeTests {
-    /// A fixed bound, so that nobody adds a field without thought.
-    @Test("A place of the lock table has at most 160 bytes")
-    func slotSize() {
-        #expect(MemoryLayout<LockTable.Place>.stride <= 160)
+    /// Fixed bounds, so that nobody adds a field without thought.
+    @Test("What is kept for each held lease does not grow")
+    func sizes() {
+        #expect(MemoryLayout<LockMachine>.stride <= 144)
+        #expect(MemoryLayout<Hold>.stride <= 384)
+        #expect(MemoryLayout<Contention>.stride <= 160)
     }
 
     @Test("Requests for one resource share the bytes of its name")

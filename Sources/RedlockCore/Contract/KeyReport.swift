@@ -29,8 +29,8 @@ package struct KeyReport: Hashable, Sendable {
     /// The report on a key with this value. Without its rows, a key for several holders counts as a value of another client.
     package init(stored bytes: some Sequence<UInt8>, rows: [StoredValue.Row] = [], remaining: Nanoseconds) {
         var value = StoredValue(Array(bytes))
-        if case .rows(let permits, _) = value {
-            value = rows.isEmpty ? .other(Array(bytes)) : .rows(permits: permits, rows)
+        if case .rows(let want, _) = value {
+            value = rows.isEmpty ? .other(Array(bytes)) : .rows(want, rows)
         }
         self.init(value: value, remaining: remaining)
     }

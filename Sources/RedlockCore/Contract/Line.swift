@@ -63,35 +63,6 @@ package struct LinePlace: Hashable, Sendable {
     }
 }
 
-/// What a request in a line waits for. Readers pass readers, and requests for permits pass each other while there are enough.
-package enum Want: Hashable, Sendable, CustomStringConvertible {
-    case whole
-    case share
-    case permit(of: UInt16)
-
-    package init(_ mode: Mode) {
-        switch mode {
-        case .exclusive, .once, .several: self = .whole
-        case .shared: self = .share
-        case .permit(_, let count): self = .permit(of: count)
-        }
-    }
-
-    /// Reads the ``description``.
-    package init(_ word: some StringProtocol) {
-        self = UInt16(word).map { .permit(of: $0) } ?? (word == "r" ? .share : .whole)
-    }
-
-    /// The word for it in a line.
-    package var description: String {
-        switch self {
-        case .whole: "x"
-        case .share: "r"
-        case .permit(let count): String(count)
-        }
-    }
-}
-
 /// A request in a line, as a node reports it.
 package struct LineEntry: Hashable, Sendable {
     package var rank: Rank

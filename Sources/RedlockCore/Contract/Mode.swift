@@ -30,3 +30,55 @@ package enum Mode: Hashable, Sendable {
         }
     }
 }
+
+/// A mode as a node keeps it: what a request in a line waits for, and what the holders of rows have.
+///
+/// Readers pass readers, and requests for permits pass each other while there are enough.
+package enum Want: Hashable, Sendable, CustomStringConvertible {
+    case whole
+    case share
+    case permit(of: UInt16)
+
+    package init(_ mode: Mode) {
+        switch mode {
+        case .exclusive, .once, .several: self = .whole
+        case .shared: self = .share
+        case .permit(_, let count): self = .permit(of: count)
+        }
+    }
+
+    /// Reads the ``description``.
+    package init(_ word: some StringProtocol) {
+        self = UInt16(word).map { .permit(of: $0) } ?? (word == "r" ? .share : .whole)
+    }
+
+    /// The word for it in a line.
+    package var description: String {
+        switch self {
+        case .whole: "x"
+        case .share: "r"
+        case .permit(let count): String(count)
+        }
+    }
+
+    /// A mode whose release frees it.
+    var mode: Mode {
+        switch self {
+        case .whole: .exclusive
+        case .share: .shared
+        case .permit(let count): .permit(0, of: count)
+        }
+    }
+
+    /// Nil unless it is a permit.
+    package var permits: Int? { if case .permit(let count) = self { Int(count) } else { nil } }
+
+    /// So many holders, for messages.
+    package func holders(_ count: Int) -> String {
+        switch self {
+        case .whole: "\(count) holders"
+        case .share: "\(count) readers"
+        case .permit(let permits): "\(count) of \(permits) permits"
+        }
+    }
+}

@@ -9,7 +9,7 @@ package enum StoredValue: Hashable, Sendable {
     /// The marker of a client that has done the work.
     case done(Token, label: String)
     /// Holders beside each other: readers, or holders of permits. The key only names the kind; the rows are beside it.
-    case rows(permits: Int?, [Row])
+    case rows(Want, [Row])
     /// Nobody holds the lock. The node keeps it for the first request of its line.
     case reserved
     /// The value of another client.
@@ -42,9 +42,9 @@ package enum StoredValue: Hashable, Sendable {
         {
             self = .done(token, label: label)
         } else if text == Self.readers {
-            self = .rows(permits: nil, [])
+            self = .rows(.share, [])
         } else if let count = Self.permits(in: text) {
-            self = .rows(permits: count, [])
+            self = .rows(.permit(of: UInt16(count)), [])
         } else if text.utf8.starts(with: Self.reservedPrefix.utf8) {
             self = .reserved
         } else {

@@ -33,9 +33,8 @@ package struct Break: Sendable {
                 add(.marker(marker, key: key, milliseconds: 0))
             case .lock(token, _):
                 add(Command(.verb(.release()), key: key, token: token, line: LinePlace()))
-            case .rows(let permits, _):
-                let mode = permits.map { Mode.permit(0, of: UInt16($0)) } ?? .shared
-                add(Command(.verb(.release()), key: key, token: token, mode: mode))
+            case .rows(let want, _):
+                add(Command(.verb(.release()), key: key, token: token, mode: want.mode))
             case .done, .lock, .reserved, .other: break
             }
         }

@@ -81,7 +81,7 @@ package struct LockReport: Hashable, Sendable {
         }
         func leavesQuorum(_ nodes: NodeSet) -> Bool { quorum.isMet(by: answering.subtracting(nodes)) }
 
-        if case .rows(permits: nil, _) = key {
+        if case .rows(.share, _) = key {
             let writers = all.filter { keys[$0]?.line.contains { $0.want != .share } == true }
             hasWaitingWriter = !writers.isEmpty && !leavesQuorum(writers)
         }
@@ -127,7 +127,7 @@ package struct LockReport: Hashable, Sendable {
 
 extension StoredValue {
     fileprivate var withoutRows: StoredValue {
-        if case .rows(let permits, _) = self { .rows(permits: permits, []) } else { self }
+        if case .rows(let want, _) = self { .rows(want, []) } else { self }
     }
 
     /// The same for all keys of one holder, whatever their labels. All markers of a slot count as one, because a client that

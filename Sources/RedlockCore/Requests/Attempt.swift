@@ -14,7 +14,7 @@ struct Attempt: Sendable {
     /// Nodes that are asked after the arbiter, unless it refuses.
     var heldBack = NodeSet()
     /// Nil for a lock without fencing.
-    var fencing: Fencing?
+    @Boxed var fencing: Fencing?
     /// Nil until a node says more than its vote. It is one reference, because each makes every copy of an attempt slower.
     var storedRemarks: OnHeap<Remarks>?
 
@@ -65,7 +65,7 @@ extension Attempt {
     mutating func count(_ vote: Vote, of node: Int, at moment: borrowing Moment) -> Step? {
         let vote = record(vote, of: node, moment.policy)
         if !heldBack.isEmpty { return hearArbiter(vote, at: moment.now) }
-        if let raise = fencing?.lateOffer(to: node, &tally) { return .raise(raise) }
+        if let raise = changeFencing({ $0.lateOffer(to: node, &$1) }) { return .raise(raise) }
         return decide(moment.policy)
     }
 
@@ -78,7 +78,7 @@ extension Attempt {
 
     /// Records a vote, and returns it as it counts.
     mutating func record(_ vote: Vote, of node: Int, _ policy: Policy) -> Vote {
-        let vote = fencing?.hear(vote, of: node, &tally, policy) ?? vote
+        let vote = changeFencing { $0.hear(vote, of: node, &$1, policy) } ?? vote
         tally.record(vote, of: node)
         return vote
     }
@@ -86,7 +86,14 @@ extension Attempt {
     private mutating func decide(_ policy: Policy) -> Step? {
         if isWon(policy) { return .won }
         if isLost(policy) { return refusal(policy.quorum) }
-        return fencing?.nextRaise(&tally, policy.quorum).map { .raise($0) }
+        return changeFencing { $0.nextRaise(&$1, policy.quorum) }.map { .raise($0) }
+    }
+
+    /// Changes the fencing numbers together with the tally; nil for a lock without fencing.
+    private mutating func changeFencing<R>(_ body: (inout Fencing, inout Tally) -> R?) -> R? {
+        guard var fencing else { return nil }
+        defer { self.fencing = fencing }
+        return body(&fencing, &tally)
     }
 
     /// Why the attempt is lost; nil if missing votes can still confirm an objection.

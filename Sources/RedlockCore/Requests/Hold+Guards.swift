@@ -125,7 +125,7 @@ extension Hold {
         } else if guarding.nextRepair == .distantFuture, guarding.repairs < Limits.repairsPerRound,
             isGuardKnown
         {
-            let delay = moment.rules.repairDelay(ttl: request.ttl, repairs: guarding.repairs, random: moment.random())
+            let delay = moment.rules.repairDelay(ttl: terms.ttl, repairs: guarding.repairs, random: moment.random())
             // By then the previous repair is answered, or has timed out.
             let pause = guarding.repairs == 0 ? delay : max(delay, moment.parameters.nodeTimeout)
             guarding.nextRepair = moment.now + pause
@@ -138,7 +138,7 @@ extension Hold {
         guarding.nextRepair = .distantFuture
         guarding.repairs += 1
         planRepair(at: &moment)
-        let milliseconds = moment.rules.repairMilliseconds(left: guarding.keys.until - moment.now, ttl: request.ttl)
+        let milliseconds = moment.rules.repairMilliseconds(left: guarding.keys.until - moment.now, ttl: terms.ttl)
         guard milliseconds > 0 else { return nil }
         let nodes = NodeSet(first: moment.parameters.nodes).subtracting(guarding.nodes)
             .subtracting(guarding.uncounted)
@@ -199,7 +199,7 @@ extension Hold {
     /// The deadline for repairs.
     private func repairEnd(_ policy: Policy) -> Instant {
         guarding.bareSince
-            + policy.rules.repairTime(ttl: request.ttl, nodeTimeout: policy.parameters.nodeTimeout)
+            + policy.rules.repairTime(ttl: terms.ttl, nodeTimeout: policy.parameters.nodeTimeout)
     }
 
     /// Notes whether there is a spare node. While votes are missing this is unknown, and the state does not change.
@@ -221,11 +221,11 @@ extension Hold {
     }
 
     /// It extends itself, and has not reached the maximum hold.
-    private var wantsExtension: Bool { request.extendsItself && validUntil < end }
+    private var wantsExtension: Bool { terms.extendsItself && validUntil < end }
 
     /// When only half of the ttl is left. A lease that extends itself begins to do so after a third of the ttl, so it
     /// is late by then.
-    private var riskInstant: Instant { validUntil - request.ttl / 2 }
+    private var riskInstant: Instant { validUntil - terms.ttl / 2 }
 
     private func riskVotes(_ risk: Risk) -> [Vote] {
         switch risk {
@@ -245,7 +245,7 @@ extension Hold {
         guard extending == nil, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
         // Never lower a key's expiry.
         let left = guarding.keys.until - moment.now
-        return beginExtension(ttl: request.extendsItself ? max(left, request.ttl) : left, callers: [], at: moment)
+        return beginExtension(ttl: terms.extendsItself ? max(left, terms.ttl) : left, callers: [], at: moment)
     }
 
     /// The extension under way, if the node granted it.

@@ -1,6 +1,12 @@
 /// A lease, from its grant until its release is over.
 struct Hold: Sendable {
-    let request: AcquireRequest
+    /// What a lease needs of its request. Its machine has the rest.
+    struct Terms: Sendable {
+        let ttl: Nanoseconds
+        let extendsItself: Bool
+    }
+
+    let terms: Terms
     let wonAt: Instant
     /// The attempt that won it.
     var attempt: Attempt
@@ -20,8 +26,8 @@ struct Hold: Sendable {
     var keyAnswers = KeyAnswers()
     /// Set until an extension that began later is decided.
     var doubt: Doubt?
-    var extending: ExtensionRound?
-    var queued: QueuedExtension?
+    @Boxed var extending: ExtensionRound?
+    @Boxed var queued: QueuedExtension?
     /// The number of extension rounds so far.
     var rounds: UInt32 = 0
     /// See ``Input/beginWork(_:)``.
@@ -31,7 +37,7 @@ struct Hold: Sendable {
 
     init(_ attempt: Attempt, _ request: AcquireRequest, wonAt: Instant, _ policy: Policy) {
         precondition(attempt.isWon(policy), "a lease needs a quorum")
-        self.request = request
+        terms = Terms(ttl: request.ttl, extendsItself: request.extendsItself)
         self.wonAt = wonAt
         self.attempt = attempt
         validUntil = request.validUntil(start: attempt.start, wonAt: wonAt, policy)
@@ -44,12 +50,12 @@ struct Hold: Sendable {
         nextExtension = regularExtension(after: attempt.start)
     }
 
-    func grant(_ policy: Policy) -> Grant {
+    func grant(of mode: Mode, _ policy: Policy) -> Grant {
         Grant(
             validUntil: validUntil, attempts: Int(attempt.number), tally: attempt.tally,
             fencingToken: attempt.fencing.map {
                 policy.rules.fencingToken(accepted: $0.number, highestReported: $0.highestReported)
-            } ?? attempt.adoption?.fencingToken, mode: request.mode)
+            } ?? attempt.adoption?.fencingToken, mode: mode)
     }
 }
 
@@ -72,8 +78,8 @@ extension Hold {
     /// When the lease is lost if it is not extended: ahead of the end of validity, so that the holder can stop before
     /// it. Never ahead by more than half of the ttl, which leaves room for extensions, or half of the maximum hold.
     func lossInstant(_ policy: Policy) -> Instant {
-        let longest = min(request.ttl, request.maximumHold ?? .forever) / 2
-        return validUntil - min(policy.parameters.lossMargin ?? request.ttl / 10, longest)
+        let longest = min(terms.ttl, end - attempt.start) / 2
+        return validUntil - min(policy.parameters.lossMargin ?? terms.ttl / 10, longest)
     }
 
     func lossReason(at now: Instant) -> Loss.Reason {
@@ -169,7 +175,7 @@ extension Hold {
     mutating func admitExtension(at now: Instant) -> ExtensionRound? {
         guard let round = extending else { return nil }
         precondition(round.tally.locked.isEmpty, "an extension that waits for room has no votes")
-        if request.extendsItself, round.ttl == request.ttl, round.callers.isEmpty { extending?.start = now }
+        if terms.extendsItself, round.ttl == terms.ttl, round.callers.isEmpty { extending?.start = now }
         return extending
     }
 
@@ -239,9 +245,9 @@ extension Hold {
         keepVotes(of: round)
         guarding.isFailing = true
         // Sooner than a regular extension, and random. Many tries fit between a third of the ttl and its end.
-        let pause = request.ttl / 20
+        let pause = terms.ttl / 20
         nextExtension =
-            request.extendsItself
+            terms.extendsItself
             ? moment.now + pause + Nanoseconds(Int64(moment.random() % UInt64(pause.count + 1))) : .distantFuture
         return .failed(ExtensionRefusal(reason: reason, votes: round.tally.votes), callers: round.callers)
     }
@@ -283,12 +289,12 @@ extension Hold {
 
     mutating func spreadFirstExtension(group: Int, _ rules: Rules) {
         guard nextExtension < .distantFuture else { return }
-        nextExtension = rules.firstExtension(regular: nextExtension, ttl: request.ttl, group: group)
+        nextExtension = rules.firstExtension(regular: nextExtension, ttl: terms.ttl, group: group)
     }
 
     /// A third of the ttl after the last round began; never once validity reaches the maximum hold.
     func regularExtension(after start: Instant) -> Instant {
-        request.extendsItself && validUntil < end ? start + request.ttl / 3 : .distantFuture
+        terms.extendsItself && validUntil < end ? start + terms.ttl / 3 : .distantFuture
     }
 }
 
@@ -313,7 +319,7 @@ extension Hold {
         if !isOver { validUntil = validUntil - gain }
         let wanted = max(extending?.ttl ?? .zero, queued?.ttl ?? .zero)
         // No key's expiry is lowered, so that winning this round never shortens the lease.
-        let ttl = max(guarding.keys.until - moment.now, wanted, request.extendsItself ? request.ttl : .zero)
+        let ttl = max(guarding.keys.until - moment.now, wanted, terms.extendsItself ? terms.ttl : .zero)
         return beginExtension(ttl: ttl, callers: takeExtensionCallers(), at: moment)
     }
 

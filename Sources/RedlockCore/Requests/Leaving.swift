@@ -13,11 +13,14 @@ struct Leaving: Hashable, Sendable {
     /// Nil if the release deletes the keys.
     ///
     /// - Parameter remembered: For how long the nodes remember that the work is done; nil if it is not done.
-    init?(_ hold: Hold, isValid: Bool, remembered: Nanoseconds?, at moment: borrowing Moment) {
-        let ttl = hold.request.ttl
+    init?(
+        _ hold: Hold, minimumHold: Nanoseconds? = nil, isValid: Bool, remembered: Nanoseconds?,
+        at moment: borrowing Moment
+    ) {
+        let ttl = hold.terms.ttl
         if let remembered {
             (isMarker, expiry) = (true, moment.now + moment.rules.markerTime(remembered, ttl: ttl))
-        } else if let minimum = hold.request.minimumHold, moment.rules.keepsMinimumHold(hasWorked: hold.hasWorked) {
+        } else if let minimum = minimumHold, moment.rules.keepsMinimumHold(hasWorked: hold.hasWorked) {
             (isMarker, expiry) = (false, hold.attempt.start + minimum)
         } else {
             return nil

@@ -409,7 +409,7 @@ extension LockMachine {
             var hold = Hold(attempt.value, request, wonAt: moment.now, moment.policy)
             guard moment.now < hold.validUntil else { return refuse(.expired, at: moment) }
             hold.planRepair(at: &moment)
-            let grant = hold.grant(moment.policy)
+            let grant = hold.grant(of: request.mode, moment.policy)
             state = .held(OnHeap(consume hold))
             return .granted(grant)
         }
@@ -503,7 +503,7 @@ extension LockMachine {
                 return lose(hold.value.lossReason(at: moment.now)).map { .lost($0) }
             }
             if hold.value.extensionDeadline <= moment.now {
-                return changeHeld { $0.beginExtension(ttl: $0.request.ttl, callers: [], at: moment) }.map {
+                return changeHeld { $0.beginExtension(ttl: $0.terms.ttl, callers: [], at: moment) }.map {
                     .extend($0)
                 }
             }

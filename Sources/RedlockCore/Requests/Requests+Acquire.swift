@@ -6,9 +6,19 @@ extension Requests {
         _ batch: inout Batch
     ) {
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
-        request.key = waiting.join(Int(lock.place), key, deadline: request.deadline, &batch)
+        let known = waiting.join(Int(lock.place), key, deadline: request.deadline, &batch)
+        if let known { request.key = known }
         locks.begin(lock, LockMachine(request: consume request, at: batch.now))
-        takeTurns(&nodes, &waiting, &batch)
+        guard known == nil else { return takeTurns(&nodes, &waiting, &batch) }
+        tryNow(Int(lock.place), Waiting.Approach(isContended: false), &nodes, &waiting, &batch)
+    }
+
+    /// Begins an attempt, or lets it wait for room.
+    mutating func tryNow(
+        _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+    ) {
+        guard !mustWaitForRoom(nodes) else { return postponeAttempt(place, approach, &nodes, &waiting, &batch) }
+        beginAttempt(place, approach, &nodes, &waiting, &batch)
     }
 
     /// Refuses a request that comes during the shutdown.

@@ -25,8 +25,10 @@ extension Requests {
         let isValid = locks[place].isValid(at: batch.now)
         let wasLost = locks[place].lossReason != nil
         var leaving: Leaving?
-        if remembered != nil || locks[place].request.minimumHold != nil, let hold = locks[place].hold {
-            leaving = Leaving(hold.value, isValid: isValid, remembered: remembered, at: batch.moment)
+        let minimumHold = locks[place].request.minimumHold
+        if remembered != nil || minimumHold != nil, let hold = locks[place].hold {
+            leaving = Leaving(
+                hold.value, minimumHold: minimumHold, isValid: isValid, remembered: remembered, at: batch.moment)
         }
         guard locks[place].beginRelease(leaving) else { return }
         endExtensions(.released, place, &batch)
@@ -67,7 +69,7 @@ extension Requests {
         command.line = linePlace(forReleaseOf: place, at: batch.now)
         // Each node announces whether it became free. Nobody in this process takes over.
         if command.mode.hasRows {
-            if command.mode != .shared { releasedPermit = (command.key, command.mode) }
+            if case .permit = command.mode { releasedPermit = (command.key, command.mode) }
             return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked
         }
         command.isForeign = locks[place].readAttempt { $0.adoption != nil } == true

@@ -34,9 +34,7 @@ struct Requests: Sendable {
     mutating func takeTurns(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         while waiting.hasTurns, let (place, turn) = waiting.nextTurn(&nodes, &batch) {
             switch turn {
-            case .tryNow(let approach) where mustWaitForRoom(nodes):
-                postponeAttempt(place, approach, &nodes, &waiting, &batch)
-            case .tryNow(let approach): beginAttempt(place, approach, &nodes, &waiting, &batch)
+            case .tryNow(let approach): tryNow(place, approach, &nodes, &waiting, &batch)
             case .wait(let instant): locks[place].wait(until: instant)
             case .queued(let count): batch.report(.queued(locks.lock(in: place), behind: count))
             case .overdue:

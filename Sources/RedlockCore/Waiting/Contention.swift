@@ -44,7 +44,7 @@ struct Contention: Sendable {
     /// The number of overdue requests in the queue.
     private(set) var overdueCount = 0
     /// What the nodes last said, while nobody here holds the resource.
-    private var latestRefusal: Refusal?
+    @Boxed private var latestRefusal: Refusal?
     /// Refusals since the last grant.
     private var refusals: Int64 = 0
     /// Refusals in a row that named a free permit.
@@ -66,6 +66,12 @@ struct Contention: Sendable {
     init(key: ResourceKey, grantsInARow: Int = 0) {
         self.key = key
         self.grantsInARow = grantsInARow
+    }
+
+    /// The contention for a new resource, whose first request asks the nodes now.
+    init(key: ResourceKey, tryingFor place: Int, deadline: Instant) {
+        self.key = key
+        state = .acquiring(Waiter(place: place, deadline: deadline, grantsBefore: 0, hasTried: true), triesFree: false)
     }
 
     var front: Waiter? {

@@ -58,14 +58,14 @@ struct ContentionTable: Sendable {
         return id.index
     }
 
-    mutating func make(for key: ResourceKey, grantsInARow: Int = 0) -> Int {
+    mutating func add(_ contention: consuming Contention) -> ContentionID {
         generation += 1
-        let entry = Entry(contention: Contention(key: key, grantsInARow: grantsInARow), generation: generation)
         let index = free.popLast() ?? entries.count
-        if index == entries.count { entries.append(entry) } else { entries[index] = entry }
-        let other = indices.updateValue(index, forKey: key)
+        let other = indices.updateValue(index, forKey: contention.key)
         precondition(other == nil, "a resource has one contention")
-        return index
+        let entry = Entry(contention: consume contention, generation: generation)
+        if index == entries.count { entries.append(entry) } else { entries[index] = entry }
+        return ContentionID(index: index, generation: generation)
     }
 
     mutating func remove(_ index: Int) {

@@ -115,15 +115,19 @@ struct Waiting: Sendable {
 // MARK: - Requests of this process
 
 extension Waiting {
-    /// Adds a request. Returns the bytes of the key, which all requests for the resource share.
-    mutating func join(_ place: Int, _ key: ResourceKey, deadline: Instant, _ batch: inout Batch) -> [UInt8] {
+    /// Adds a request. Returns the bytes of the key, which all requests for the resource share, and a turn follows.
+    ///
+    /// Returns nil if the resource is new to this process, as it is for most requests. The request then tries at once, and gets no turn.
+    mutating func join(_ place: Int, _ key: ResourceKey, deadline: Instant, _ batch: inout Batch) -> [UInt8]? {
         while members.count <= place { members.append(Member()) }
         precondition(members[place].contention == nil, "a request joins once")
-        let known = contentions.index(of: key)
-        let index = known ?? contentions.make(for: key)
+        guard let index = contentions.index(of: key) else {
+            members[place].contention = contentions.add(Contention(key: key, tryingFor: place, deadline: deadline))
+            return nil
+        }
         members[place].contention = contentions.id(of: index)
         apply(.joined(place: place, deadline: deadline), at: index, &batch)
-        return known == nil ? key.bytes : contentions[index].key.bytes
+        return contentions[index].key.bytes
     }
 
     /// Applies an input to the contention of a request. A request that adopts a lease has none.
@@ -221,7 +225,7 @@ extension Waiting {
             apply(.rivals(contentions.hasRivals(index, subscribers, isOurs: isOurs)), at: index, &batch)
         } else if subscribers > 0 {
             // This process has just had the resource.
-            let index = contentions.make(for: key, grantsInARow: 1)
+            let index = contentions.add(Contention(key: key, grantsInARow: 1)).index
             apply(.rivals(true), at: index, &batch)
             contentions.scheduleAdvance(index)
         }
