@@ -9,6 +9,7 @@ extension StoredKeys {
         package var endsAt: Int64
         package var length: Int64
         package var grace: Int64
+        var isCutOff = false
 
         /// A clock that is set back ends it too.
         package func counts(at wall: Int64) -> Bool { (0...length).contains(endsAt - wall) }
@@ -20,7 +21,7 @@ extension StoredKeys {
         package var expiresAt: Int64 = 0
     }
 
-    /// The request whose turn it is, and for how long. `isNew`: it was not called before.
+    /// The request whose turn it is, and for how long. `isNew`: it is called aloud, and was not called before.
     typealias Turn = (rank: Rank, left: Nanoseconds, isNew: Bool)
 
     /// The key of a resource, unless it is only reserved.
@@ -61,7 +62,8 @@ extension StoredKeys {
         }
         guard lines[resource].waiters.count < Limits.line else { return }
         let (entry, stay) = (LineEntry(rank: place.rank, want: Want(command.mode)), Int64(place.stay))
-        write(Waiter(entry: entry, endsAt: wall + stay, length: stay, grace: Int64(place.grace)), resource)
+        let grace = Int64(place.grace)
+        write(Waiter(entry: entry, endsAt: wall + stay, length: stay, grace: grace, isCutOff: place.isCutOff), resource)
         if place.rank.priority > 0 { published.append((resource, .wanted(place.rank))) }
     }
 
@@ -69,11 +71,13 @@ extension StoredKeys {
     ///
     /// - Parameter room: How many requests like this one can get the resource now.
     mutating func blocker(of command: Command, _ resource: Int, room: Int, _ wall: Int64) -> Waiter? {
-        guard !command.place.isAdmitted, !(defects.readersPassWriters && command.mode == .shared) else { return nil }
+        guard command.place.admission != .patience, !(defects.readersPassWriters && command.mode == .shared) else {
+            return nil
+        }
         for index in 0...Limits.passedInLine {
             guard let other = waiter(index, of: resource, before: command.place.rank, wall) else { return nil }
             if other.entry.want != Want(command.mode) || index + 1 >= room || index == Limits.passedInLine {
-                return other
+                return other.isCutOff || command.place.admission == nil ? other : nil
             }
         }
         return nil
@@ -90,8 +94,8 @@ extension StoredKeys {
 
     /// Gives the first request its turn if it can have the resource now, and reserves a free key for it.
     ///
-    /// - Parameter isAloud: Whether the call is published. Only then does the request lose its place if it does not come.
-    @discardableResult
+    /// - Parameter isAloud: Whether the call is published, as it always is for a request that is cut off. Only then does the request
+    ///   lose its place if it does not come.
     mutating func call(_ command: Command, _ resource: Int, isAloud: Bool, _ wall: Int64) -> Turn? {
         guard var first = waiter(0, of: resource, wall) else {
             if keys[resource]?.isReserved == true { forget(resource) }
@@ -103,7 +107,7 @@ extension StoredKeys {
         case (.rows(let want), let wanted) where want == wanted && rows[resource].count < want.permits ?? .max: break
         default: return nil
         }
-        let rank = first.entry.rank
+        let (rank, isAloud) = (first.entry.rank, isAloud || first.isCutOff)
         let isOwn = rank == command.place.rank
         let isNew = !isOwn && keys[resource]?.form != .reserved(rank) && (held == nil || first.length > first.grace)
         var left = first.endsAt - wall
@@ -118,13 +122,15 @@ extension StoredKeys {
             keys[resource] = Entry(token: Token(number: 0), expiresAt: wall + max(left, 1), origin: Origin(attempt: -1))
             keys[resource]?.form = .reserved(rank)
         }
-        return (rank, .milliseconds(left), isNew)
+        return (rank, .milliseconds(left), isNew && isAloud)
     }
 
     /// Publishes the call if it is new.
+    ///
+    /// - Parameter isQuiet: Whether another node calls the request, unless that is cut off.
     @discardableResult
-    mutating func callAloud(_ command: Command, _ resource: Int, _ wall: Int64) -> Turn? {
-        let turn = call(command, resource, isAloud: true, wall)
+    mutating func callAloud(_ command: Command, _ resource: Int, isQuiet: Bool = false, _ wall: Int64) -> Turn? {
+        let turn = call(command, resource, isAloud: !isQuiet, wall)
         if let turn, turn.isNew, !defects.callsNobody {
             published.append((resource, .turn(turn.rank, turn.left, isEverywhere: false)))
         }
@@ -145,7 +151,7 @@ extension StoredKeys {
             return false
         }
         if command.notice == .nothing || command.notice == .count {
-            call(command, resource, isAloud: false, wall)
+            callAloud(command, resource, isQuiet: true, wall)
         } else if isFreed {
             let isEverywhere = command.notice == .everywhere
             let turn = call(command, resource, isAloud: true, wall)

@@ -150,8 +150,9 @@ package struct CommandFormatter {
         } else {
             add(number.map { String($0) } ?? "")
         }
-        for word in ["\(Want(command.mode))", "\(line.rank)", "\(line.stay)", "\(line.grace)"] { add(word) }
-        if line.isAdmitted { add("admitted") }
+        for word in ["\(Want(command.mode))", "\(line.rank)", "\(line.stay)"] { add(word) }
+        add("\(line.grace)\(line.isCutOff ? "!" : "")")
+        if let admission = line.admission { add(admission.rawValue) }
         return end()
     }
 

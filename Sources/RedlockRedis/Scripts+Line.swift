@@ -8,7 +8,7 @@ extension Script {
     /// and the members of the ``LinePlace``.
     ///
     /// A line is a sorted set whose scores are all zero, so its members are in the order of their first word. A member is
-    /// `RANK END LENGTH GRACE WANT LABEL`, in ms of the node's clock. It counts until its end, and only while that is no more than
+    /// `RANK END LENGTH GRACE WANT LABEL`, in ms of the node's clock; `!` follows the grace of a request that is cut off. It counts until its end, and only while that is no more than
     /// its length away: so a clock that is set back ends it too. The script names the line's key itself and ignores its errors, so
     /// that a user without the rights for it still gets locks, in no order.
     ///
@@ -34,9 +34,9 @@ extension Script {
         local heard=redis.pcall('publish','redlock:'..key,text) \
         return type(heard)=='number' and heard end \
         local function read(key,member) \
-        local rank,ends,length,grace,want,label=string.match(member,'^(%x+) (%d+) (%d+) (%d+) (%w+)(.*)$') \
+        local rank,ends,length,grace,cut,want,label=string.match(member,'^(%x+) (%d+) (%d+) (%d+)(!?) (%w+)(.*)$') \
         if rank and ends-now>=0 and ends-now<=length+0 then \
-        return {member=member,rank=rank,left=ends-now,length=length+0,grace=grace+0,want=want,label=label} end \
+        return {member=member,rank=rank,left=ends-now,length=length+0,grace=grace+0,isCutOff=cut=='!',want=want,label=label} end \
         line(key,'zrem',member) end \
         local function entry(key,index,bound) \
         for _=0,\(Limits.line) do \
@@ -44,7 +44,7 @@ extension Script {
         local found=member and read(key,member) \
         if found or not member then return found end end end \
         local function write(key,rank,length,grace,want,label) \
-        line(key,'zadd',0,string.format('%s %.0f %.0f %.0f %s%s',rank,now+length,length,grace,want,label)) \
+        line(key,'zadd',0,string.format('%s %.0f %.0f %s %s%s',rank,now+length,length,grace,want,label)) \
         if (line(key,'pttl') or length)<length then line(key,'pexpire',length+1) end end \
         local function leave(key) line(key,'zremrangebylex','['..rank,'('..rank..'z') end \
         local function stand(key) \
@@ -55,10 +55,11 @@ extension Script {
         write(key,rank,stay,grace,want,label) \
         if string.sub(rank,1,2)~='ff' then tell(key,'\(Channel.wanted) '..rank) end end \
         local function blocker(key,room) \
-        if ARGV[10] then return end \
+        if ARGV[10]=='\(LinePlace.Admission.patience.rawValue)' then return end \
         for index=0,\(Limits.passedInLine) do \
         local other=entry(key,index,'('..rank) \
-        if not other or other.want~=want or index+1>=room or index==\(Limits.passedInLine) then return other end end end \
+        if not other or other.want~=want or index+1>=room or index==\(Limits.passedInLine) then \
+        return other and (other.isCutOff or not ARGV[10]) and other or nil end end end \
         local function ahead(key) \
         return entry(key,0,'('..rank) and line(key,'zlexcount','-','('..rank) or 0 end \
         local function lasting(key) \
@@ -71,21 +72,22 @@ extension Script {
         if held and not (first.want=='r' and held=='\(StoredValue.readers)' \
         or string.match(held,'^\(StoredValue.permitsPrefix)(%d+) 0*1')==first.want) then return end \
         local isOwn=first.rank==rank \
+        aloud=aloud or first.isCutOff \
         local isNew=not isOwn and kept~=first.rank and (not held or first.length>first.grace) \
         if isNew then \
         first.left=math.min(first.left,first.grace) \
         if aloud then line(key,'zrem',first.member) \
-        write(key,first.rank,first.left,first.grace,first.want,first.label) end end \
+        write(key,first.rank,first.left,first.grace..(first.isCutOff and '!' or ''),first.want,first.label) end end \
         if not held and (isNew or isOwn) then \
         redis.call('set',key,'\(StoredValue.reservedPrefix)'..first.rank,'PX',math.max(first.left,1)) end \
-        return string.format(' %s %.0f',first.rank,first.left),isNew end \
-        local function callAloud(key) \
-        local turn,isNew=call(key,true) \
+        return string.format(' %s %.0f',first.rank,first.left),isNew and aloud end \
+        local function callAloud(key,isQuiet) \
+        local turn,isNew=call(key,not isQuiet) \
         if isNew then tell(key,'0'..turn) end \
         return isNew end \
         local function afterRelease(key,isFreed,isDeleted) \
         if isDeleted and stay>0 then stand(key) end \
-        if not notice or notice=='?' then call(key,false) \
+        if not notice or notice=='?' then callAloud(key,true) \
         if notice and isFreed then return redis.pcall('pubsub','numsub','redlock:'..key)[2] end \
         elseif isFreed then return tell(key,notice..(call(key,true) or '')) \
         else callAloud(key) end \
@@ -112,7 +114,7 @@ extension Script {
         for _,token in ipairs(read('zrevrangebyscore','ends','+inf',now,'LIMIT',0,\(Limits.reportedRows)) or {}) do \
         rows[#rows+1]=cut(token..(string.match(read('hget','holders',token) or '',' .*') or '')) end \
         for _,member in ipairs(read('zrange','line',0,\(Limits.reportedLine - 1)) or {}) do \
-        local rank,ends,length,rest=string.match(member,'^(%x+) (%d+) (%d+) %d+( .*)$') \
+        local rank,ends,length,rest=string.match(member,'^(%x+) (%d+) (%d+) %d+!?( .*)$') \
         if rank and ends-now>=0 and ends-now<=length+0 then line[#line+1]=cut(rank..rest) end end \
         return {read('zcount','ends',now,'+inf') or 0,table.concat(rows,'\\n'),table.concat(line,'\\n')}
         """

@@ -68,5 +68,5 @@ extension Script {
         for i=1,count do redis.call('set',KEYS[count+i],ARGV[5]) end \
         return {1,offer}
         """
-    package static let locksDigest = "b46f71c626cfef3e5d37fb4fb41e549af8b8229b"
+    package static let locksDigest = "72e0b680f063d69c199302f893f0df535ff00f87"
 }

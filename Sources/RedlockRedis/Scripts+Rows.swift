@@ -74,5 +74,5 @@ extension Script {
         tell(key,string.format('%.0f',math.max(endOf(permit and 0 or -1)-now,1))) end \
         return redis.status_reply('OK')
         """
-    package static let rowsDigest = "159c57849498db5bff2babe3d29ef813d3eed3f3"
+    package static let rowsDigest = "df3da848ff4a2ba78400b3848871aecf46767b8b"
 }

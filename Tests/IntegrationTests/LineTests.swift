@@ -43,6 +43,39 @@ struct LineTests {
         await redlock.shutdown()
     }
 
+    /// No waiter retries by the clock, and none is passed over, so only a call can give it the lock.
+    @Test("A waiter that cannot reach the arbiter keeps its turn", .timeLimit(.minutes(2)))
+    func cutOff() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        func client(_ urls: [String]) throws -> Redlock {
+            try Redlock.observed(urls) { ($0.fallbackDelay, $0.nodeTimeout) = (.seconds(600), .seconds(30)) }.redlock
+        }
+        func waitForLine(_ lengths: [Int64]) async throws {
+            try await eventually("the lines are \(lengths)") {
+                cluster.nodes.map { $0.command("ZCARD", "{r}:redlock-line") } == lengths.map { .integer(.init($0)) }
+            }
+        }
+        let clients = try [cluster.urls, cluster.urls.prefix(2) + ["redis://127.0.0.1:1"], cluster.urls].map(client)
+        let lease = try await clients[0].acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(60))
+        let order = Locked([Int]())
+        var waiters: [Task<Void, any Error>] = []
+        for (number, lengths) in [(1, [1, 1, 0]), (2, [2, 2, 1])] as [(Int, [Int64])] {
+            waiters.append(
+                Task {
+                    try await clients[number].withLock("r", waitingUpTo: .seconds(600)) { _ in
+                        order.withLock { $0.append(number) }
+                    }
+                })
+            try await waitForLine(lengths)
+        }
+        // The release of a brief hold does not look for a line.
+        try await Task.sleep(for: .milliseconds(110))
+        await lease.release()
+        for waiter in waiters { try await waiter.value }
+        #expect(order.withLock { $0 } == [1, 2])
+        for client in clients { await client.shutdown() }
+    }
+
     @Test("A reader passes other readers in the line, up to the limit", arguments: [(0, true), (1, false)])
     func passing(beyondLimit: Int, isGranted: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)

@@ -105,7 +105,8 @@ extension Story {
         return LinePlace(
             rank: Rank(priority: number == 7 ? 1 : 0, arrival: .seconds(number)),
             stay: random.choose([0, 6_500, 30_500, 30_500]),
-            grace: 2_500, isAdmitted: random.next() % 6 == 0)
+            grace: 2_500, admission: random.choose([nil, nil, nil, nil, .arbiter, .arbiter, .patience]),
+            isCutOff: random.next() % 3 == 0)
     }
 
     /// A take has a fresh token, as each attempt has.

@@ -34,7 +34,7 @@ struct LineTests {
         #expect(Rank("ff") == nil && Rank("ff00000000000001") != nil)
         let latest = Rank(arrival: .forever, random: 0xff)
         #expect(latest < .last && latest.priority == 0 && latest > Rank(arrival: .seconds(4_000_000_000)))
-        #expect(!LinePlace().isAdmitted)
+        #expect(LinePlace().admission == nil && !LinePlace().isCutOff)
     }
 
     @Test("A rank is the time of the median clock")

@@ -61,6 +61,25 @@ import Testing
         }
     }
 
+    /// Node 0 has a dead client's key, node 1 is free, and node 2 cannot be heard.
+    @Test(
+        "A waiter that cannot win is not woken by its own release, or for a node that fails", arguments: [true, false])
+    func noSpin(isOwnRelease: Bool) {
+        waiting { script, _ in
+            script.deafen(2)
+            script.tell(1)
+            script.advance(by: .seconds(1))
+            script.refuse(0)
+            script.reply(2, isOwnRelease ? .refused(milliseconds: 60_000) : .failed(.other, "down"))
+            if isOwnRelease { script.reply(1, .granted) } else { script.refuse(1) }
+            for node in 0..<3 { script.reply(node, .missing) }
+            let before = attempts(script)
+            script.tell(1)
+            script.advance(by: .seconds(1))
+            #expect(attempts(script) == before)
+        }
+    }
+
     @Test("A request with a short wait does not subscribe")
     func shortWait() {
         play(nodes: 3) { script in

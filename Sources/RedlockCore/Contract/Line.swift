@@ -52,14 +52,26 @@ package struct LinePlace: Hashable, Sendable {
     package var stay: Int32
     /// How long the request needs to follow a call, in milliseconds. After that it is passed over.
     package var grace: Int32
-    /// Whether no line refuses it: the arbiter has granted this attempt, or the request passes a reservation.
-    package var isAdmitted: Bool
+    package var admission: Admission?
+    /// Whether the request lacks a node, which may be the arbiter. Then every node calls it aloud, and keeps its turn.
+    package var isCutOff: Bool
 
-    package init(rank: Rank = .last, stay: Int32 = 0, grace: Int32 = 0, isAdmitted: Bool = false) {
+    /// Why a request may pass those that are ahead.
+    package enum Admission: String, Hashable, Sendable {
+        /// The arbiter has granted this attempt. It passes all but requests that are cut off.
+        case arbiter
+        /// It has waited long enough behind a reservation, and passes all.
+        case patience
+    }
+
+    package init(
+        rank: Rank = .last, stay: Int32 = 0, grace: Int32 = 0, admission: Admission? = nil, isCutOff: Bool = false
+    ) {
         self.rank = rank
         self.stay = stay
         self.grace = grace
-        self.isAdmitted = isAdmitted
+        self.admission = admission
+        self.isCutOff = isCutOff
     }
 }
 

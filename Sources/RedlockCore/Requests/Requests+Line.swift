@@ -47,15 +47,17 @@ extension Requests {
         }
         let left = request.deadline - batch.now
         let isLast = request.maximumAttempts.map { locks[place].attemptNumber + 1 >= $0 } ?? false
+        let usable = nodes.all.filter { nodes.isUsable($0, at: batch.now) }
         let stands =
             line.mayStand && line.place.rank != .last && left > Limits.shortestWatchedWait && !isLast
-            && policy.quorum.isMet(by: nodes.all.filter { nodes.isUsable($0, at: batch.now) })
+            && policy.quorum.isMet(by: usable)
         let grace = policy.rules.grace(nodeTimeout: policy.parameters.nodeTimeout)
         let stay =
             stands ? policy.rules.stay(fallback: policy.parameters.fallbackDelay, grace: grace, left: left) : .zero
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
-        line.place.isAdmitted = line.isKeptOut && line.passesAt ?? .distantFuture <= batch.now
+        line.place.admission = line.isKeptOut && line.passesAt ?? .distantFuture <= batch.now ? .patience : nil
+        line.place.isCutOff = stands && usable != nodes.distinct
         line.isKeptOut = false
         return line
     }
@@ -64,7 +66,7 @@ extension Requests {
     mutating func linePlace(forTakeOf place: Int, on targets: NodeSet) -> LinePlace? {
         locks[place].changeAttempt { attempt in
             guard var line = attempt.line else { return nil }
-            if !attempt.tally.locked.isEmpty { line.place.isAdmitted = true }
+            if !attempt.tally.locked.isEmpty { line.place.admission = line.place.admission ?? .arbiter }
             if line.place.stay > 0 { line.nodes = line.nodes.union(targets) }
             attempt.remarks.line = line
             return line.place

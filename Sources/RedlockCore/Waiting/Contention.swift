@@ -409,6 +409,7 @@ extension Contention {
             plan.latest = min(plan.latest, moment.now + moment.rules.wakeDelay(window, random: random))
         }
         if watch?.value.isUnchecked == true { plan.latest = moment.now }
+        watch?.value.expectOwnRelease(after: refusal.votes)
         // Waiters need not hold back for each other if the lines choose between them.
         let isOrdered = refusal.presence != nil && !refusal.votes.contains(where: \.isOurs)
         watch?.value.backOff(afterCollision: triesFree, window: isOrdered ? .zero : context.wakeWindow, at: &moment)

@@ -60,7 +60,7 @@ struct Watch: Sendable {
         case .released:
             arbiter = node
             updateForecast(at: moment) { $0.releasedEverywhere(at: moment.now) }
-        case .free: updateForecast(at: moment) { $0.released(node, at: moment.now) }
+        case .free: updateForecast(at: moment) { $0.heardRelease(of: node, at: moment.now) }
         case .taken(let time): updateForecast(at: moment) { $0.taken(node, for: time, at: moment.now) }
         case .turn(let called, let time, let isEverywhere):
             hear(isEverywhere ? .released : .free, from: node, ours: ours, at: moment)
@@ -69,6 +69,11 @@ struct Watch: Sendable {
             if called == ours { backoff = .zero }
         case .wanted: break
         }
+    }
+
+    /// Notes that the release of a refused attempt follows, on the nodes that have granted it or may still do so.
+    mutating func expectOwnRelease(after votes: [Vote]) {
+        forecast.echoing = confirmed.filter { votes[$0].isOurs || votes[$0] == .pending }
     }
 
     /// Draws the back-off for when the resource becomes free, after a refused attempt.
@@ -111,6 +116,10 @@ struct Forecast: Sendable {
     private var heardAt: [Instant]
     /// Nodes with a known release, and no later news.
     private var released = NodeSet()
+    /// Nodes whose next release is that of our own refused attempt.
+    var echoing = NodeSet()
+    /// Nodes that failed when they were last asked.
+    private var failed = NodeSet()
 
     init(nodes: Int) {
         freeAt = [Instant](repeating: .distantFuture, count: nodes)
@@ -130,6 +139,13 @@ struct Forecast: Sendable {
         released.insert(node)
     }
 
+    /// Notes that the node has published a release. Our own says nothing about the other nodes.
+    mutating func heardRelease(of node: Int, at now: Instant) {
+        released(node, at: now)
+        if echoing.contains(node) { released.remove(node) }
+        echoing.remove(node)
+    }
+
     /// Notes that the holder has released the resource on all nodes.
     mutating func releasedEverywhere(at now: Instant) {
         for node in freeAt.indices { released(node, at: now) }
@@ -144,10 +160,12 @@ struct Forecast: Sendable {
     /// Notes a vote of a node that was asked at `askedAt`. A release that was heard of since then may be later than the
     /// vote, because they come over different connections.
     mutating func voted(_ vote: Vote, of node: Int, remaining: Nanoseconds?, askedAt: Instant, at now: Instant) {
+        if case .failed = vote { failed.insert(node) } else { failed.remove(node) }
         switch vote {
         case .granted, .numberTooLow:
             freeAt[node] = now
         case .heldByAnother, .failed:
+            echoing.remove(node)
             guard heardAt[node] <= askedAt else { return }
             freeAt[node] = remaining.map { now + $0 + Self.expiryMargin } ?? .distantFuture
         case .pending, .missing, .notAsked:
@@ -159,11 +177,13 @@ struct Forecast: Sendable {
     /// From when on a quorum of nodes can be free.
     ///
     /// Nodes without a subscription cannot be heard. They count as free with the first node that was heard, because a
-    /// release goes to all nodes at once.
+    /// release goes to all nodes at once. One that has failed does not, or each refused attempt would cause the next.
     func freeAt(_ quorum: Quorum, heard: NodeSet) -> Instant {
         var instants = freeAt
         if let first = released.map({ freeAt[$0] }).min() {
-            for node in instants.indices where !heard.contains(node) { instants[node] = min(instants[node], first) }
+            for node in instants.indices where !heard.union(failed).contains(node) {
+                instants[node] = min(instants[node], first)
+            }
         }
         return quorum.freeAt(instants)
     }
