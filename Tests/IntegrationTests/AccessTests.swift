@@ -83,11 +83,30 @@ struct AccessTests {
     @Test(
         "Each of the rights is needed",
         arguments: rights.filter {
-            !["+ping", "+client|setname"].contains($0) && !$0.hasPrefix("+@") && !notifications.contains($0)
+            !["+ping", "+client|setname", "+mget", "+exists"].contains($0) && !$0.hasPrefix("+@")
+                && !notifications.contains($0)
         })
     func needed(_ right: String) async throws {
         let (cluster, urls) = try await cluster(Self.rules + ["-" + right.dropFirst()])
         #expect(try await !works(cluster, urls, wait: .seconds(1)), "it works without \(right)")
+    }
+
+    @Test(
+        "Many locks are released in one script, or one by one if a right is missing",
+        arguments: ["", "-mget", "-exists"])
+    func manyAtOnce(rule: String) async throws {
+        let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
+        let redlock = try Redlock.patient(urls)
+        var leases: [Lease] = []
+        for number in 0..<20 { leases.append(try await redlock.acquire("lock:\(number)", ttl: .seconds(60))) }
+        // Only the release of a hold that was not brief looks for lines. Tasks on the client's thread share a turn.
+        try await Task.sleep(for: .milliseconds(110))
+        await Task(executorPreference: redlock.taskExecutor) { [leases] in
+            await withDiscardingTaskGroup { group in for lease in leases { group.addTask { await lease.release() } } }
+        }.value
+        #expect(cluster.nodes[0].command("DBSIZE") == .integer(0))
+        #expect((cluster.nodes[0].command("ACL", "LOG") == .array([])) == rule.isEmpty)
+        await redlock.shutdown()
     }
 
     @Test("Readers need sorted sets and hashes, and exclusive locks do not", arguments: ["", "-@sortedset", "-@hash"])
