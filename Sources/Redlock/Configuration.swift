@@ -127,6 +127,9 @@ extension Redlock {
         /// The bytes of ``keyPrefix``: any bytes are allowed, as in a ``Resource``. Default empty. 0 to 1,023 bytes.
         public var keyPrefixBytes: [UInt8] = []
 
+        /// Whether the client takes no locks, and so leaves the record of a store as it is. It needs the quarantine off.
+        package var isOnlooker = false
+
         /// Whether every exclusive lease gets a ``Lease/fencingToken``, a number that is higher than those of all earlier leases
         /// of the resource. Default false.
         ///

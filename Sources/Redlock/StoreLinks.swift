@@ -17,27 +17,29 @@ package enum StoreLinks {
     ) -> any NodeLinks {
         let links = make(
             to: addresses, loop: loop, identity: configuration.holder.identity,
-            nodeTimeout: Nanoseconds(configuration.nodeTimeout))
+            nodeTimeout: Nanoseconds(configuration.nodeTimeout), isOnlooker: configuration.isOnlooker)
         let sources = addresses.map(configuration.source)
         return sources.contains { $0 != nil } ? RenewingLinks(links, sources: sources, loop: loop) : links
     }
 
     /// - Parameters:
     ///   - nodeTimeout: For stores that choose among the members of a node; nil to stay with one.
-    ///   - isExamining: Whether greetings also have the remarks that cost a request.
+    ///   - isOnlooker: Whether the client takes no locks. Its greetings write nothing.
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, nodeTimeout: Nanoseconds? = nil,
-        isExamining: Bool = false
+        isOnlooker: Bool = false
     ) -> any NodeLinks {
         func links(of store: Store) -> any NodeLinks {
             switch store {
             #if PostgreSQL || MySQL
-            case .postgreSQL, .mariaDB: return SQLLinks(to: addresses, loop: loop, identity: identity)
+            case .postgreSQL, .mariaDB:
+                return SQLLinks(
+                    to: addresses, loop: loop, identity: identity, claimant: isOnlooker ? .onlooker : .client)
             #endif
             #if Etcd
             case .etcd:
                 return EtcdLinks(
-                    to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout, isExamining: isExamining)
+                    to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout, isOnlooker: isOnlooker)
             #endif
             // The URL of a store that is not built in is refused.
             default: return RedisLinks(to: addresses, loop: loop, identity: identity)

@@ -62,7 +62,7 @@ struct DoctorArguments: Sendable {
         do {
             examination = try Examination(
                 urls, tls: tls.settings, key: key.bytes, resources: resources.map(\.bytes), timeout: expected.timeout,
-                makeLinks: { StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isExamining: true) })
+                makeLinks: { StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isOnlooker: true) })
         } catch {
             throw UsageError("\(error)")
         }

@@ -15,8 +15,9 @@ struct EtcdGreeting {
     }
 
     let session: EtcdSession
-    /// Whether to ask what only the doctor wants to know.
-    let isExamining: Bool
+    /// Whether the client takes no locks. It writes no identity: a bar that began with its look would be over before the clients
+    /// move here. And it asks what only the doctor wants to know.
+    let isOnlooker: Bool
     let done: (Result<Outcome, EtcdFailure>) -> Void
 
     /// - Parameter read: The answer to a transaction that has read the identity.
@@ -32,6 +33,11 @@ struct EtcdGreeting {
                     members: EtcdCluster.members(in: list))
                 switch Self.identity(read.responses.first?.pair, of: cluster, revision: revision, date: date) {
                 case .fits(let identity): finish(identity, cluster, status: status, revision: revision, date: date)
+                case .write(var identity, _) where isOnlooker:
+                    let isNew = EtcdIdentity(read.responses.first?.pair?.value ?? [])?.name != identity.name
+                    // Two URLs of one cluster must show the same name.
+                    if isNew { identity.name = id }
+                    finish(identity, cluster, isUnmet: isNew, status: status, revision: revision, date: date)
                 case .write(let identity, let earlier) where writesLeft > 0:
                     write(identity, insteadOf: earlier, writesLeft: writesLeft - 1)
                 case .write: done(.failure(EtcdFailure(text: "it does not keep the key redlock/identity")))
@@ -75,14 +81,17 @@ struct EtcdGreeting {
         }
     }
 
-    private func finish(_ identity: EtcdIdentity, _ cluster: EtcdCluster, status: JSON, revision: Int64, date: Int64?) {
+    private func finish(
+        _ identity: EtcdIdentity, _ cluster: EtcdCluster, isUnmet: Bool = false, status: JSON, revision: Int64,
+        date: Int64?
+    ) {
         func finish(hasAllHistory: Bool) {
             var facts = date.map { identity.facts(at: $0, revision: revision) }
-            facts?.remarks = cluster.remarks(status: status, hasAllHistory: hasAllHistory)
+            facts?.remarks = cluster.remarks(status: status, hasAllHistory: hasAllHistory) + (isUnmet ? [.unmet] : [])
             let greeting = facts.map(Greeting.server) ?? .unknown("its answers have no date")
             done(.success(Outcome(greeting: greeting, members: cluster.members, revision: revision)))
         }
-        guard isExamining, revision > EtcdCluster.revisionsBeforeCompaction else { return finish(hasAllHistory: false) }
+        guard isOnlooker, revision > EtcdCluster.revisionsBeforeCompaction else { return finish(hasAllHistory: false) }
         askIfAllowed("/v3/kv/range", EtcdRequest.firstRevision(of: EtcdKeys.identity)) {
             finish(hasAllHistory: $0 != .null)
         }

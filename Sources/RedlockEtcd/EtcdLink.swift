@@ -98,14 +98,14 @@ final class EtcdLink {
 
 extension EtcdLink {
     /// - Parameter timeLimit: How long a request may take if there is another member to go to.
-    func open(timeLimit: Nanoseconds?, isExamining: Bool) {
+    func open(timeLimit: Nanoseconds?, isOnlooker: Bool) {
         if let failure = LibCurl.failure { return end(EtcdFailure(text: failure)) }
         search.begin { [self] result in
             switch result {
             case .failure(let failure): end(failure)
             case .success(let member):
                 session = member.session
-                let greeting = EtcdGreeting(session: member.session, isExamining: isExamining) { [self] result in
+                let greeting = EtcdGreeting(session: member.session, isOnlooker: isOnlooker) { [self] result in
                     member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : nil }
                     switch result {
                     case .success(let outcome): watch(outcome)

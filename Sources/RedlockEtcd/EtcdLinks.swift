@@ -14,7 +14,7 @@ package final class EtcdLinks: NodeLinks {
     private let loop: EventLoop
     private let label: String
     private let timeLimit: Nanoseconds?
-    private let isExamining: Bool
+    private let isOnlooker: Bool
     private let client: HTTPClient
     private var nodes: [Node]
     /// Whether something was taken that ``flush()`` has not passed on.
@@ -23,13 +23,13 @@ package final class EtcdLinks: NodeLinks {
     /// - Parameters:
     ///   - addresses: Those of other stores are never used.
     ///   - nodeTimeout: A link leaves a member if its vote has timed out; nil to stay.
-    ///   - isExamining: Whether greetings also have the remarks that cost a request.
+    ///   - isOnlooker: Whether the client takes no locks. Its greetings write nothing, and have the remarks that cost a request.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
-        nodeTimeout: Nanoseconds? = nil, isExamining: Bool = false
+        nodeTimeout: Nanoseconds? = nil, isOnlooker: Bool = false
     ) {
         self.loop = loop
-        self.isExamining = isExamining
+        self.isOnlooker = isOnlooker
         label = identity.label
         timeLimit = nodeTimeout.map { $0 * Capabilities.etcd.roundTrips }
         client = HTTPClient(loop: loop)
@@ -42,7 +42,7 @@ package final class EtcdLinks: NodeLinks {
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
         let link = EtcdLink(search, loop: loop, handler: handler)
         nodes[node].link = link
-        link.open(timeLimit: timeLimit, isExamining: isExamining)
+        link.open(timeLimit: timeLimit, isOnlooker: isOnlooker)
     }
 
     /// A shutdown has waited for the releases, so nothing is left to send.

@@ -48,6 +48,8 @@ extension Claim {
 /// Who writes a claim.
 package enum Claimant: Sendable {
     case client
+    /// A client that takes no locks. It writes nothing: a bar that began with its look would be over before the clients move here.
+    case onlooker
     /// `redlock init` on a table that exists. A person says by it that this server is the primary.
     case administrator
     /// `redlock init` on a table that it has just made, which counts as a server that has just started.

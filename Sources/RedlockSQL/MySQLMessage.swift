@@ -16,7 +16,7 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
     var isOfConnection: Bool { isOfLibrary || [1_053, 1_079, 1_927].contains(code) }
 
     /// Whether the server takes no writes now.
-    var isReadOnly: Bool { [1_290, 1_792, 1_836].contains(code) }
+    var isReadOnly: Bool { [1_290, 1_836].contains(code) }
 
     var description: String { "MySQL error \(code): \(text.printable)" }
 
@@ -44,6 +44,8 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
         case 1_054, 1_136: return failure(.server, "\(text); the table redlock is of another version")
         // Values that do not fit.
         case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)
+        case 1_792:
+            return failure(.server, "\(text); set transaction_read_only (tx_read_only) to off, or name the primary")
         case 1_665: return failure(.server, "\(text); set binlog_format to MIXED or ROW")
         default: return failure(.server, text)
         }

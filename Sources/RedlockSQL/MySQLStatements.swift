@@ -12,7 +12,9 @@ enum MySQLStatements {
         "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
         """
         SET SESSION sql_mode = 'STRICT_ALL_TABLES', SESSION innodb_lock_wait_timeout = 1,
-        SESSION lock_wait_timeout = 1, SESSION completion_type = 'NO_CHAIN', SESSION autocommit = 1
+        SESSION lock_wait_timeout = 1, SESSION completion_type = 'NO_CHAIN', SESSION autocommit = 1,
+        SESSION sql_select_limit = 1000000, SESSION sql_big_selects = 1, SESSION sql_safe_updates = 0,
+        SESSION group_concat_max_len = 1024
         """,
     ]
 
@@ -28,7 +30,10 @@ enum MySQLStatements {
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
     /// The sources of a MySQL replica. The user may lack the right to read them.
-    static let sources = "FROM performance_schema.replication_applier_status WHERE CHANNEL_NAME NOT LIKE 'group%'"
+    static let sources = """
+        FROM performance_schema.replication_applier_status
+        WHERE CHANNEL_NAME NOT IN ('group_replication_applier', 'group_replication_recovery')
+        """
 
     /// The servers differ in where they keep their status.
     enum Dialect: Hashable {
@@ -195,6 +200,13 @@ enum MySQLStatements {
         ]
     }
 
+    /// MariaDB shows its sources only to users with a global right. A period for heartbeats shows the source without a name, or
+    /// a RESET. A position shows that it has applied something, from any source and at any time.
+    private static let stoppedRoleOfMariaDB = """
+        CASE WHEN changes = 0 AND heartbeat = 0 AND @@gtid_slave_pos = '' THEN 'primary'
+        WHEN changes > 0 OR stops > 0 THEN 'halted' ELSE 'doubtful' END
+        """
+
     /// For the columns, see ``SQLFacts``.
     ///
     /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
@@ -203,7 +215,7 @@ enum MySQLStatements {
         let isMariaDB = dialect == .mariaDB
         let (replicates, otherwise) =
             switch dialect {
-            case .mariaDB: ("replicating > 0", "IF(heartbeat > 0, 'halted', 'primary')")
+            case .mariaDB: ("replicating > 0", stoppedRoleOfMariaDB)
             case .mySQL(showsReplication: true):
                 (
                     "EXISTS (SELECT 1 \(sources) AND SERVICE_STATE = 'ON')",
@@ -229,11 +241,12 @@ enum MySQLStatements {
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
             SUM(IF(VARIABLE_NAME = 'SLAVES_RUNNING', VARIABLE_VALUE, 0)) AS replicating,
             SUM(IF(VARIABLE_NAME = 'SLAVE_HEARTBEAT_PERIOD', VARIABLE_VALUE, 0)) AS heartbeat,
-            SUM(IF(VARIABLE_NAME LIKE 'COM%', VARIABLE_VALUE, 0)) AS stops,
+            SUM(IF(VARIABLE_NAME LIKE 'COM_STOP%', VARIABLE_VALUE, 0)) AS stops,
+            SUM(IF(VARIABLE_NAME = 'COM_CHANGE_MASTER', VARIABLE_VALUE, 0)) AS changes,
             MAX(IF(VARIABLE_NAME LIKE 'WSREP%', LEFT(VARIABLE_VALUE, 64), '')) AS galera
             FROM \(isMariaDB ? "information_schema.GLOBAL_STATUS" : "performance_schema.global_status") WHERE VARIABLE_NAME IN
             ('UPTIME', 'SLAVES_RUNNING', 'SLAVE_HEARTBEAT_PERIOD', 'COM_STOP_SLAVE', 'COM_STOP_ALL_SLAVES',
-            'WSREP_CLUSTER_STATE_UUID')) AS status LEFT JOIN redlock ON resource = ''
+            'COM_CHANGE_MASTER', 'WSREP_CLUSTER_STATE_UUID')) AS status LEFT JOIN redlock ON resource = ''
             """
         // In MySQL only SHOW counts statements. Its row is the name and the number.
         let counts = ["'Com_replica_stop', 'Com_slave_stop'", "'Com_reset'"].map {

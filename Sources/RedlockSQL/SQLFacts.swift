@@ -12,6 +12,8 @@ struct SQLFacts: Sendable {
         case halted
         /// It takes writes, and does not show this user whether it replicates.
         case hidden
+        /// It has been a replica, and does not show whether it still has a source. It applies nothing now, and nobody has stopped it.
+        case doubtful
     }
 
     /// The times that are believed: 1970 to 2100.
@@ -76,6 +78,14 @@ extension SQLFacts {
     }
 
     func verdict(for claimant: Claimant) -> Verdict {
+        let verdict = verdictOfWriter(claimant)
+        guard claimant == .onlooker, case .claim(let claim) = verdict else { return verdict }
+        var facts = facts(claim)
+        if claim.since == now || claim.start == now { facts.remarks.append(.unmet) }
+        return .greeting(.server(facts))
+    }
+
+    private func verdictOfWriter(_ claimant: Claimant) -> Verdict {
         if let reason = unfitness { return .greeting(.unfit(reason)) }
         guard !isReplica else { return .greeting(.server(facts(since: startedAt))) }
         var own = ownClaim
@@ -87,7 +97,7 @@ extension SQLFacts {
         guard var found = Claim(line), found.server == own.server,
             !own.wasReplica || found.wasReplica && found.run == own.run
         else {
-            guard role != .hidden || claimant == .administrator else { return .greeting(.unfit(Self.unconfirmed)) }
+            if let doubt, claimant != .administrator { return .greeting(.unfit(doubt)) }
             own.isTakeover = true
             return .claim(own)
         }
@@ -150,9 +160,17 @@ extension SQLFacts {
 extension SQLFacts {
     private static let grant = "GRANT SELECT ON performance_schema.replication_applier_status TO the user"
 
-    private static let unconfirmed =
-        "its table was last used on another server, or never, and it does not show whether it is a replica; "
-        + "\(grant), or confirm by `redlock init` that it is the primary"
+    /// Why only a person can say that this server is to take the table over; nil if a client can.
+    private var doubt: String? {
+        let (used, confirm) = (
+            "its table was last used on another server, or never", "confirm by `redlock init` that it is the primary"
+        )
+        return switch role {
+        case .hidden: "\(used), and it does not show whether it is a replica; \(Self.grant), or \(confirm)"
+        case .doubtful: "\(used), and it may be a replica whose replication has failed; if not, \(confirm)"
+        case .primary, .replica, .halted: nil
+        }
+    }
 
     private var remarks: [NodeFacts.Remark] {
         var remarks: [NodeFacts.Remark] = []

@@ -1,6 +1,5 @@
 #if PostgreSQL || MySQL || Etcd
 import HostSystem
-import JSONText
 import LocalCluster
 import Redlock
 import TestSupport
@@ -38,18 +37,25 @@ struct StoreIdentityTests {
         let server = try await store.start()
         let (redlock, events) = try Redlock.observed([server.url])
         #expect(await redlock.answer() == "granted")
-        #if PostgreSQL || MySQL
-        try (server as? any SQLTestServer)?.administrate("UPDATE redlock SET holder = '' WHERE resource = ''")
-        #endif
-        #if Etcd
-        // The key redlock/identity and the value restored, in base64.
-        let put = JSON.record(["key": "cmVkbG9jay9pZGVudGl0eQ==", "value": "cmVzdG9yZWQ="])
-        try (server as? EtcdServer)?.ask("/v3/kv/put", put)
-        #endif
+        try server.clearRecord()
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
         try await eventually("the connected client looks") { await redlock.answer().contains(replaced) }
         #expect(events.events.contains { $0.kind == .nodeQuarantined })
         await redlock.shutdown()
+    }
+
+    @Test("A look at a server does not begin its bar", arguments: OtherStore.all)
+    func onlookers(on store: OtherStore) async throws {
+        let server = try await store.start()
+        try server.clearRecord()
+        func look(_ words: String...) async throws -> String {
+            try await Programs.run([Programs.redlock] + words + ["--timeout", "20s", "--node", server.url]).lines
+                .joined()
+        }
+        #expect(try await look("status", "resource").contains("is free"))
+        for _ in 1...2 { #expect(try await look("doctor").contains("no client has met")) }
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+        #expect(try await !look("doctor").contains("no client has met"))
     }
 }
 
@@ -78,6 +84,41 @@ struct SQLIdentityTests {
         let source = product(mariaDB: "MASTER TO MASTER_HOST", mySQL: "REPLICATION SOURCE TO SOURCE_HOST")
         try server.administrate("CHANGE \(source) = 'nowhere.invalid'; STOP REPLICA; RESET REPLICA ALL")
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+    }
+
+    @Test("A RESET does not make a replica of a MariaDB that never had a source")
+    func reset() async throws {
+        let server = try await MySQLServer.start(.mariaDB)
+        try server.administrate("RESET REPLICA ALL")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+    }
+
+    @Test("A MariaDB that has applied the changes of any source does not take a table over unless it was stopped")
+    func failedReplica() async throws {
+        let server = try await MySQLServer.start(.mariaDB)
+        try server.administrate("SET GLOBAL gtid_slave_pos = '7-7-7'")
+        try server.clearRecord()
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("may be a replica"))
+        try server.administrate("CHANGE MASTER 'named' TO MASTER_HOST = 'nowhere.invalid'")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is a replica"))
+        try server.administrate("STOP ALL SLAVES")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+    }
+
+    @Test("The name of a channel does not hide a source", .enabled(if: MySQLServer.Product.mySQL.isInstalled))
+    func channel() async throws {
+        let server = try await MySQLServer.start(.mySQL)
+        try server.administrate("CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'nowhere.invalid' FOR CHANNEL 'group1'")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is a replica"))
+    }
+
+    @Test("Settings for results have no effect, and read-only transactions are named")
+    func settings() async throws {
+        let server = try await MySQLServer.start(.mariaDB)
+        try server.administrate("SET GLOBAL sql_select_limit = 0, GLOBAL group_concat_max_len = 4")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        try server.administrate("SET GLOBAL tx_read_only = 1")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("transaction_read_only"))
     }
 
     /// Slow: each case has two servers.

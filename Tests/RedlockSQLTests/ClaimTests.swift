@@ -130,6 +130,14 @@ struct ClaimTests {
         #expect(try Self.greet { ($0.startedAt, $0.role) = (Self.time(2_500), .hidden) }.uptime == .seconds(505))
     }
 
+    @Test("A server that may be a failed replica keeps its own table, and takes none over by itself")
+    func doubtful() throws {
+        #expect(throws: SQLTable.Failure.self) { try Self.greet { ($0.server, $0.role) = ("two", .doubtful) } }
+        let confirmed = try Self.greet(as: .administrator) { ($0.server, $0.role) = ("two", .doubtful) }
+        #expect(confirmed.provenance?.sinceTakeover == .seconds(5))
+        #expect(try Self.greet { $0.role = .doubtful } == Self.greet { _ in })
+    }
+
     @Test("Members of one cluster share a claim and a vote, and each has its own uptime")
     func cluster() throws {
         var facts = Self.original

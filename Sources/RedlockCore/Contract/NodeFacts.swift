@@ -107,3 +107,11 @@ extension Greeting {
         }
     }
 }
+
+extension NodeFacts.Remark {
+    /// For a client that only looks, and so begins no bar.
+    package static let unmet = NodeFacts.Remark(
+        seen: "no client has met this server with this data yet",
+        risk: "The time until it votes may count only from the first client. The doctor is none.",
+        change: "When the clients' address leads to this server, start one: `redlock run -n first -- true`.")
+}

@@ -1,4 +1,5 @@
 #if PostgreSQL || MySQL || Etcd
+import JSONText
 import LocalCluster
 import Redlock
 
@@ -23,6 +24,18 @@ extension Redlock {
 }
 
 extension LocalServer {
+    /// Does what docs/stores.md asks of an administrator after a restore.
+    func clearRecord() throws {
+        #if PostgreSQL || MySQL
+        try (self as? any SQLTestServer)?.administrate("UPDATE redlock SET holder = '' WHERE resource = ''")
+        #endif
+        #if Etcd
+        // The key redlock/identity and the value restored, in base64.
+        let put = JSON.record(["key": "cmVkbG9jay9pZGVudGl0eQ==", "value": "cmVzdG9yZWQ="])
+        try (self as? EtcdServer)?.ask("/v3/kv/put", put)
+        #endif
+    }
+
     /// Copies the data of this server, which is stopped.
     func backUp() throws { try ServerProcess.run(["cp", "-a", "\(process.folder)/data", "\(process.folder)/backup"]) }
 
