@@ -44,13 +44,10 @@ package struct Run {
     /// Appends the script for all commands. hiredis would take longer to format it than the node takes to run it.
     func write(to buffer: inout [UInt8]) {
         guard let form else { preconditionFailure("a run has commands") }
-        let (script, arguments) =
-            if let milliseconds = form.milliseconds {
-                (Script.extendRun, [String(milliseconds)])
-            } else {
-                (Script.releaseRun, [form.notice.argument ?? ""] + (form.looksForLine ? ["line"] : []))
-            }
-        buffer.appendLine("*", 4 + commands.count + arguments.count)
+        let release = form.looksForLine ? Script.releaseRunWithoutLines : Script.releaseRun
+        let script = form.milliseconds == nil ? release : Script.extendRun
+        let argument = form.milliseconds.map { String($0) } ?? form.notice.argument ?? ""
+        buffer.appendLine("*", 5 + commands.count)
         for word in ["EVAL", script, String(commands.count)] { buffer.append(word: [UInt8](word.utf8)) }
         for index in commands.indices { buffer.append(word: commands[index].key) }
         buffer.appendLine("$", commands.count * Token.digits)
@@ -60,7 +57,7 @@ package struct Run {
             }
         }
         buffer.endLine()
-        for word in arguments { buffer.append(word: [UInt8](word.utf8)) }
+        buffer.append(word: [UInt8](argument.utf8))
     }
 
     /// The replies to each of so many commands; nil for one that was not done. Nil if the whole script has failed.

@@ -10,41 +10,48 @@ extension Script {
     /// More subscribers count as this many, so that each byte is ASCII.
     static let mostSubscribers = 70
 
-    /// ``release`` for each name. ARGV: the tokens; the message, `?` or nothing; and one more word if names that have a line are to
-    /// be left to ``locks``.
-    static let releaseRun = """
-        \(owners) \
-        if ARGV[3] then \
+    /// ``release`` for each name. ARGV: the tokens; and the message, `?` or nothing.
+    static let releaseRun = "\(values) \(releases)"
+
+    /// The same, but names that have a line are left to ``locks``.
+    static let releaseRunWithoutLines = """
+        \(values) \
         \(beside) \
         local lines={} \
-        for i,key in ipairs(KEYS) do lines[i]=beside(key,'line') end \
-        if redis.call('exists',unpack(lines))>0 then for i,line in ipairs(lines) do \
-        if redis.call('exists',line)>0 then codes[i]=\(notDone) end end end end \
-        local gone={} \
-        for i,key in ipairs(KEYS) do if not codes[i] and isOurs(i) then gone[#gone+1]=key \
-        else codes[i]=codes[i] or \(zero) end end \
-        if gone[1] then redis.call('del',unpack(gone)) end \
-        for i,key in ipairs(KEYS) do if not codes[i] then \
-        local count=0 \
-        if ARGV[2]=='?' then count=redis.pcall('pubsub','numsub','redlock:'..key)[2] \
-        elseif ARGV[2]~='' then count=redis.pcall('publish','redlock:'..key,ARGV[2]) end \
-        codes[i]=\(zero)+(type(count)=='number' and 1+math.min(count,\(mostSubscribers)) or -1) end end \
-        return string.char(unpack(codes))
+        for i=1,#keys do lines[i]=beside(keys[i],'line') end \
+        if redis.call('exists',unpack(lines))>0 then for i=1,#keys do \
+        if redis.call('exists',lines[i])>0 then values[i],codes[i]=false,\(notDone) end end end \
+        \(releases)
         """
 
     /// ``extend`` for each name. ARGV: the tokens, and the ttl.
     static let extendRun = """
-        \(owners) \
+        \(values) \
         local ttl=tonumber(ARGV[2]) \
-        for i,key in ipairs(KEYS) do if isOurs(i) then \
-        if redis.call('pttl',key)<ttl then redis.call('pexpire',key,ARGV[2]) end \
+        for i=1,#keys do if \(isOurs) then \
+        if redis.call('pttl',keys[i])<ttl then redis.call('pexpire',keys[i],ARGV[2]) end \
         codes[i]=\(zero + 1) else codes[i]=values[i] and \(zero - 1) or \(zero) end end \
         return string.char(unpack(codes))
         """
 
-    private static let owners = """
-        local values,codes,sub=redis.call('mget',unpack(KEYS)),{},string.sub \
-        local function isOurs(i) return values[i] \
-        and sub(values[i],1,\(Token.digits))==sub(ARGV[1],i*\(Token.digits)-\(Token.digits - 1),i*\(Token.digits)) end
+    private static let values =
+        "local keys,tokens,sub,codes,values=KEYS,ARGV[1],string.sub,{},redis.call('mget',unpack(KEYS))"
+
+    private static let isOurs = """
+        values[i] and sub(values[i],1,\(Token.digits))==sub(tokens,i*\(Token.digits)-\(Token.digits - 1),i*\(Token.digits))
+        """
+
+    private static let releases = """
+        local gone,notice={},ARGV[2] \
+        for i=1,#keys do if \(isOurs) then gone[#gone+1],codes[i]=keys[i],\(zero + 1) \
+        else codes[i]=codes[i] or \(zero) end end \
+        if gone[1] then redis.call('del',unpack(gone)) end \
+        if notice~='' then for i=1,#keys do if codes[i]==\(zero + 1) then \
+        local count \
+        if notice=='?' then count=redis.pcall('pubsub','numsub','redlock:'..keys[i])[2] \
+        else count=redis.pcall('publish','redlock:'..keys[i],notice) end \
+        if count~=0 then codes[i]=type(count)=='number' and \(zero + 1)+math.min(count,\(mostSubscribers)) or \(zero - 1) end \
+        end end end \
+        return string.char(unpack(codes))
         """
 }
