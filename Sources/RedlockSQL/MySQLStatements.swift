@@ -200,11 +200,12 @@ enum MySQLStatements {
         ]
     }
 
-    /// MariaDB shows its sources only to users with a global right. A period for heartbeats shows the source without a name, or
-    /// a RESET. A position shows that it has applied something, from any source and at any time.
+    /// MariaDB shows its sources only to users with a global right. A period for heartbeats shows the source without a name, but
+    /// a RESET leaves one too. A position shows that it has applied something, from any source and at any time. The counts of
+    /// statements include those that were denied, so none of them makes a replica by itself.
     private static let stoppedRoleOfMariaDB = """
         CASE WHEN changes = 0 AND heartbeat = 0 AND @@gtid_slave_pos = '' THEN 'primary'
-        WHEN changes > 0 OR stops > 0 THEN 'halted' ELSE 'doubtful' END
+        WHEN stops > 0 OR heartbeat > 0 AND (resets = 0 OR changes > 0) THEN 'halted' ELSE 'doubtful' END
         """
 
     /// For the columns, see ``SQLFacts``.
@@ -243,10 +244,11 @@ enum MySQLStatements {
             SUM(IF(VARIABLE_NAME = 'SLAVE_HEARTBEAT_PERIOD', VARIABLE_VALUE, 0)) AS heartbeat,
             SUM(IF(VARIABLE_NAME LIKE 'COM_STOP%', VARIABLE_VALUE, 0)) AS stops,
             SUM(IF(VARIABLE_NAME = 'COM_CHANGE_MASTER', VARIABLE_VALUE, 0)) AS changes,
+            SUM(IF(VARIABLE_NAME = 'COM_RESET', VARIABLE_VALUE, 0)) AS resets,
             MAX(IF(VARIABLE_NAME LIKE 'WSREP%', LEFT(VARIABLE_VALUE, 64), '')) AS galera
             FROM \(isMariaDB ? "information_schema.GLOBAL_STATUS" : "performance_schema.global_status") WHERE VARIABLE_NAME IN
             ('UPTIME', 'SLAVES_RUNNING', 'SLAVE_HEARTBEAT_PERIOD', 'COM_STOP_SLAVE', 'COM_STOP_ALL_SLAVES',
-            'COM_CHANGE_MASTER', 'WSREP_CLUSTER_STATE_UUID')) AS status LEFT JOIN redlock ON resource = ''
+            'COM_CHANGE_MASTER', 'COM_RESET', 'WSREP_CLUSTER_STATE_UUID')) AS status LEFT JOIN redlock ON resource = ''
             """
         // In MySQL only SHOW counts statements. Its row is the name and the number.
         let counts = ["'Com_replica_stop', 'Com_slave_stop'", "'Com_reset'"].map {

@@ -31,7 +31,7 @@ enum PostgreSQLStatements: String, CaseIterable {
             WITH found AS MATERIALIZED (SELECT \(Self.place(of: "$1::bytea")) AS place),
             taken AS (
             UPDATE redlock SET token = $2::text, holder = $4::text, expires = \(Self.end("$3::bigint"))
-            FROM found WHERE \(Self.isTakeable("$1")) RETURNING 1),
+            FROM found WHERE \(Self.isTakeable) RETURNING 1),
             made AS (
             INSERT INTO redlock (resource, token, expires, holder)
             SELECT $1, $2, \(Self.end("$3")), $4 FROM found WHERE place IS NULL
@@ -60,11 +60,11 @@ enum PostgreSQLStatements: String, CaseIterable {
             SELECT (token = $2)::int,
             least(ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint, \(Self.changing)),
             \(Self.highest)
-            FROM redlock WHERE \(Self.isRow(Self.place(of: "$1::bytea"), of: "$1")) AND expires > clock_timestamp()
+            FROM redlock WHERE ctid = \(Self.place(of: "$1::bytea")) AND expires > clock_timestamp()
             """
         case .free:
             """
-            WITH gone AS (\(Self.freeing) WHERE \(Self.isRow(Self.place(of: "$1::bytea"), of: "$1"))
+            WITH gone AS (\(Self.freeing) WHERE ctid = \(Self.place(of: "$1::bytea"))
             AND token = $2::text AND expires > clock_timestamp() RETURNING 1),
             moved AS (\(Self.freeing) WHERE NOT EXISTS (TABLE gone) AND resource = $1
             AND token = $2 AND expires > clock_timestamp() RETURNING 1)
@@ -113,19 +113,9 @@ enum PostgreSQLStatements: String, CaseIterable {
         "(SELECT ctid FROM redlock WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
     }
 
-    /// Each partition of a table has the same places. The `||` keeps the planner from the index.
-    private static func isRow(_ place: String, of key: String) -> String {
-        "ctid = \(place) AND resource || '' = \(key)"
-    }
-
     /// Locks the row at `place` if its key has expired.
-    private static func isTakeable(_ key: String) -> String {
-        let expired = """
-            (SELECT ctid FROM redlock WHERE \(isRow("place", of: key)) AND expires <= clock_timestamp()
-            FOR NO KEY UPDATE SKIP LOCKED)
-            """
-        return isRow(expired, of: key)
-    }
+    private static let isTakeable =
+        "ctid = (SELECT ctid FROM redlock WHERE ctid = place AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
 
     private static let freeing = "UPDATE redlock SET token = '', expires = 'epoch'"
 
@@ -138,12 +128,12 @@ enum PostgreSQLStatements: String, CaseIterable {
         AS asked (key, ours, ttl, digits, channel, message, channel_number)),
         taken AS (
         UPDATE redlock SET token = ours, holder = label, expires = \(end("ttl"))
-        FROM asked WHERE ttl > 0 AND \(isTakeable("key")) RETURNING resource, token),
+        FROM asked WHERE ttl > 0 AND \(isTakeable) RETURNING resource, token),
         made AS (
         INSERT INTO redlock (resource, token, expires, holder)
         SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND place IS NULL
         ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
-        gone AS (\(freeing) FROM asked WHERE ttl = 0 AND \(isRow("place", of: "key"))
+        gone AS (\(freeing) FROM asked WHERE ttl = 0 AND ctid = place
         AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
         moved AS (\(freeing) FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone) AND resource BETWEEN key AND key
         AND token = ours AND expires > clock_timestamp() RETURNING asked.*)
@@ -221,6 +211,8 @@ enum PostgreSQLStatements: String, CaseIterable {
         WHEN NOT (has_table_privilege(own.oid, 'INSERT') AND has_table_privilege(own.oid, 'UPDATE')
         AND has_table_privilege(own.oid, 'DELETE')) THEN 'a right is missing; \(grant)'
         WHEN row_security_active(own.oid) THEN 'row security may hide locks; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
+        WHEN own.relkind = 'p' OR EXISTS (SELECT FROM pg_inherits WHERE own.oid IN (inhparent, inhrelid))
+        THEN 'its table has partitions or is one; drop it, and make it by redlock init'
         WHEN own.relpersistence <> 'p' THEN 'a crash would empty its table; ALTER TABLE redlock SET LOGGED'
         WHEN NOT EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indisprimary AND indimmediate AND indnkeyatts = 1
         AND indkey[0] = (SELECT attnum FROM pg_attribute WHERE attrelid = own.oid AND attname = 'resource'))

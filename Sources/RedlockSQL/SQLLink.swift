@@ -90,9 +90,10 @@ final class SQLLink {
         var scripts = Array(queue.prefix(Self.commandsPerBatch))
         queue.removeFirst(scripts.count)
         for script in scripts { if let key = script.newKey { cleaning.count(key) } }
-        // A barred server gets extensions too. If they renewed the line, a restored table would look recent.
+        // A barred server gets extensions too, and what an onlooker copies. If they renewed the line, a restored table would
+        // look recent.
         let mayGrant = scripts.contains { $0.newKey != nil || $0.grants && hasGranted }
-        if mayGrant, case let now = time.nanoseconds, now >= nextRenewal {
+        if mayGrant, claimant != .onlooker, case let now = time.nanoseconds, now >= nextRenewal {
             nextRenewal = now + Self.renewalInterval
             scripts.append(.renewal)
         }

@@ -86,11 +86,21 @@ struct SQLIdentityTests {
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
     }
 
-    @Test("A RESET does not make a replica of a MariaDB that never had a source")
-    func reset() async throws {
+    @Test(
+        "Neither a RESET nor a CHANGE that fails makes a replica of a MariaDB",
+        arguments: ["RESET REPLICA ALL", "CHANGE MASTER 'named' TO MASTER_LOG_POS = 4, RELAY_LOG_POS = 4"])
+    func noSource(statement: String) async throws {
         let server = try await MySQLServer.start(.mariaDB)
-        try server.administrate("RESET REPLICA ALL")
+        _ = try? server.administrate(statement)
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+    }
+
+    @Test("A former primary with a source stays a replica after a restart")
+    func demoted() async throws {
+        let server = try await MySQLServer.start(.mariaDB, settings: ["--skip-slave-start"])
+        try server.administrate("CHANGE MASTER TO MASTER_HOST = 'nowhere.invalid'")
+        try await server.restart()
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is a replica"))
     }
 
     @Test("A MariaDB that has applied the changes of any source does not take a table over unless it was stopped")
@@ -99,8 +109,6 @@ struct SQLIdentityTests {
         try server.administrate("SET GLOBAL gtid_slave_pos = '7-7-7'")
         try server.clearRecord()
         #expect(try await Redlock.firstAnswer(of: server.url).contains("may be a replica"))
-        try server.administrate("CHANGE MASTER 'named' TO MASTER_HOST = 'nowhere.invalid'")
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is a replica"))
         try server.administrate("STOP ALL SLAVES")
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
     }
@@ -168,6 +176,13 @@ struct PostgreSQLIdentityTests {
             "CREATE SUBSCRIPTION feed CONNECTION '\(primary.url(user: "admin:secret"))' PUBLICATION everything WITH (copy_data = false)"
         )
         #expect(try await Redlock.firstAnswer(of: copy.url).contains("it is a replica"))
+    }
+
+    @Test("A table with partitions gives no locks")
+    func partitions() async throws {
+        let server = try await PostgreSQLServer.start()
+        try server.administrate("CREATE UNLOGGED TABLE part () INHERITS (redlock)")
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("has partitions"))
     }
 
     @Test("A table that is restored from a dump is barred, also by a client that is connected")

@@ -71,6 +71,22 @@ struct SQLLinkTests {
         #expect(answers.count == 5, "the renewal has no answer")
     }
 
+    @Test("An onlooker writes no claim, and does not renew the first line")
+    func onlooker() throws {
+        var made: FastConnection?
+        let link = SQLLink(
+            loop: try EventLoop(), claimant: .onlooker,
+            by: {
+                made = FastConnection($0)
+                return made!
+            }, handler: { _ in })
+        link.open()
+        let take = SQLScript(Command(.verb(.take(milliseconds: 9)), key: [1], token: Token(number: 1)), of: .mariaDB)
+        link.take(take)
+        link.flush()
+        #expect(made?.transactions.prefix(2) == [[.facts], take.statements])
+    }
+
     @Test("Releases that are left are sent when the link closes, also to a server that ends the transaction at once")
     func close() throws {
         let loop = try EventLoop()
