@@ -76,9 +76,8 @@ extension StoredKeys {
         }
         for index in 0...Limits.passedInLine {
             guard let other = waiter(index, of: resource, before: command.place.rank, wall) else { return nil }
-            if other.entry.want != Want(command.mode) || index + 1 >= room || index == Limits.passedInLine {
-                return other.isCutOff || command.place.admission == nil ? other : nil
-            }
+            let excludes = other.entry.want != Want(command.mode) || index + 1 >= room || index == Limits.passedInLine
+            if excludes, other.isCutOff || command.place.admission == nil { return other }
         }
         return nil
     }

@@ -33,6 +33,9 @@ package enum Limits {
     /// The longest hold after which a release does not look for a line, unless this process knows of one.
     package static let briefHold = Nanoseconds.milliseconds(100)
 
+    /// For how long after a time-out a waiter does not rely on that node to call it. It spans some retries by the fallback delay.
+    static let slowAfterTimeout = Nanoseconds.seconds(5)
+
     /// The longest time of a marker or a minimum hold that is copied from another node: a leap year and a day.
     package static let copiedRemains = Nanoseconds.seconds(367 * 86_400)
 

@@ -58,8 +58,8 @@ extension Script {
         if ARGV[10]=='\(LinePlace.Admission.patience.rawValue)' then return end \
         for index=0,\(Limits.passedInLine) do \
         local other=entry(key,index,'('..rank) \
-        if not other or other.want~=want or index+1>=room or index==\(Limits.passedInLine) then \
-        return other and (other.isCutOff or not ARGV[10]) and other or nil end end end \
+        if not other or (other.want~=want or index+1>=room or index==\(Limits.passedInLine)) \
+        and (other.isCutOff or not ARGV[10]) then return other end end end \
         local function ahead(key) \
         return entry(key,0,'('..rank) and line(key,'zlexcount','-','('..rank) or 0 end \
         local function lasting(key) \

@@ -68,5 +68,5 @@ extension Script {
         for i=1,count do redis.call('set',KEYS[count+i],ARGV[5]) end \
         return {1,offer}
         """
-    package static let locksDigest = "72e0b680f063d69c199302f893f0df535ff00f87"
+    package static let locksDigest = "14332405f43647d50634083213d60d78f3bda6fa"
 }

@@ -74,5 +74,5 @@ extension Script {
         tell(key,string.format('%.0f',math.max(endOf(permit and 0 or -1)-now,1))) end \
         return redis.status_reply('OK')
         """
-    package static let rowsDigest = "df3da848ff4a2ba78400b3848871aecf46767b8b"
+    package static let rowsDigest = "ee0e0473e76e941cc83a0cf1e320c1f2628a17dc"
 }

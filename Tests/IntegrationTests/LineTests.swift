@@ -2,6 +2,7 @@ import LocalCluster
 import Platform
 import Redlock
 import RedlockCore
+import RedlockRedis
 import TestSupport
 import Testing
 
@@ -74,6 +75,18 @@ struct LineTests {
         for waiter in waiters { try await waiter.value }
         #expect(order.withLock { $0 } == [1, 2])
         for client in clients { await client.shutdown() }
+    }
+
+    @Test(
+        "An attempt that the arbiter has granted passes a dead waiter, but not one behind it that is cut off",
+        arguments: ["", "!"])
+    func behindDead(mark: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        plant(cluster, endingIn: 3_000, length: 3_600)
+        let member = "\(Rank(arrival: .seconds(2))) \((time(nil) + 3_000) * 1_000) 3600000 200\(mark) x"
+        cluster.onAll("ZADD", "{r}:redlock-line", "0", member)
+        let take = ["\(Token(number: 1))", "", "acquire", "9000", "", "x", "\(Rank.last)", "0", "200", "arbiter"]
+        #expect((cluster.nodes[0].command(["EVAL", Script.locks, "1", "r"] + take) == .status("OK")) == mark.isEmpty)
     }
 
     @Test("A reader passes other readers in the line, up to the limit", arguments: [(0, true), (1, false)])

@@ -37,6 +37,31 @@ struct LineTests {
         #expect(LinePlace().admission == nil && !LinePlace().isCutOff)
     }
 
+    @Test("A request counts as cut off for 5 s after a node timed out, although the node answers again")
+    func slowNode() {
+        play { script in
+            script.acquire(wait: .seconds(600))
+            func isCutOff() -> Bool? { stand(script) { _ in .refused(milliseconds: 60_000) }?.isCutOff }
+            #expect(isCutOff() == false)
+            while !script.unanswered(2).contains(where: \.isTake) {
+                for node in 0..<3 { script.serve(node) }
+                script.advance(by: .milliseconds(5))
+            }
+            for node in 0...1 {
+                while let command = script.unanswered(node).first {
+                    script.reply(
+                        node, command.isTake ? .refused(milliseconds: 60_000) : script.execute(command, on: node))
+                }
+            }
+            script.advance(by: script.engine.policy.parameters.nodeTimeout)
+            let timedOutAt = script.now
+            _ = isCutOff()
+            #expect(isCutOff() == true)
+            while script.now < timedOutAt + Limits.slowAfterTimeout { _ = isCutOff() }
+            #expect(isCutOff() == false)
+        }
+    }
+
     @Test("A rank is the time of the median clock")
     func median() {
         RedlockCoreTests.play(nodes: 5, { ($0.hasLines, $0.watchesClocks) = (true, true) }) { script in

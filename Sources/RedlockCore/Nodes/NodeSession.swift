@@ -58,6 +58,8 @@ struct NodeSession: Sendable {
     /// Commands that were sent and not answered, oldest first. The first `timedOut` of them have timed out.
     private var unanswered = Deque<Entry>()
     private var timedOut = 0
+    /// Until when it counts as slow, because a command timed out.
+    private(set) var slowUntil = Instant(nanoseconds: Int64.min / 2)
     /// Commands that wait for the connection. A command that is still here at its deadline was never sent, so it was
     /// never applied.
     private var queued = Deque<Entry>()
@@ -495,6 +497,7 @@ extension NodeSession {
         if timedOut < unanswered.count, unanswered[timedOut].deadline <= heardUntil {
             if !isStalled { window.stalled() }
             timedOut += 1
+            slowUntil = moment.now + Limits.slowAfterTimeout
             return .timedOut(unanswered[timedOut - 1])
         }
         if let first = queued.first, first.deadline <= moment.now {

@@ -73,6 +73,8 @@ struct Nodes: Sendable {
 extension Nodes {
     /// Whether the node is connected and not stalled, and its votes count.
     func isUsable(_ node: Int, at now: Instant) -> Bool { sessions[node].isUsable(at: now) }
+    /// Whether the node is usable, and has not timed out lately. A slow node is stalled only now and then.
+    func isPrompt(_ node: Int, at now: Instant) -> Bool { isUsable(node, at: now) && sessions[node].slowUntil <= now }
     /// Whether the node is connected and not stalled, and its answer to a release counts.
     func isResponsive(_ node: Int) -> Bool { sessions[node].isResponsive }
     /// Whether this client had met the node's present server by this instant.
@@ -368,6 +370,12 @@ extension Nodes {
 extension Nodes {
     var wantsSubscriptions: Bool { subscriptions.areWanted }
     func isListening(_ node: Int) -> Bool { subscriptions[node].isReady }
+
+    /// Whether this client may miss what one of the nodes says, or hear it late.
+    func lacksNode(at now: Instant) -> Bool {
+        let isSubscribed = all.contains(where: isListening)
+        return distinct.contains { !isPrompt($0, at: now) || isSubscribed && !isListening($0) }
+    }
 
     /// Subscribes to the channels of a resource; false if that is not possible now. If the node has no connection for it, one
     /// is dialled, and ``News/listening`` follows.

@@ -56,7 +56,9 @@ extension Requests {
         var first = nodes.all
         // All at once if there is no time to ask twice, because the last refusal must contain the votes of all nodes.
         if let arbiter = approach.asksFirst, locks[place].request.mode.hasArbiter(policy.parameters),
-            nodes.isUsable(arbiter, at: batch.now), locks[place].mayAskTwice(at: batch.moment)
+            policy.parameters.hasLines
+                ? nodes.isPrompt(arbiter, at: batch.now) : nodes.isUsable(arbiter, at: batch.now),
+            locks[place].mayAskTwice(at: batch.moment)
         {
             first = NodeSet(arbiter)
         }

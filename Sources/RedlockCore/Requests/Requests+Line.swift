@@ -47,17 +47,16 @@ extension Requests {
         }
         let left = request.deadline - batch.now
         let isLast = request.maximumAttempts.map { locks[place].attemptNumber + 1 >= $0 } ?? false
-        let usable = nodes.all.filter { nodes.isUsable($0, at: batch.now) }
         let stands =
             line.mayStand && line.place.rank != .last && left > Limits.shortestWatchedWait && !isLast
-            && policy.quorum.isMet(by: usable)
+            && policy.quorum.isMet(by: nodes.all.filter { nodes.isUsable($0, at: batch.now) })
         let grace = policy.rules.grace(nodeTimeout: policy.parameters.nodeTimeout)
         let stay =
             stands ? policy.rules.stay(fallback: policy.parameters.fallbackDelay, grace: grace, left: left) : .zero
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
         line.place.admission = line.isKeptOut && line.passesAt ?? .distantFuture <= batch.now ? .patience : nil
-        line.place.isCutOff = stands && usable != nodes.distinct
+        line.place.isCutOff = stands && nodes.lacksNode(at: batch.now)
         line.isKeptOut = false
         return line
     }
