@@ -48,6 +48,8 @@ struct LineTests {
     @Test("A waiter that cannot reach the arbiter keeps its turn", .timeLimit(.minutes(2)))
     func cutOff() async throws {
         let cluster = try await startCluster(nodes: 3)
+        // A node that lacks the script when it refuses gives the place only at the next retry.
+        cluster.onAll("SCRIPT", "LOAD", Script.locks)
         func client(_ urls: [String]) throws -> Redlock {
             try Redlock.observed(urls) { ($0.fallbackDelay, $0.nodeTimeout) = (.seconds(600), .seconds(30)) }.redlock
         }

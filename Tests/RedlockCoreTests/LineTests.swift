@@ -39,9 +39,10 @@ struct LineTests {
 
     @Test("A request counts as cut off for 5 s after a node timed out, although the node answers again")
     func slowNode() {
+        let second = Answer.refused(.line(ahead: 1), milliseconds: 60_000)
         play { script in
             script.acquire(wait: .seconds(600))
-            func isCutOff() -> Bool? { stand(script) { _ in .refused(milliseconds: 60_000) }?.isCutOff }
+            func isCutOff() -> Bool? { stand(script) { _ in second }?.isCutOff }
             #expect(isCutOff() == false)
             while !script.unanswered(2).contains(where: \.isTake) {
                 for node in 0..<3 { script.serve(node) }
@@ -50,7 +51,7 @@ struct LineTests {
             for node in 0...1 {
                 while let command = script.unanswered(node).first {
                     script.reply(
-                        node, command.isTake ? .refused(milliseconds: 60_000) : script.execute(command, on: node))
+                        node, command.isTake ? second : script.execute(command, on: node))
                 }
             }
             script.advance(by: script.engine.policy.parameters.nodeTimeout)
@@ -60,6 +61,32 @@ struct LineTests {
             while script.now < timedOutAt + Limits.slowAfterTimeout { _ = isCutOff() }
             #expect(isCutOff() == false)
         }
+    }
+
+    @Test("A request counts as cut off if it is first in line and has waited for the fallback delay")
+    func passedUnseen() {
+        play { script in
+            let start = script.now
+            script.acquire(wait: .seconds(600))
+            for _ in 0..<12 {
+                let place = stand(script) { _ in .refused(milliseconds: 60_000) }
+                #expect(place?.isCutOff == (script.now - start >= script.engine.policy.parameters.fallbackDelay))
+            }
+            #expect(script.now - start > .seconds(1))
+        }
+    }
+
+    @Test("A request that a quorum has called does not wait for the arbiter")
+    func calledByOthers() {
+        var watch = Watch(nodes: 3)
+        let moment = Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 3)))
+        (watch.confirmed, watch.arbiter) = (NodeSet(first: 3), 2)
+        let rank = Rank(arrival: .seconds(1))
+        for node in 0...1 {
+            watch.hear(.turn(rank, .seconds(1), isEverywhere: false), from: node, ours: rank, at: moment)
+        }
+        let (next, now) = (watch.nextAttempt(moment.policy.quorum), moment.now)
+        #expect(next == now)
     }
 
     @Test("A rank is the time of the median clock")

@@ -53,7 +53,7 @@ package struct LinePlace: Hashable, Sendable {
     /// How long the request needs to follow a call, in milliseconds. After that it is passed over.
     package var grace: Int32
     package var admission: Admission?
-    /// Whether the request lacks a node, which may be the arbiter. Then every node calls it aloud, and keeps its turn.
+    /// Whether the request may lack the arbiter. Then every node calls it aloud, and keeps its turn.
     package var isCutOff: Bool
 
     /// Why a request may pass those that are ahead.

@@ -371,12 +371,6 @@ extension Nodes {
     var wantsSubscriptions: Bool { subscriptions.areWanted }
     func isListening(_ node: Int) -> Bool { subscriptions[node].isReady }
 
-    /// Whether this client may miss what one of the nodes says, or hear it late.
-    func lacksNode(at now: Instant) -> Bool {
-        let isSubscribed = all.contains(where: isListening)
-        return distinct.contains { !isPrompt($0, at: now) || isSubscribed && !isListening($0) }
-    }
-
     /// Subscribes to the channels of a resource; false if that is not possible now. If the node has no connection for it, one
     /// is dialled, and ``News/listening`` follows.
     mutating func subscribe(to key: ResourceKey, on node: Int, for id: ContentionID, _ batch: inout Batch) -> Bool {

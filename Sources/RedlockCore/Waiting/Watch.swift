@@ -67,6 +67,8 @@ struct Watch: Sendable {
             guard let ours else { return }
             if called < ours { hear(.taken(time), from: node, ours: ours, at: moment) }
             if called == ours { backoff = .zero }
+            // Other nodes call a request only if it may not hear the arbiter.
+            if called == ours, arbiter != node { arbiter = nil }
         case .wanted: break
         }
     }
