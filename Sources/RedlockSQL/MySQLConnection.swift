@@ -13,7 +13,7 @@ internal import NodeLinks
         case dialling
         /// The session gets its settings, and the rights of its user are checked.
         case preparing
-        /// MySQL is asked whether the user may see its replication.
+        /// The server is asked whether the user may see its replication.
         case probing
         case idle
         case running
@@ -46,7 +46,7 @@ internal import NodeLinks
     private var results: [SQLResult] = []
     /// The result of ``MySQLStatements/server``.
     private var server: SQLResult?
-    private var dialect = MySQLStatements.Dialect.mariaDB
+    private var dialect = MySQLStatements.Dialect()
 
     var canListen: Bool { false }
 
@@ -106,7 +106,7 @@ extension MySQLConnection {
         } catch {
             return end(error.description, .unreachable)
         }
-        if unsafe libmariadb.mariadb_connection(handle.pointer) == 0 { dialect = .mySQL(showsReplication: false) }
+        dialect.isMariaDB = unsafe libmariadb.mariadb_connection(handle.pointer) != 0
         let texts = MySQLStatements.settings + MySQLStatements.rights
         query(texts, owners: texts.map { _ in nil })
     }
@@ -219,11 +219,11 @@ extension MySQLConnection {
         let phase = phase
         self.phase = .idle
         switch phase {
-        case .preparing where dialect != .mariaDB:
+        case .preparing:
             self.phase = .probing
-            dialect = .mySQL(showsReplication: true)
-            query(["SELECT 1 \(MySQLStatements.sources)"], owners: [nil])
-        case .preparing, .probing: handler(.opened)
+            dialect.showsSources = true
+            query([dialect.sourcesQuery], owners: [nil])
+        case .probing: handler(.opened)
         case .running: handler(.committed(results, server: server))
         case .undoing(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("a query ended that nobody began")
@@ -237,7 +237,7 @@ extension MySQLConnection {
             // The greeting says why.
             finish()
         case .probing where !message.isOfConnection:
-            dialect = .mySQL(showsReplication: false)
+            dialect.showsSources = false
             finish()
         case .preparing where !message.isOfConnection:
             end(message.failure(of: nil).reason, .turnedAway)

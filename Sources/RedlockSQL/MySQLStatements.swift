@@ -36,9 +36,13 @@ enum MySQLStatements {
         """
 
     /// The servers differ in where they keep their status.
-    enum Dialect: Hashable {
-        case mariaDB
-        case mySQL(showsReplication: Bool)
+    struct Dialect: Hashable {
+        var isMariaDB = true
+        /// Whether the user may read the server's sources.
+        var showsSources = false
+
+        /// Has a row for each source.
+        var sourcesQuery: String { isMariaDB ? "SHOW ALL SLAVES STATUS" : "SELECT 1 \(sources)" }
     }
 
     /// What to do if the user lacks a right.
@@ -200,34 +204,21 @@ enum MySQLStatements {
         ]
     }
 
-    /// MariaDB shows its sources only to users with a global right. A period for heartbeats shows the source without a name, but
-    /// a RESET leaves one too. A position shows that it has applied something, from any source and at any time. The counts of
-    /// statements include those that were denied, so none of them makes a replica by itself.
-    private static let stoppedRoleOfMariaDB = """
-        CASE WHEN changes = 0 AND heartbeat = 0 AND @@gtid_slave_pos = '' THEN 'primary'
-        WHEN stops > 0 OR heartbeat > 0 AND (resets = 0 OR changes > 0) THEN 'halted' ELSE 'doubtful' END
-        """
-
     /// For the columns, see ``SQLFacts``.
     ///
     /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
     /// primary.
     private static func facts(_ dialect: Dialect) -> [String] {
-        let isMariaDB = dialect == .mariaDB
-        let (replicates, otherwise) =
-            switch dialect {
-            case .mariaDB: ("replicating > 0", stoppedRoleOfMariaDB)
-            case .mySQL(showsReplication: true):
-                (
-                    "EXISTS (SELECT 1 \(sources) AND SERVICE_STATE = 'ON')",
-                    "IF(EXISTS (SELECT 1 \(sources)), 'halted', 'primary')"
-                )
-            case .mySQL(showsReplication: false): ("@@read_only", "'hidden'")
-            }
+        let isMariaDB = dialect.isMariaDB
+        let applies = dialect.showsSources ? "EXISTS (SELECT 1 \(sources) AND SERVICE_STATE = 'ON')" : "@@read_only"
+        let replicates = isMariaDB ? "replicating > 0" : applies
+        // A period for heartbeats hints at a source. Not every source has one, and statements that fail can leave one.
+        let otherwise = dialect.showsSources ? "'primary'" : "IF(heartbeat > 0, 'halted', 'hidden')"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
         let text = """
             SELECT CASE WHEN \(replicates) THEN NULL
             WHEN CONCAT(@@read_only) NOT IN ('0', 'OFF') THEN 'read_only is on; set it to off, or name the primary'
+            WHEN galera <> '' AND quorate = 0 THEN 'it is cut off from its Galera cluster, or wsrep_on is off'
             WHEN NOT (SELECT engine FROM information_schema.tables \(table)) <=> 'InnoDB'
             THEN 'its table has no transactions; ALTER TABLE redlock ENGINE = InnoDB'
             WHEN NOT (SELECT GROUP_CONCAT(column_name, COALESCE(sub_part, '')) FROM information_schema.statistics \(table)
@@ -238,23 +229,25 @@ enum MySQLStatements {
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port), 0,
-            NULLIF(galera, ''), NULL, NULL, IF(stops > 0, 'Com_slave_stop', NULL)
+            NULLIF(galera, ''), NULL, NULL, IF(stops > 0, 'Com_slave_stop', NULL), IF(resets > 0, 'Com_reset', NULL)
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
             SUM(IF(VARIABLE_NAME = 'SLAVES_RUNNING', VARIABLE_VALUE, 0)) AS replicating,
             SUM(IF(VARIABLE_NAME = 'SLAVE_HEARTBEAT_PERIOD', VARIABLE_VALUE, 0)) AS heartbeat,
             SUM(IF(VARIABLE_NAME LIKE 'COM_STOP%', VARIABLE_VALUE, 0)) AS stops,
-            SUM(IF(VARIABLE_NAME = 'COM_CHANGE_MASTER', VARIABLE_VALUE, 0)) AS changes,
             SUM(IF(VARIABLE_NAME = 'COM_RESET', VARIABLE_VALUE, 0)) AS resets,
-            MAX(IF(VARIABLE_NAME LIKE 'WSREP%', LEFT(VARIABLE_VALUE, 64), '')) AS galera
+            SUM(VARIABLE_VALUE = 'Primary') AS quorate,
+            MAX(IF(VARIABLE_NAME LIKE 'WSREP%UUID', LEFT(VARIABLE_VALUE, 64), '')) AS galera
             FROM \(isMariaDB ? "information_schema.GLOBAL_STATUS" : "performance_schema.global_status") WHERE VARIABLE_NAME IN
             ('UPTIME', 'SLAVES_RUNNING', 'SLAVE_HEARTBEAT_PERIOD', 'COM_STOP_SLAVE', 'COM_STOP_ALL_SLAVES',
-            'COM_CHANGE_MASTER', 'COM_RESET', 'WSREP_CLUSTER_STATE_UUID')) AS status LEFT JOIN redlock ON resource = ''
+            'COM_RESET', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS')) AS status
+            LEFT JOIN redlock ON resource = ''
             """
         // In MySQL only SHOW counts statements. Its row is the name and the number.
         let counts = ["'Com_replica_stop', 'Com_slave_stop'", "'Com_reset'"].map {
             "SHOW GLOBAL STATUS WHERE Variable_name IN (\($0)) AND Value > 0"
         }
-        return [text] + (isMariaDB ? [] : counts)
+        let shown = dialect.showsSources ? ["SELECT '\(SQLFacts.sourcesMark)'", dialect.sourcesQuery] : []
+        return [text] + (isMariaDB ? [] : counts) + shown
     }
 
     /// Deletes the expired keys of one page, and reads the last key of the page, as hexadecimal digits. A key stays for some

@@ -66,7 +66,12 @@ extension SQLStatement {
         case .clock: return [.prepared(.clock, [])]
         case .facts: return [.prepared(.facts, [])]
         case .clean(let place): return [.prepared(.clean, [.text(place)])]
-        case .claim(let claim, let earlier): return [.prepared(.claim, [.text(claim.text), .text(earlier)])]
+        case .claim(let claim, let earlier):
+            // Clients that start together wait for the commit of the first, however slow the disk is.
+            return [
+                .text("SELECT set_config('lock_timeout', '2s', true)"),
+                .prepared(.claim, [.text(claim.text), .text(earlier)]),
+            ]
         case .renew: return [.prepared(.renew, [])]
         case .subscribe(let key): return subscriptions.add(key)
         case .unsubscribe(let key): return subscriptions.remove(key)

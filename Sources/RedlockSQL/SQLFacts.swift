@@ -12,12 +12,13 @@ struct SQLFacts: Sendable {
         case halted
         /// It takes writes, and does not show this user whether it replicates.
         case hidden
-        /// It has been a replica, and does not show whether it still has a source. It applies nothing now, and nobody has stopped it.
-        case doubtful
     }
 
     /// The times that are believed: 1970 to 2100.
     static let times: Range<Int64> = 0..<4_102_444_800_000_000
+
+    /// Follows the columns, if the rows of the server's sources come after it.
+    static let sourcesMark = "sources"
 
     /// Why the server gives no locks, with what to change; nil if there is no such reason.
     var problem: String?
@@ -44,7 +45,7 @@ struct SQLFacts: Sendable {
     var address = ""
     /// Whether anybody has tried to stop replication in this run. The server also counts attempts without the right to it.
     var hasStops = false
-    /// The same for a RESET, after which MySQL shows no source any more.
+    /// The same for a RESET, after which the server shows no source any more.
     var hasResets = false
 
     /// Names this process of the server.
@@ -59,12 +60,15 @@ extension SQLFacts {
         guard row.count >= 14, let role = row[1].flatMap(Role.init), let now = time(5), let startedAt = time(6),
             let server = row[8], let machine = row[9]
         else { return nil }
+        let counted = row[14...].prefix { $0 != Self.sourcesMark }
+        let hasSource = row.count > counted.endIndex + 1
         self.init(
-            problem: row[0], role: role, version: row[2], line: row[3] ?? "", writtenAt: time(4) ?? 0, now: now,
+            problem: row[0], role: hasSource && role == .primary ? .halted : role, version: row[2], line: row[3] ?? "",
+            writtenAt: time(4) ?? 0, now: now,
             startedAt: startedAt, isDurable: row[7] == "1", server: server, machine: machine,
             wasRecovered: row[10] == "1", cluster: row[11], otherSchemas: row[12],
-            address: row[13] ?? "", hasStops: row[14...].contains { $0?.hasSuffix("_stop") == true },
-            hasResets: row[14...].contains("Com_reset"))
+            address: row[13] ?? "", hasStops: counted.contains { $0?.hasSuffix("_stop") == true },
+            hasResets: counted.contains("Com_reset"))
     }
 }
 
@@ -158,18 +162,18 @@ extension SQLFacts {
 // MARK: - Words
 
 extension SQLFacts {
-    private static let grant = "GRANT SELECT ON performance_schema.replication_applier_status TO the user"
+    private static let grant =
+        "GRANT REPLICA MONITOR ON *.* (MariaDB) or SELECT ON performance_schema.replication_applier_status (MySQL) TO the user"
 
     /// Why only a person can say that this server is to take the table over; nil if a client can.
     private var doubt: String? {
         let (used, confirm) = (
             "its table was last used on another server, or never", "confirm by `redlock init` that it is the primary"
         )
-        return switch role {
-        case .hidden: "\(used), and it does not show whether it is a replica; \(Self.grant), or \(confirm)"
-        case .doubtful: "\(used), and it may be a replica whose replication has failed; if not, \(confirm)"
-        case .primary, .replica, .halted: nil
+        if role == .hidden {
+            return "\(used), and it does not show whether it is a replica; \(Self.grant), or \(confirm)"
         }
+        return cluster == nil ? nil : "\(used), and another member of its cluster may be a replica; \(confirm)"
     }
 
     private var remarks: [NodeFacts.Remark] {

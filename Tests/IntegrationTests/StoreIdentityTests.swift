@@ -86,31 +86,26 @@ struct SQLIdentityTests {
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
     }
 
-    @Test(
-        "Neither a RESET nor a CHANGE that fails makes a replica of a MariaDB",
-        arguments: ["RESET REPLICA ALL", "CHANGE MASTER 'named' TO MASTER_LOG_POS = 4, RELAY_LOG_POS = 4"])
-    func noSource(statement: String) async throws {
+    @Test("No statement makes a replica of a MariaDB without a source")
+    func noSource() async throws {
         let server = try await MySQLServer.start(.mariaDB)
-        _ = try? server.administrate(statement)
-        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        for statement in [
+            "START REPLICA", "RESET REPLICA ALL", "CHANGE MASTER TO MASTER_LOG_POS = 4, RELAY_LOG_POS = 4",
+        ] {
+            _ = try? server.administrate(statement)
+            #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "\(statement)")
+        }
     }
 
-    @Test("A former primary with a source stays a replica after a restart")
-    func demoted() async throws {
+    @Test("Any source makes a replica of a MariaDB. A user who cannot see it takes no table over")
+    func hiddenSource() async throws {
         let server = try await MySQLServer.start(.mariaDB, settings: ["--skip-slave-start"])
-        try server.administrate("CHANGE MASTER TO MASTER_HOST = 'nowhere.invalid'")
+        try server.administrate("CHANGE MASTER 'named' TO MASTER_HOST = 'nowhere.invalid', MASTER_HEARTBEAT_PERIOD = 0")
         try await server.restart()
         #expect(try await Redlock.firstAnswer(of: server.url).contains("it is a replica"))
-    }
-
-    @Test("A MariaDB that has applied the changes of any source does not take a table over unless it was stopped")
-    func failedReplica() async throws {
-        let server = try await MySQLServer.start(.mariaDB)
-        try server.administrate("SET GLOBAL gtid_slave_pos = '7-7-7'")
+        try server.administrate("REVOKE \(server.product.rightToSources) FROM client@'%'")
         try server.clearRecord()
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("may be a replica"))
-        try server.administrate("STOP ALL SLAVES")
-        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("does not show whether it is a replica"))
     }
 
     @Test("The name of a channel does not hide a source", .enabled(if: MySQLServer.Product.mySQL.isInstalled))

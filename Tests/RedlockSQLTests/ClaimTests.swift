@@ -130,12 +130,16 @@ struct ClaimTests {
         #expect(try Self.greet { ($0.startedAt, $0.role) = (Self.time(2_500), .hidden) }.uptime == .seconds(505))
     }
 
-    @Test("A server that may be a failed replica keeps its own table, and takes none over by itself")
-    func doubtful() throws {
-        #expect(throws: SQLTable.Failure.self) { try Self.greet { ($0.server, $0.role) = ("two", .doubtful) } }
-        let confirmed = try Self.greet(as: .administrator) { ($0.server, $0.role) = ("two", .doubtful) }
-        #expect(confirmed.provenance?.sinceTakeover == .seconds(5))
-        #expect(try Self.greet { $0.role = .doubtful } == Self.greet { _ in })
+    @Test("A cluster takes a table over only if an administrator confirms it")
+    func clusterOfReplica() throws {
+        #expect(throws: SQLTable.Failure.self) { try Self.greet { $0.cluster = "galera" } }
+        #expect(try Self.greet(as: .administrator) { $0.cluster = "galera" }.provenance?.sinceTakeover == .seconds(5))
+    }
+
+    @Test("Rows after the mark are sources, whatever they say")
+    func sources() {
+        #expect(SQLFacts(SQLFacts.row() + [nil, SQLFacts.sourcesMark])?.role == .primary)
+        #expect(SQLFacts(SQLFacts.row() + [SQLFacts.sourcesMark, "named_stop"])?.isReplica == true)
     }
 
     @Test("Members of one cluster share a claim and a vote, and each has its own uptime")
