@@ -76,6 +76,19 @@ struct LineTests {
         }
     }
 
+    @Test("A request that is cut off asks all nodes at once when it is called", arguments: [false, true])
+    func asksAll(isCutOff: Bool) throws {
+        try play { script in
+            func refuse() -> LinePlace? { stand(script) { _ in .refused(milliseconds: 60_000) } }
+            script.acquire(wait: .seconds(600))
+            var place = refuse()
+            for node in 0..<3 { script.listening(node) }
+            repeat { place = refuse() } while place?.rank == .last || isCutOff && place?.isCutOff == false
+            script.tell(2, .turn(try #require(place).rank, .seconds(1), isEverywhere: true))
+            #expect((0..<3).map { script.unanswered($0).contains(where: \.isTake) } == [isCutOff, isCutOff, true])
+        }
+    }
+
     @Test("A request that a quorum has called does not wait for the arbiter")
     func calledByOthers() {
         var watch = Watch(nodes: 3)

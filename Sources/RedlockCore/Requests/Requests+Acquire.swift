@@ -53,15 +53,6 @@ extension Requests {
         _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         precondition(!batch.isShuttingDown, "no attempt begins during the shutdown")
-        var first = nodes.all
-        // All at once if there is no time to ask twice, because the last refusal must contain the votes of all nodes.
-        if let arbiter = approach.asksFirst, locks[place].request.mode.hasArbiter(policy.parameters),
-            policy.parameters.hasLines
-                ? nodes.isPrompt(arbiter, at: batch.now) : nodes.isUsable(arbiter, at: batch.now),
-            locks[place].mayAskTwice(at: batch.moment)
-        {
-            first = NodeSet(arbiter)
-        }
         let number = locks[place].request.wallClock.map {
             numbers.propose(for: locks[place].request.key, wallClock: $0.microseconds(at: batch.now), policy.rules)
         }
@@ -69,6 +60,15 @@ extension Requests {
         let token = approach.takingOverFrom.map { policy.rules.handoverToken(released: $0, fresh: fresh) } ?? fresh
         let isContended = approach.isContended || locks[place].request.mode != .exclusive
         let line = isContended && policy.parameters.hasLines ? line(forAttemptOf: place, &nodes, &batch) : nil
+        var first = nodes.all
+        // All at once if there is no time to ask twice, because the last refusal must contain the votes of all nodes. So does a
+        // request that is cut off, because all nodes must know that.
+        if let arbiter = approach.asksFirst, line?.place.isCutOff != true,
+            locks[place].request.mode.hasArbiter(policy.parameters), nodes.isUsable(arbiter, at: batch.now),
+            locks[place].mayAskTwice(at: batch.moment)
+        {
+            first = NodeSet(arbiter)
+        }
         let permit = releasedPermit == nil ? nil : takeReleasedPermit(for: locks[place].request)
         locks[place].beginAttempt(
             at: &batch.moment, fresh: token, proposing: number, heldBack: nodes.all.subtracting(first),

@@ -56,8 +56,10 @@ extension Requests {
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
         line.place.admission = line.isKeptOut && line.passesAt ?? .distantFuture <= batch.now ? .patience : nil
-        // It cannot tell a long hold from being passed by an arbiter that it does not know, or hears too late.
-        let mayBePassed = line.ahead == 0 && batch.now - locks[place].requestedAt >= policy.parameters.fallbackDelay
+        // It cannot tell a long hold from being passed by an arbiter that it does not know, or hears too late. A request
+        // for several names does not learn its place.
+        let mayBeFirst = line.ahead == 0 || request.mode == .several
+        let mayBePassed = mayBeFirst && batch.now - locks[place].requestedAt >= policy.parameters.fallbackDelay
         line.place.isCutOff = stands && (mayBePassed || nodes.distinct.contains { !nodes.isPrompt($0, at: batch.now) })
         line.isKeptOut = false
         return line
