@@ -214,11 +214,13 @@ enum MySQLStatements {
         let replicates = isMariaDB ? "replicating > 0" : applies
         // A period for heartbeats hints at a source. Not every source has one, and statements that fail can leave one.
         let otherwise = dialect.showsSources ? "'primary'" : "IF(heartbeat > 0, 'halted', 'hidden')"
+        let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
         let text = """
             SELECT CASE WHEN \(replicates) THEN NULL
             WHEN CONCAT(@@read_only) NOT IN ('0', 'OFF') THEN 'read_only is on; set it to off, or name the primary'
-            WHEN galera <> '' AND quorate = 0 THEN 'it is cut off from its Galera cluster, or wsrep_on is off'
+            WHEN galera <> '' AND (quorate = 0 OR EXISTS (SELECT 1 FROM \(schema).global_variables
+            WHERE VARIABLE_NAME = 'WSREP_ON' AND VARIABLE_VALUE = 'OFF')) THEN 'it is cut off from its Galera cluster, or wsrep_on is off'
             WHEN NOT (SELECT engine FROM information_schema.tables \(table)) <=> 'InnoDB'
             THEN 'its table has no transactions; ALTER TABLE redlock ENGINE = InnoDB'
             WHEN NOT (SELECT GROUP_CONCAT(column_name, COALESCE(sub_part, '')) FROM information_schema.statistics \(table)
@@ -237,7 +239,7 @@ enum MySQLStatements {
             SUM(IF(VARIABLE_NAME = 'COM_RESET', VARIABLE_VALUE, 0)) AS resets,
             SUM(VARIABLE_VALUE = 'Primary') AS quorate,
             MAX(IF(VARIABLE_NAME LIKE 'WSREP%UUID', LEFT(VARIABLE_VALUE, 64), '')) AS galera
-            FROM \(isMariaDB ? "information_schema.GLOBAL_STATUS" : "performance_schema.global_status") WHERE VARIABLE_NAME IN
+            FROM \(schema).global_status WHERE VARIABLE_NAME IN
             ('UPTIME', 'SLAVES_RUNNING', 'SLAVE_HEARTBEAT_PERIOD', 'COM_STOP_SLAVE', 'COM_STOP_ALL_SLAVES',
             'COM_RESET', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS')) AS status
             LEFT JOIN redlock ON resource = ''

@@ -67,11 +67,7 @@ extension SQLStatement {
         case .facts: return [.prepared(.facts, [])]
         case .clean(let place): return [.prepared(.clean, [.text(place)])]
         case .claim(let claim, let earlier):
-            // Clients that start together wait for the commit of the first, however slow the disk is.
-            return [
-                .text("SELECT set_config('lock_timeout', '2s', true)"),
-                .prepared(.claim, [.text(claim.text), .text(earlier)]),
-            ]
+            return [.text(PostgreSQLStatements.turnToClaim), .prepared(.claim, [.text(claim.text), .text(earlier)])]
         case .renew: return [.prepared(.renew, [])]
         case .subscribe(let key): return subscriptions.add(key)
         case .unsubscribe(let key): return subscriptions.remove(key)

@@ -101,7 +101,9 @@ extension SQLFacts {
         guard var found = Claim(line), found.server == own.server,
             !own.wasReplica || found.wasReplica && found.run == own.run
         else {
-            if let doubt, claimant != .administrator { return .greeting(.unfit(doubt)) }
+            if let doubt, claimant != .administrator, Claim(line)?.server != own.server {
+                return .greeting(.unfit(doubt))
+            }
             own.isTakeover = true
             return .claim(own)
         }

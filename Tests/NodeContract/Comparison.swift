@@ -104,7 +104,9 @@ final class Comparison {
             let names = command.names.map { String(decoding: $0, as: UTF8.self) }
             let words =
                 "\(command.operation) \(command.mode) \(command.notice) \(command.line.map { "\($0)" } ?? "") \(names) \(command.token.description.dropFirst(16).prefix(4))"
-            let isInTime = (model.time - slack...model.time + slack + overtime + renewal).contains(real.time)
+            // A key of etcd may get a lease that is a second old.
+            let earliest = model.time - slack - min(overtime, .seconds(1))
+            let isInTime = (earliest...model.time + slack + overtime + renewal).contains(real.time)
             try require(
                 real.comparable == model.comparable && isInTime,
                 "\(words): the server says \(real), and the model \(model)")

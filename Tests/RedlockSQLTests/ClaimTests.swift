@@ -127,6 +127,8 @@ struct ClaimTests {
         let confirmed = try Self.greet(as: .administrator) { ($0.server, $0.role) = ("two", .hidden) }
         #expect(confirmed.provenance?.sinceTakeover == .seconds(5))
         #expect(confirmed.remarks.count == 1)
+        let own = try Self.greet { ($0.role, $0.hasStops, $0.hasResets) = (.hidden, true, true) }
+        #expect(own.provenance?.sinceTakeover == .seconds(5), "its own table is only barred")
         #expect(try Self.greet { ($0.startedAt, $0.role) = (Self.time(2_500), .hidden) }.uptime == .seconds(505))
     }
 

@@ -259,6 +259,8 @@ struct LineTests {
         }
         await scene.nodes.wait { $0.isHeld("r") && $0.waiters(for: "r") == 1 }
         let holder = scene.nodes.holder(of: "r")
+        // A request has no rank before its process has read the clocks.
+        _ = try await scene.processes[1].status(of: "r")
         scene.nodes[2].hang()
         let request = Task { try await scene.processes[1].handOver("r", waitingUpTo: .seconds(600)) }
         await scene.nodes.wait { $0[1].lineLength(of: "r") == 1 }
