@@ -53,8 +53,9 @@ enum RunCommand {
                 + "\(Format.seconds(outcome.duration)); least margin \(outcome.leastMargin.map { String($0) } ?? "none"); "
                 + "hash \(String(outcome.hash, radix: 16))")
         Console.say("grants by client: \(outcome.grantsPerClient.map { String($0) }.joined(separator: ", "))")
-        if outcome.verdict != .held { printFailure(schedule, outcome) }
+        // First, because it can take minutes to shrink a large world.
         try RunOutputs.write(schedule, outcome, world.trace, for: arguments)
+        if outcome.verdict != .held { printFailure(schedule, outcome) }
         return RedlockSim.exitCode(outcome)
     }
 

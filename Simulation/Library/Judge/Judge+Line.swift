@@ -32,6 +32,11 @@ extension Judge {
         return one.request.names == 0 || one.request.names & other.request.names != 0
     }
 
+    /// Whether the validity of the request may be over before a quorum has answered. Then it leaves the lines.
+    private func isHopeless(_ caller: CallerScene) -> Bool {
+        caller.request.maximumHold.map { $0.count <= 2 * options.roundTrip } ?? false
+    }
+
     /// Must be called when a caller has begun or ceased to wait or to hold.
     mutating func judgeIdleness(after caller: Int) {
         guard isCalm else { return }
@@ -55,7 +60,7 @@ extension Judge {
         guard options.use(of: resource) != .kept, options.use(of: resource) != .several,
             let first = callers.filter({ $0.phase == .waiting && $0.resource == resource }).min(by: {
                 $0.ticket < $1.ticket
-            })
+            }), !isHopeless(first)
         else { return false }
         let holding = callers.count { ($0.phase == .held || $0.phase == .releasing) && excludes($0, first) }
         return holding < (options.use(of: resource) == .permits ? options.permits : 1)
@@ -91,7 +96,8 @@ extension Judge {
                 $0.client == other.client && $0.resource == resource && $0.phase != .idle && $0.ticket < other.ticket
             }
             let isEnding = other.request.deadline - clientTime(other.client) < Nanoseconds(settling)
-            guard isFront, now - since > settling, !isEnding, other.request.maximumAttempts == nil else {
+            guard isFront, now - since > settling, !isEnding, !isHopeless(other), other.request.maximumAttempts == nil
+            else {
                 continue
             }
             judged(.overtaking)
