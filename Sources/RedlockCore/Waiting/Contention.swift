@@ -400,7 +400,9 @@ extension Contention {
             let isSoon =
                 refusal.votes.contains(where: \.isOurs) || watch?.value.forecast.knowsAnything != true
                 || refusal.presence == .notEverywhere
-            let pause = isSoon ? min(retry * (1 << min(refusals - 1, 20)), fallback) : fallback
+            // The refusals so far may be those of earlier requests, and must not delay the places at the other nodes.
+            let doublings = refusal.presence != nil && refusal.votes.contains(.notAsked) ? 0 : min(refusals - 1, 20)
+            let pause = isSoon ? min(retry * (1 << doublings), fallback) : fallback
             plan = Plan(latest: moment.now + (refusal.presence == .behindReaders ? .zero : pause))
             if case .passing(let instant) = refusal.presence { plan.latest = min(plan.latest, instant) }
         }
