@@ -47,7 +47,8 @@ enum PostgreSQLMessage {
             return failure(.statement, "PostgreSQL: \(SQLServer.locked) (\(code))")
         case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
         case "42501":
-            return failure(.server, "PostgreSQL: \(text); \(PostgreSQLStatements.grant)", .denied)
+            let grant = message.contains("pg_") ? "GRANT EXECUTE on it TO the user" : PostgreSQLStatements.grant
+            return failure(.server, "PostgreSQL: \(text); \(grant)", .denied)
         case "42P01": return failure(.server, "PostgreSQL: \(text); make the table by `redlock init`")
         case "42P10": return failure(.server, "PostgreSQL: \(SQLServer.keyMissing)")
         case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock is of another version")

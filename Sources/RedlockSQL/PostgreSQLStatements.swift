@@ -194,7 +194,7 @@ enum PostgreSQLStatements: String, CaseIterable {
     static let server =
         "SELECT extract(epoch FROM pg_postmaster_start_time()), current_database(), to_regclass('redlock')::oid"
 
-    /// Lets clients that start together wait for the claim of the first, however slow the disk is. If they waited for its row,
+    /// Lets clients that start together wait for the claim of the first, also on a slow disk. If they waited for its row,
     /// each would lock that, and need a commit of its own.
     static let turnToClaim =
         "SELECT set_config('lock_timeout', '2s', true), pg_advisory_xact_lock(\("redlock: claim".utf8.digest >> 1))"
