@@ -73,7 +73,7 @@ package struct Right: Hashable, Sendable {
     private static let failedVote: Wording =
         "Each command that {it refuses|they refuse} counts as a failed vote."
     private static let oneByOne: Wording =
-        "Busy clients release and extend their locks one by one, which is slower. Each of their connections adds an entry to ACL LOG."
+        "The scripts of busy clients read their keys one by one, which is slower, and each adds to ACL LOG."
     private static let byTheClock: Wording =
         "A release does not wake waiting clients: they retry about once a second."
 

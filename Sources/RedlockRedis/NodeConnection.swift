@@ -34,6 +34,7 @@ package final class NodeConnection {
     private let handler: (LinkEvent) -> Void
     /// Called before the connection opens, and again if the node refuses one of them.
     private let use: (Shortcuts) -> Void
+    private let mayRun: Bool
     private let reader = ReplyReader()
     private var answerReader = AnswerReader()
     /// Whether it is for subscriptions.
@@ -50,7 +51,8 @@ package final class NodeConnection {
 
     init(
         to address: NodeAddress, loop: EventLoop, resolver: Resolver, connector: TLSConnector? = nil,
-        name: String? = nil, isListener: Bool = false, use: @escaping (Shortcuts) -> Void = { _ in },
+        name: String? = nil, isListener: Bool = false, mayRun: Bool = false,
+        use: @escaping (Shortcuts) -> Void = { _ in },
         handler: @escaping (LinkEvent) -> Void
     ) {
         self.address = address
@@ -59,6 +61,7 @@ package final class NodeConnection {
         self.isListener = isListener
         self.loop = loop
         self.resolver = resolver
+        self.mayRun = mayRun
         self.use = use
         self.handler = handler
     }
@@ -270,7 +273,7 @@ extension NodeConnection {
         }
         do throws(NodeFactsReader.NotReady) {
             let greeting = try NodeFactsReader.greeting(facts)
-            answerReader = AnswerReader(Shortcuts(delete: DeleteCommand(facts[0]), takesRuns: true))
+            answerReader = AnswerReader(Shortcuts(of: facts[0], mayRun: mayRun))
             use(answerReader.shortcuts)
             phase = .open
             handler(.connected(greeting))

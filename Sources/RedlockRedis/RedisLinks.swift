@@ -12,6 +12,9 @@ package final class RedisLinks: NodeLinks {
         var connection: NodeConnection?
         var listener: NodeConnection?
         var dials: UInt64 = 0
+        /// False for good once a connection took no runs. A new connection begins with the releases that are owed, and a run of
+        /// them that fails would come after the next acquires.
+        var mayRun = true
     }
 
     private let loop: EventLoop
@@ -37,9 +40,13 @@ package final class RedisLinks: NodeLinks {
     // MARK: Opening and closing
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+        func use(_ shortcuts: Shortcuts) {
+            outbox.use(shortcuts, at: node)
+            nodes[node].mayRun = shortcuts.takesRuns
+        }
         let connection = NodeConnection(
             to: nodes[node].address, loop: loop, resolver: nodes[node].resolver, connector: nodes[node].connector,
-            name: identity.connectionName, use: { [self] in outbox.use($0, at: node) }, handler: handler)
+            name: identity.connectionName, mayRun: nodes[node].mayRun, use: use, handler: handler)
         nodes[node].connection = connection
         outbox.drop(node)
         connection.open(attempt: nodes[node].dials)

@@ -19,8 +19,9 @@ extension Script {
         \(beside) \
         local lines={} \
         for i=1,#keys do lines[i]=beside(keys[i],'line') end \
-        if redis.call('exists',unpack(lines))>0 then for i=1,#keys do \
-        if redis.call('exists',lines[i])>0 then values[i],codes[i]=false,\(notDone) end end end \
+        if redis.pcall('exists',unpack(lines))~=0 then for i=1,#keys do \
+        local length=redis.pcall('zcard',lines[i]) \
+        if type(length)=='number' and length>0 then values[i],codes[i]=false,\(notDone) end end end \
         \(releases)
         """
 
@@ -34,8 +35,11 @@ extension Script {
         return string.char(unpack(codes))
         """
 
-    private static let values =
-        "local keys,tokens,sub,codes,values=KEYS,ARGV[1],string.sub,{},redis.call('mget',unpack(KEYS))"
+    /// A missing right must not fail the script: its releases would be sent again, behind later acquires of the same names.
+    private static let values = """
+        local keys,tokens,sub,codes,values=KEYS,ARGV[1],string.sub,{},redis.pcall('mget',unpack(KEYS)) \
+        if values.err then for i=1,#keys do values[i]=redis.call('get',keys[i]) end end
+        """
 
     private static let isOurs = """
         values[i] and sub(values[i],1,\(Token.digits))==sub(tokens,i*\(Token.digits)-\(Token.digits - 1),i*\(Token.digits))

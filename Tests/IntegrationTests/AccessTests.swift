@@ -92,7 +92,7 @@ struct AccessTests {
     }
 
     @Test(
-        "Many locks are released in one script, or one by one if a right is missing",
+        "Many locks are released in one script, also if a right for that is missing",
         arguments: ["", "-mget", "-exists"])
     func manyAtOnce(rule: String) async throws {
         let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
@@ -105,6 +105,8 @@ struct AccessTests {
             await withDiscardingTaskGroup { group in for lease in leases { group.addTask { await lease.release() } } }
         }.value
         #expect(cluster.nodes[0].command("DBSIZE") == .integer(0))
+        let statistics = "\(cluster.nodes[0].command("INFO", "commandstats") as Any)"
+        #expect(statistics.contains("cmdstat_del:calls=2,"), "the first by itself, and the others together")
         #expect((cluster.nodes[0].command("ACL", "LOG") == .array([])) == rule.isEmpty)
         await redlock.shutdown()
     }
