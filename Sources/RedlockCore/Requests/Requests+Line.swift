@@ -6,6 +6,8 @@ struct LineState: Sendable {
     var place = LinePlace()
     /// The nodes that were asked to keep its place since it last left.
     var nodes = NodeSet()
+    /// When it last asked all nodes to keep its place; nil if it does not stand in their lines.
+    var renewedAt: Instant?
     /// Whether it may stand in a line. After an outage it must not: it would keep out clients that do reach a quorum.
     var mayStand = true
     /// From when on it passes a lasting reservation; nil until one has kept it from a free key.
@@ -85,7 +87,10 @@ extension Requests {
         if attempt.remarks.metReservation {
             line.meetReservation(deadline: locks[place].request.deadline, at: batch.now)
         }
-        let isEverywhere = line.nodes.count >= min(2, policy.parameters.nodes)
+        if !refusal.votes.contains(.notAsked) { line.renewedAt = batch.now }
+        if line.place.stay == 0 { line.renewedAt = nil }
+        // Places last two fallback delays, and the next pause up to one and a half. The arbiter renews only its own.
+        let isEverywhere = line.renewedAt.map { batch.now - $0 <= policy.parameters.fallbackDelay / 2 } ?? false
         if line.isKeptOut, let passesAt = line.passesAt, isEverywhere || line.place.stay == 0 || passesAt <= batch.now {
             refusal.presence = .passing(at: passesAt)
         } else if isEverywhere {
