@@ -267,6 +267,20 @@ extension ExtensionTests {
         }
     }
 
+    @Test("A waiting extension is not sent if the lease has lapsed meanwhile")
+    func afterLapse() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.extend(lock)
+            let second = script.extend(lock)
+            script.pause(for: .milliseconds(9_898))
+            script.reply(0, .granted)
+            #expect(script.unanswered(0) == [])
+            script.timer()
+            #expect(script.told.contains { if case .notExtended(lock, _, [second]) = $0 { true } else { false } })
+        }
+    }
+
     @Test("A release ends all open extensions")
     func release() {
         play(nodes: 1) { script in

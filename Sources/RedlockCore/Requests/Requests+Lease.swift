@@ -36,6 +36,10 @@ extension Requests {
         round: UInt32, ttl: Nanoseconds, _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting,
         _ batch: inout Batch
     ) {
+        // The lease may have lapsed while the extension waited. Then the timer is due, and reports the loss.
+        guard let validUntil = locks[place].readHold(\.validUntil),
+            policy.rules.mayExtend(validUntil: validUntil, now: batch.now)
+        else { return }
         let lock = locks.lock(in: place)
         let command = locks[place].command(.extend(milliseconds: ttl.millisecondsRoundedUp))
         let failed = nodes.broadcast(command, to: nodes.all, purpose: .extend(lock, round: round), &batch).failed
@@ -77,10 +81,7 @@ extension Requests {
     mutating func verifyLease(
         _ place: Int, on node: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        // If others hold the resource too, the message may be about one of them.
-        guard !locks[place].request.mode.hasRows,
-            let step = locks[place].changeHeld({ $0.check(node, at: batch.moment) })
-        else { return }
+        guard let step = locks[place].changeHeld({ $0.check(node, at: batch.moment) }) else { return }
         carryOut(step, place, &nodes, &waiting, &batch)
     }
 
