@@ -85,7 +85,16 @@ package struct Grant: Hashable, Sendable {
     package var tally: Tally
     /// Higher than the tokens of all earlier grants; nil if none was wanted.
     package var fencingToken: Int64?
-    package var mode = Mode.exclusive
+    package var mode: Mode
+
+    package init(validUntil: Instant, attempts: Int, tally: Tally, fencingToken: Int64? = nil, mode: Mode = .exclusive)
+    {
+        self.validUntil = validUntil
+        self.attempts = attempts
+        self.tally = tally
+        self.fencingToken = fencingToken
+        self.mode = mode
+    }
 }
 
 /// Why a request got no lease.

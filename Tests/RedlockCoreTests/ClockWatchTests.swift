@@ -385,4 +385,20 @@ struct ClockWatchTests {
                 gainedAtLeast: .milliseconds(2), atMost: .seconds(1), partsPerMillion: partsPerMillion,
                 longestTTL: .seconds(60)) == nil)
     }
+
+    @Test("A second jump during the quarantine prolongs it, and is not reported again")
+    func secondJump() throws {
+        try Self.play { script in
+            Self.settle(script)
+            _ = Self.hold(script)
+            let ends = try (1...2).map { _ in
+                script.setClock(0, by: .seconds(5))
+                script.advance(by: .seconds(1))
+                Self.settle(script)
+                return try #require(script.engine.nodes.quarantine(of: 0, at: script.now)).until
+            }
+            #expect(ends[1] > ends[0])
+            #expect(script.reports.count { if case .quarantined = $0 { true } else { false } } == 1)
+        }
+    }
 }

@@ -334,6 +334,28 @@ import Testing
         #expect(scene.tell(.advance) == [.attempt(place: 2, approach())])
         #expect(scene.tell(.granted) == [])
     }
+
+    @Test("A request whose wait ends during an attempt is refused with it, also the second time")
+    func overdueTwice() {
+        play(nodes: 1) { script in
+            let first = script.acquire(wait: .seconds(60))
+            script.acquire(wait: .seconds(60))
+            let overdue = script.acquire()
+            script.timer()
+            script.refuse(0)
+            #expect(script.refusal(of: overdue) != nil)
+            while !script.isGranted(first) {
+                script.advance(by: .milliseconds(10))
+                script.serve(0)
+            }
+            script.release(first)
+            let again = script.acquire()
+            script.timer()
+            #expect(script.refusal(of: again) == nil)
+            while !script.unanswered(0).isEmpty { script.refuse(0) }
+            #expect(script.refusal(of: again) != nil)
+        }
+    }
 }
 
 /// Requests wait in order, and can leave from any place.

@@ -587,4 +587,21 @@ import Testing
             #expect(raised)
         }
     }
+
+    @Test("A key that is remembered again displaces no other")
+    func rememberedAgain() {
+        var numbers = FencingNumbers()
+        func key(_ number: Int) -> [UInt8] { [UInt8](String(number).utf8) }
+        for number in 0..<Limits.fencingNumbersRemembered { numbers.remember(1, of: key(number)) }
+        numbers.remember(2, of: key(Limits.fencingNumbersRemembered - 1))
+        #expect(numbers.count == Limits.fencingNumbersRemembered && numbers.highest(of: key(0)) == 1)
+    }
+
+    @Test("A node confirms a number that is at most the missed numbers above its own", arguments: [0, 1] as [Int64])
+    func witness(beyond: Int64) {
+        let number = Limits.fencingProposal + 2 * Limits.fencingNumbersMissed
+        let other = number - Limits.fencingNumbersMissed - beyond
+        let rules = Policy(Parameters(nodes: 3)).rules
+        #expect(rules.highestPlausible(among: [number, other], spare: 1) == (beyond == 0 ? number : other))
+    }
 }

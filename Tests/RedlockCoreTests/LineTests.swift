@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -135,5 +136,110 @@ struct LineTests {
         #expect(!attempt.hasFreePermit)
         attempt.countFreePermits([false, true])
         #expect(attempt.hasFreePermit)
+    }
+
+    @Test("A waiter that only the arbiter refuses renews its places at all nodes before they expire")
+    func renewal() throws {
+        try play { script in
+            func refuse() -> LinePlace? { stand(script) { _ in .refused(.line(ahead: 1), milliseconds: 60_000) } }
+            script.acquire(wait: .seconds(600))
+            _ = refuse()
+            for node in 0..<3 { script.listening(node) }
+            var (asked, askedAt) = (0, script.now)
+            for _ in 0..<30 {
+                let stay = Nanoseconds.milliseconds(Int64(try #require(refuse()).stay))
+                #expect(script.now - askedAt < stay)
+                if script.asked[0] > asked { (asked, askedAt) = (script.asked[0], script.now) }
+                script.advance(by: .milliseconds(600))
+                if script.unanswered(2).isEmpty { script.tell(2, .released) }
+            }
+        }
+    }
+
+    @Test("The other nodes are told that the arbiter has granted")
+    func admittedByArbiter() throws {
+        try play { script in
+            func refuse() -> LinePlace? { stand(script) { _ in .refused(.line(ahead: 1), milliseconds: 60_000) } }
+            script.acquire(wait: .seconds(600))
+            _ = refuse()
+            for node in 0..<3 { script.listening(node) }
+            script.tell(2, .turn(try #require(refuse()).rank, .seconds(1), isEverywhere: true))
+            #expect(script.unanswered(2).last?.line?.admission == nil)
+            script.serve(2)
+            #expect(script.unanswered(0).last?.line?.admission == .arbiter)
+        }
+    }
+
+    @Test("A request passes a lasting reservation after half of its remaining wait")
+    func patience() {
+        play { script in
+            func refuse() -> LinePlace? {
+                stand(script) { _ in .refused(.line(ahead: 1, isReserved: true), milliseconds: 60_000) }
+            }
+            let lock = script.acquire(wait: .seconds(10))
+            _ = refuse()
+            for node in 0..<3 { script.listening(node) }
+            while refuse().map({ $0.admission != .patience }) == true {}
+            let line = script.machine(of: lock).attempt?.line
+            #expect(line?.passesAt == script.machine(of: lock).attempt?.start)
+        }
+    }
+
+    @Test("After an outage a request leaves the lines, and reports no place")
+    func outage() {
+        play { script in
+            let lock = script.acquire(wait: .seconds(600))
+            for node in 0..<3 { script.refuse(node) }
+            #expect(stand(script) { _ in .error("LOADING") }?.stay ?? 0 > 0)
+            #expect(script.machine(of: lock).attempt?.line?.nodes.isEmpty == true)
+            while !script.unanswered(0).contains(where: \.isTake) {
+                for node in 0..<3 { script.serve(node) }
+                script.advance(by: .milliseconds(5))
+            }
+            #expect(script.machine(of: lock).attempt?.line?.nodes.isEmpty == true)
+            #expect(!script.reports.contains { if case .queued = $0 { true } else { false } })
+        }
+    }
+
+    @Test("Clocks that are not watched are read for a rank, at most once a second")
+    func unwatchedClocks() {
+        RedlockCoreTests.play(nodes: 1, { ($0.hasLines, $0.retryDelay) = (true, .milliseconds(10)) }) { script in
+            script.acquire(wait: .seconds(600))
+            for _ in 0..<3 { _ = stand(script) { _ in .refused(milliseconds: 1) } }
+            #expect(script.now < Instant(nanoseconds: 0) + .seconds(2))
+            #expect(script.operations(0).count { $0 == .ask(.clock) } == 1)
+        }
+    }
+
+    @Test("A leader looks for a higher priority at once only if it has waited", arguments: [false, true])
+    func leaderLooks(hasWaited: Bool) {
+        play { script in
+            let lock = script.acquire(wait: .seconds(600), stepsDown: true)
+            if hasWaited { _ = stand(script) { _ in .refused(milliseconds: 1) } }
+            while !script.isGranted(lock) {
+                script.advance(by: .milliseconds(5))
+                for node in 0..<3 { script.serve(node) }
+            }
+            #expect(script.operations(0).contains(.ask(.key)) == hasWaited)
+        }
+    }
+
+    @Test("A leader steps down only if a quorum has a higher priority in its lines")
+    func challenge() {
+        play { script in
+            let lock = script.acquire(stepsDown: true)
+            for node in 0..<3 { script.serve(node) }
+            let rank = Rank(priority: 1, arrival: .seconds(1))
+            var report = KeyReport()
+            report.line = [LineEntry(rank: rank, want: .whole)]
+            for node in 0..<2 {
+                script.listening(node)
+                script.serve(node)
+                #expect(script.steppingDown == [])
+                script.tell(node, .wanted(rank))
+                script.reply(node, .key(report))
+            }
+            #expect(script.steppingDown == [lock])
+        }
     }
 }

@@ -352,4 +352,47 @@ import Testing
             #expect(script.news().count == 1)
         }
     }
+
+    @Test("A window grows only while half of it is used", arguments: [1, 2])
+    func growth(atOnce: Int) {
+        play(nodes: 1, { $0.window = 4...8 }) { script in
+            for number in 0..<atOnce { script.acquire("first \(number)") }
+            script.serve(0)
+            for number in 0..<8 { script.acquire("\(number)") }
+            #expect(script.unanswered(0).count == 3 + atOnce)
+        }
+    }
+
+    @Test("The pace is measured until no attempt waits any more")
+    func paceOfBacklog() {
+        var backlog = Backlog()
+        let start = Instant(nanoseconds: 0)
+        for place in 0..<2 { backlog.addAttempt(place, Waiting.Approach(isContended: false), requestedAt: start) }
+        for instant in [start, start + .seconds(1)] { backlog.pace.advance(to: instant, nodeTimeout: .seconds(1)) }
+        backlog.remove(0)
+        #expect(backlog.pace.takesLonger(2, than: .seconds(1)))
+        backlog.remove(1)
+        #expect(!backlog.pace.takesLonger(2, than: .seconds(1)))
+    }
+
+    @Test("An extension that waited for room begins anew only if the lease extends itself", arguments: [false, true])
+    func startAfterWait(extendsItself: Bool) throws {
+        try play(nodes: 1) { script in
+            var lease = try #require(script.machine(of: hold("a", extendsItself: extendsItself, script)).hold).value
+            _ = lease.check(0, at: script.moment)
+            let later = script.now + .seconds(1)
+            let round = lease.admitExtension(at: later)
+            #expect(round?.start == (extendsItself ? later : script.now))
+        }
+    }
+
+    @Test("An empty backlog admits nothing")
+    func emptyBacklog() {
+        play { script in
+            var engine = script.engine
+            var batch = Batch(moment: script.moment)
+            let isAdmitted = engine.requests.admitNext(&engine.nodes, &engine.waiting, &batch)
+            #expect(!isAdmitted)
+        }
+    }
 }

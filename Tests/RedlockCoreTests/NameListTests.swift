@@ -101,4 +101,7 @@ import Testing
             #expect(script.unsubscriptions(0) == 2)
         }
     }
+
+    @Test("An empty name survives at the end of a list")
+    func emptyLast() { #expect(NameList.names(in: NameList.joined([[1], []])) == [[1], []]) }
 }

@@ -268,6 +268,16 @@ import Testing
             #expect(script.news() == [.refused(lock, refusal)])
         }
     }
+
+    @Test("Requests wait only for the first dial of a node")
+    func onlyFirstDial() {
+        play(nodes: 1, connected: false) { script in
+            #expect(script.engine.nodes.firstDialsDeadline != nil)
+            script.disconnect(0)
+            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+            #expect(script.engine.nodes.firstDialsDeadline == nil)
+        }
+    }
 }
 
 // MARK: - Reports of an outage
@@ -473,6 +483,16 @@ import Testing
             }
             script.connected(2)
             #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.extend(milliseconds: 20_000))])
+        }
+    }
+
+    @Test("The take of a request that was cancelled is not wanted any more")
+    func cancelledTake() {
+        play(nodes: 1, connected: false) { script in
+            let lock = script.acquire()
+            #expect(script.engine.requests.isWanted(.attempt(lock, number: 1)))
+            script.cancel(lock)
+            #expect(!script.engine.requests.isWanted(.attempt(lock, number: 1)))
         }
     }
 }
@@ -687,6 +707,33 @@ import Testing
             script.connected(0)
             #expect(script.engine.nodes.owedReleases(of: 0) == 0)
             #expect(script.engine.nodes.owedReleases(of: 1) == 1)
+        }
+    }
+
+    @Test("An engine that has ended owes no releases")
+    func nothingOwedAtEnd() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.disconnect(0)
+            script.release(lock)
+            #expect(script.engine.nodes.owedReleases(of: 0) == 1)
+            script.finish()
+            #expect(script.engine.nodes.owedReleases(of: 0) == 0)
+        }
+    }
+
+    @Test("A node that gets a new release has its tries again", arguments: [false, true])
+    func newTries(getsRelease: Bool) {
+        play(nodes: 1, { $0.unpipelined = NodeSet(0) }) { script in
+            let (first, second) = (script.acquire("a"), script.acquire("b"))
+            script.serve(0)
+            script.disconnect(0)
+            script.release(first)
+            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+            script.connected(0)
+            if getsRelease { script.release(second) }
+            script.disconnect(0)
+            #expect(script.engine.nodes.awaitsReleases(script.engine.policy) == getsRelease)
         }
     }
 }

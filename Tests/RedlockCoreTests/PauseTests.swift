@@ -278,4 +278,17 @@ import Testing
             #expect(loss(script)?.pause == nil)
         }
     }
+
+    @Test("A risk after a pause has no votes from before it")
+    func riskWithoutOldVotes() {
+        play(nodes: 3) { script in
+            _ = script.hold(extendsItself: true)
+            script.advance(by: .milliseconds(3_334))
+            script.reply(0, .granted)
+            script.pause(for: .seconds(3))
+            script.timer()
+            guard case .atRisk(let report)? = script.risks.first else { return script.complain("no risk") }
+            #expect(report.votes == .counts((.pending, 3)))
+        }
+    }
 }

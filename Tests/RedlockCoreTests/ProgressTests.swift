@@ -92,6 +92,26 @@ import Testing
             #expect(script.engineDueParts == [])
         }
     }
+
+    @Test("The pause ends as soon as the engine makes progress")
+    func pauseEnds() {
+        let watch = Watch()
+        for _ in 0..<Limits.idleTimers { _ = watch.countTimer(at: start, nextDeadline: start) }
+        #expect(watch.wakeTime(for: start) > start)
+        _ = watch.countTimer(at: start, nextDeadline: start + Nanoseconds(1))
+        #expect(watch.wakeTime(for: start) == start)
+    }
+
+    @Test("A lock is named as due from its deadline on")
+    func dueAtDeadline() {
+        play { script in
+            _ = script.hold()
+            script.pause(until: script.nextDeadline - Nanoseconds(1))
+            #expect(script.engineDueParts == [])
+            script.pause(for: Nanoseconds(1))
+            #expect(script.engineDueParts == ["a lock"])
+        }
+    }
 }
 
 extension Script {

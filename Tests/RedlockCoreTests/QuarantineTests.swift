@@ -398,4 +398,27 @@ struct QuarantineTests {
             Self.letGo(lock, script)
         }
     }
+
+    @Test("A replica that becomes a primary is barred, although its run and its uptime are the same")
+    func promotedInPlace() {
+        Self.play { script in
+            var memory = NodeMemory()
+            memory.metUnfit(Self.facts("a", up: .seconds(5_000), isReplica: true), dialledAt: script.now)
+            _ = memory.met(Self.facts("a", up: .seconds(5_000)), dialledAt: script.now, at: script.moment)
+            #expect(memory.quarantine(at: script.now)?.reason == .replaced)
+        }
+    }
+
+    @Test("A server that refused a write as a replica is barred once for that")
+    func hiddenReplica() {
+        Self.play { script in
+            var memory = NodeMemory()
+            memory.answeredAsReplica()
+            _ = memory.met(.unknown("INFO is denied"), dialledAt: script.now, at: script.moment)
+            #expect(memory.quarantine(at: script.now) != nil)
+            script.pause(for: Self.length)
+            _ = memory.met(Self.facts("a", up: .seconds(5_000)), dialledAt: script.now, at: script.moment)
+            #expect(memory.quarantine(at: script.now) == nil)
+        }
+    }
 }

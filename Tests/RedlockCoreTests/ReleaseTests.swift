@@ -163,4 +163,22 @@ import Testing
             #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000)))
         }
     }
+
+    @Test("A lease is not valid at its end of validity")
+    func validity() {
+        play { script in
+            let machine = script.machine(of: script.hold())
+            let end = script.now + .milliseconds(9_898)
+            #expect(machine.isValid(at: end - Nanoseconds(1)) && !machine.isValid(at: end))
+        }
+    }
+
+    @Test("A node that may not publish a release is reported")
+    func deniedPublish() {
+        play(nodes: 1) { script in
+            script.release(script.hold())
+            script.reply(0, .released(subscribers: nil))
+            #expect(script.reports.contains { if case .notificationsDenied(0, "publish") = $0 { true } else { false } })
+        }
+    }
 }

@@ -216,6 +216,8 @@ import Testing
         #expect(LockReport(keys("11..")).state == .held)
         let endless = KeyReport(value: keys("l")[0]?.value, remaining: .forever)
         #expect(CarryOver([1], [endless], lists: [], longestTTL: .seconds(60)) == .nothing)
+        let lease = KeyReport(value: endless.value, remaining: .seconds(60))
+        #expect(CarryOver([1], [lease], lists: [], longestTTL: .seconds(60)) == .nothing)
     }
 
     @Test("A reservation on one node does not reserve a lock")
@@ -243,6 +245,33 @@ import Testing
             script.reply(0...2, .missing)
             script.advance(by: .seconds(1))
             #expect(script.sent(1).count > 2 && !script.sent(1).contains { $0.mode == .permit(2, of: 2) })
+        }
+    }
+
+    @Test("A release at the end of the minimum hold leaves nothing, and reports nothing as remembered")
+    func minimumHoldOver() {
+        play(nodes: 1) { script in
+            let lock = script.acquire(minimumHold: .seconds(1))
+            script.serve(0)
+            script.beginWork(lock)
+            script.advance(by: .seconds(1))
+            script.release(lock)
+            #expect(script.operations(0).last == .verb(.release()))
+            script.serve(0)
+            #expect(script.remembered == [])
+        }
+    }
+
+    @Test("A permit that this process has released is tried first by one request")
+    func releasedPermit() {
+        play(nodes: 1) { script in
+            let lock = script.acquire(mode: .permit(0, of: 256))
+            script.reply(0, .granted)
+            let request = script.machine(of: lock).request
+            script.release(lock)
+            var requests = script.engine.requests
+            let permits = (0..<2).map { _ in requests.takeReleasedPermit(for: request) }
+            #expect(permits[0] != nil && permits[1] == nil)
         }
     }
 }

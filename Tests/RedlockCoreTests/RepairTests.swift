@@ -206,6 +206,60 @@ import Testing
             #expect(script.told.contains { if case .extended(lock, _, [caller]) = $0 { true } else { false } })
         }
     }
+
+    @Test("A short lease is repaired within the node timeout, and again only after it")
+    func shortLease() {
+        play { script in
+            script.acquire(ttl: .milliseconds(400))
+            script.reply(0..<2, .granted)
+            script.reply(2, .refused())
+            script.advance(by: .milliseconds(20))
+            #expect(repairs(script, 2).count == 1)
+            script.reply(2, .refused())
+            script.advance(by: .milliseconds(80))
+            #expect(repairs(script, 2).count == 1)
+        }
+    }
+
+    @Test("A late grant takes back the repair that was planned for its node")
+    func lateGrantEndsPlan() {
+        play { script in
+            let lock = script.acquire()
+            script.reply(0..<2, .granted)
+            script.advance(by: .milliseconds(100))
+            #expect(script.machine(of: lock).hold?.value.guarding.nextRepair ?? .distantFuture < .distantFuture)
+            script.reply(2, .granted)
+            #expect(script.machine(of: lock).hold?.value.guarding.nextRepair == .distantFuture)
+        }
+    }
+
+    @Test("After an extension, no node is repaired until all have answered it")
+    func extensionEndsPlan() {
+        play(nodes: 5, connected: false) { script in
+            let start = script.now
+            let lock = holdWithoutNode4(script)
+            script.connected(4)
+            let planned = script.nextDeadline
+            #expect(planned < start + .seconds(1))
+            script.advance(to: planned - .milliseconds(1))
+            script.extend(lock)
+            script.reply(0..<3, .granted)
+            script.advance(by: .milliseconds(2))
+            #expect(repairs(script, 3) == [] && repairs(script, 4) == [])
+        }
+    }
+
+    @Test("The key of an earlier round counts for a node only until it answers the extension")
+    func unheardNode() {
+        play { script in
+            let lock = script.hold()
+            script.extend(lock)
+            script.reply(0..<2, .granted)
+            #expect(script.machine(of: lock).hold?.value.keys(on: 2) != nil)
+            script.reply(2, .error("LOADING"))
+            #expect(script.machine(of: lock).hold?.value.keys(on: 2) == nil)
+        }
+    }
 }
 
 // MARK: - The end of a repair

@@ -38,7 +38,7 @@ import Testing
             #expect(script.risks.last == .recovered(validUntil: start + .milliseconds(9_898)))
             script.reply(4, .granted)
             #expect(script.risks.count == 2)
-            _ = lock
+            #expect(script.reports.contains { if case .recovered(lock, _) = $0 { true } else { false } })
         }
     }
 

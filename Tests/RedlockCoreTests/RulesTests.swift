@@ -222,4 +222,7 @@ extension RulesTests {
         let joint = Quorum(joining: Quorum(2, of: set(0, 1, 2)), Quorum(4, of: set(2, 3, 4, 5, 6)))
         #expect(joint.freeAt(instants).nanoseconds == 60)
     }
+
+    @Test("With one list, no node is missing from a list")
+    func oneList() { #expect(Quorum(nodes: 3, lists: []).listWithout(0) == nil) }
 }

@@ -76,6 +76,8 @@ final class Script {
     private(set) var risks: [RiskNews] = []
     /// For each release that was to leave something, whether a quorum keeps it.
     private(set) var remembered: [Bool] = []
+    /// The leaders that were told to step down.
+    private(set) var steppingDown: [LockID] = []
     /// The ends of validity of leases in doubt.
     private(set) var doubts: [Instant] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the shell does not read it.
@@ -109,6 +111,9 @@ final class Script {
 
     var nodeCount: Int { nodes.count }
     var isClosed: Bool { closedCount > 0 }
+    var moment: Moment { Moment(now: now, policy: engine.policy) }
+
+    func machine(of lock: LockID) -> LockMachine { engine.requests.locks[Int(lock.place)] }
 
     func complain(_ what: String) {
         Issue.record("\(what) (seed \(seed), at \(now.nanoseconds) ns)", sourceLocation: location)
@@ -124,15 +129,16 @@ extension Script {
     func acquire(
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
         extendsItself: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
-        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil
+        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false
     ) -> LockID {
         let lock = engine.newLock()!
         accounts[lock] = Account()
-        let request = AcquireRequest(
+        var request = AcquireRequest(
             key: names.isEmpty ? [UInt8](key.utf8) : NameList.joined(names.map { [UInt8]($0.utf8) }), ttl: ttl,
             deadline: now + wait, maximumAttempts: attempts, extendsItself: extendsItself, maximumHold: maximumHold,
             minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
+        request.stepsDown = stepsDown
         handle(.acquire(lock, request))
         return lock
     }
@@ -305,7 +311,7 @@ extension Script {
 
     /// Puts commands into a node's queue, as if many earlier requests had left them there.
     func fill(_ node: Int, with operation: Command.Operation, times: Int) {
-        var batch = Batch(moment: Moment(now: now, policy: engine.policy))
+        var batch = Batch(moment: moment)
         for number in 0..<times {
             let command = Command(operation, key: [1], token: Token(number: UInt64(number)))
             engine.nodes.broadcast(command, to: NodeSet(node), purpose: .none, &batch)
@@ -662,7 +668,9 @@ extension Script {
         case .detached(let lock, let isForgotten):
             // For its holder here, that is the end of the lease.
             if isForgotten { accounts[lock]!.released += 1 }
-        case .stepsDown: complain("a step down, although no request has asked for that")
+        case .stepsDown(let lock):
+            steppingDown.append(lock)
+            if !machine(of: lock).request.stepsDown { complain("a step down, although no request has asked for that") }
         case .surveyed(let id, let answers):
             if surveys[Int(id.number)] != nil { complain("a survey is answered twice") }
             if answers.count != nodes.count { complain("a survey of \(answers.count) nodes") }

@@ -145,4 +145,16 @@ import Testing
             #expect(refused.allSatisfy { $0.failure == .unreachable("shut down") })
         }
     }
+
+    @Test("A release that a node gets only after it has connected again does not count twice")
+    func lateRelease() {
+        play(nodes: 2) { script in
+            script.disconnect(0)
+            let survey = script.survey(.release(key: [1], Token(number: 1)))
+            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+            script.connected(0)
+            for node in 0..<2 { script.serve(node) }
+            #expect(script.answers(survey)?.map(\.all.count) == [0, 1])
+        }
+    }
 }

@@ -222,4 +222,18 @@ import Testing
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
         }
     }
+
+    @Test("the vote moves on to a third name, if the second has gone too")
+    func thirdName() {
+        Self.play(twins: false) { script in
+            for node in 0..<3 { script.connected(node, Self.server("a")) }
+            script.disconnect(0)
+            script.advance(by: .seconds(10))
+            script.disconnect(1)
+            script.advance(by: Self.longestTTL - .seconds(1))
+            #expect(!script.engine.nodes.isUsable(2, at: script.now))
+            script.advance(by: .seconds(2))
+            #expect(script.engine.nodes.isUsable(2, at: script.now))
+        }
+    }
 }

@@ -310,6 +310,7 @@ import Testing
             }
             let denials = script.reports.count { if case .notificationsDenied(0, _) = $0 { true } else { false } }
             #expect(denials == 1)
+            #expect(!script.subscriptions(0).contains("other"))
         }
     }
 
@@ -350,5 +351,51 @@ import Testing
         ])
     func messageRoundTrip(message: Channel.Message) {
         #expect(Channel.Message(message.payload) == message)
+    }
+
+    @Test("A waiter without a rank asks when another is called, to get its place")
+    func withoutRank() {
+        playWaiter { script, _ in
+            let before = script.asked[2]
+            script.tell(2, .turn(Rank(arrival: .seconds(1)), .seconds(5), isEverywhere: true))
+            script.advance(by: .milliseconds(50))
+            #expect(script.asked[2] == before + 1)
+        }
+    }
+
+    @Test("A reader asks all nodes at once, although one node has announced the release")
+    func readerHasNoArbiter() {
+        play { script in
+            func refuseAll() { for node in 0..<3 { while !script.unanswered(node).isEmpty { script.refuse(node) } } }
+            script.acquire(wait: .seconds(60), mode: .shared)
+            refuseAll()
+            for node in 0..<3 { script.listening(node) }
+            script.advance(by: .milliseconds(10))
+            refuseAll()
+            let before = script.asked
+            script.tell(2, .released)
+            script.advance(by: .milliseconds(20))
+            #expect(script.asked == before.map { $0 + 1 })
+        }
+    }
+
+    @Test("A request for several names still hears a name that another has stopped waiting for")
+    func sharedName() {
+        play(nodes: 1) { script in
+            func refuseAll() { while !script.unanswered(0).isEmpty { script.refuse(0) } }
+            script.sharesChannels = true
+            let first = script.acquire(wait: .seconds(60), names: ["a", "b"])
+            script.acquire(wait: .seconds(60), names: ["a", "c"])
+            refuseAll()
+            script.listening(0)
+            script.advance(by: .milliseconds(10))
+            refuseAll()
+            script.cancel(first)
+            script.advance(by: .milliseconds(10))
+            let before = script.asked[0]
+            script.tell(0, .released, key: "a")
+            script.advance(by: .milliseconds(20))
+            #expect(script.asked[0] == before + 1)
+        }
     }
 }

@@ -15,7 +15,7 @@ struct NodeMemory: Sendable {
     private(set) var quarantineEnd: Instant?
     private var isReportedUnverified = false
     private var record: DurableRecord?
-    /// The server hides its role, but has refused a write as a replica does.
+    /// The server hides its role, but has refused a write as a replica does. It counts only while `server` is nil.
     private var wasReplica = false
 
     /// A time in which this client saw that the server kept every write, or served nobody.
@@ -165,7 +165,6 @@ extension NodeMemory {
         }
         if facts.runID != server?.runID { aliveAt = sentAt }
         server = facts
-        wasReplica = false
         heard(fromAfter: sentAt)
     }
 
