@@ -87,8 +87,9 @@ extension Redlock {
         /// 100 ms; 1 ms to 1 minute. While the votes stay split, the pause doubles with every attempt, up to
         /// ``fallbackDelay``.
         ///
-        /// A caller that waits for a holder does not use this pause. It tries again when the nodes publish that the
-        /// lock was released, and when a quorum of the holder's keys can have expired.
+        /// A caller that waits for a holder tries again when the nodes publish that the lock was released, and when a
+        /// quorum of the holder's keys can have expired. If it has a place in the line of only one node, it asks the
+        /// others after this pause. Until then, a new client can pass it.
         public var retryDelay: Duration = .milliseconds(100)
 
         /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute. If it is 0,

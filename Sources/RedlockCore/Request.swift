@@ -125,14 +125,11 @@ package struct Refusal: Hashable, Sendable {
     }
 
     /// Where a request that will try again stands in the nodes' lines.
-    enum Presence: Hashable, Sendable {
-        case everywhere
-        /// Only on the arbiter, or nowhere. New clients can pass it.
-        case notEverywhere
-        /// On one node at most, and readers hold the resource. Readers skip the arbiter, so they can pass it.
-        case behindReaders
-        /// Behind a reservation, which it passes at this instant.
-        case passing(at: Instant)
+    struct Presence: Hashable, Sendable {
+        /// Whether it has no place, and no reservation keeps it out. Then nobody calls it, and new clients can pass it.
+        let isOutside: Bool
+        /// The latest instant of its next attempt: to take or renew its places, or to pass a reservation.
+        let nextAttempt: Instant
     }
 
     package var reason: Reason

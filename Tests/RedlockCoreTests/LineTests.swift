@@ -7,8 +7,13 @@ import Testing
 @Suite("The place of a request in the lines")
 struct LineTests {
     /// Nodes with lines, whose clocks were read a moment ago.
-    private func play(nodes: Int = 3, script: (Script) throws -> Void) rethrows {
-        try RedlockCoreTests.play(nodes: nodes, { ($0.hasLines, $0.watchesClocks) = (true, true) }) { stage in
+    private func play(nodes: Int = 3, _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void)
+        rethrows
+    {
+        try RedlockCoreTests.play(nodes: nodes) {
+            ($0.hasLines, $0.watchesClocks) = (true, true)
+            change(&$0)
+        } script: { stage in
             for node in 0..<nodes { stage.serve(node) }
             try script(stage)
         }
@@ -138,21 +143,52 @@ struct LineTests {
         #expect(attempt.hasFreePermit)
     }
 
-    @Test("A waiter that only the arbiter refuses renews its places at all nodes before they expire")
-    func renewal() throws {
-        try play { script in
-            func refuse() -> LinePlace? { stand(script) { _ in .refused(.line(ahead: 1), milliseconds: 60_000) } }
+    @Test(
+        "A waiter that only the arbiter refuses renews its places at all nodes before they expire",
+        arguments: [100, 1_000, 60_000] as [Int64])
+    func renewal(retryDelay: Int64) throws {
+        try play({ $0.retryDelay = .milliseconds(retryDelay) }) { script in
+            // The holder's key seems to expire again and again.
+            func refuse() -> LinePlace? { stand(script) { _ in .refused(.line(ahead: 1), milliseconds: 700) } }
             script.acquire(wait: .seconds(600))
             _ = refuse()
             for node in 0..<3 { script.listening(node) }
+            _ = refuse()
+            script.tell(2, .released)
             var (asked, askedAt) = (0, script.now)
             for _ in 0..<30 {
                 let stay = Nanoseconds.milliseconds(Int64(try #require(refuse()).stay))
                 #expect(script.now - askedAt < stay)
                 if script.asked[0] > asked { (asked, askedAt) = (script.asked[0], script.now) }
-                script.advance(by: .milliseconds(600))
-                if script.unanswered(2).isEmpty { script.tell(2, .released) }
             }
+            #expect(script.asked[2] > script.asked[0] + 5, "some attempts ask only the arbiter")
+        }
+    }
+
+    @Test("The first take that asks for a place on a connection has the source of its script")
+    func firstPlace() {
+        play { script in
+            func spellings() -> [Command.Spelling] {
+                (0..<2).compactMap { _ in
+                    _ = stand(script) { _ in .refused(milliseconds: 60_000) }
+                    return script.sent(0).last(where: \.isTake)?.spelling
+                }
+            }
+            let first = script.acquire(wait: .seconds(600))
+            #expect(spellings() == [.source, .digest])
+            script.disconnect(1)
+            #expect(spellings() == [.digest, .digest])
+            script.connected(1)
+            #expect(spellings().contains(.source) && spellings() == [.digest, .digest])
+            while !script.unanswered(2).contains(where: \.isTake) {
+                for node in 0..<3 { script.serve(node) }
+                script.advance(by: .milliseconds(5))
+            }
+            _ = stand(script) { $0 < 2 ? .refused(milliseconds: 60_000) : .error("NOSCRIPT") }
+            #expect(spellings() == [.source, .digest], "the scripts were flushed")
+            script.cancel(first)
+            script.acquire(wait: .seconds(600), mode: .shared)
+            #expect(spellings().contains(.source) && spellings() == [.digest, .digest])
         }
     }
 
@@ -240,6 +276,36 @@ struct LineTests {
                 script.reply(node, .key(report))
             }
             #expect(script.steppingDown == [lock])
+        }
+    }
+
+    @Test("A request that ends leaves the line of each node that has refused it")
+    func leaving() {
+        play { script in
+            let lock = script.acquire(wait: .seconds(600))
+            _ = stand(script) { _ in .refused(milliseconds: 60_000) }
+            #expect(script.machine(of: lock).attempt?.line?.nodes == NodeSet(first: 3))
+            script.cancel(lock)
+            #expect((0..<3).allSatisfy { script.unanswered($0).last?.line?.stay == 0 })
+        }
+    }
+
+    @Test(
+        "A request that has queued in its process for a retry delay asks all nodes at once", arguments: [false, true])
+    func queuedInProcess(isLong: Bool) {
+        play { script in
+            let first = script.acquire(wait: .seconds(600))
+            _ = stand(script) { _ in .refused(milliseconds: 60_000) }
+            for node in 0..<3 { script.listening(node) }
+            script.tell(2, .released)
+            while !script.isGranted(first) {
+                for node in 0..<3 { script.serve(node) }
+                script.advance(by: .milliseconds(1))
+            }
+            script.acquire(wait: .seconds(600))
+            script.advance(by: script.engine.policy.parameters.retryDelay - Nanoseconds(isLong ? 0 : 1))
+            script.release(first)
+            #expect((0..<3).count { script.unanswered($0).contains(where: \.isTake) } == (isLong ? 3 : 1))
         }
     }
 }

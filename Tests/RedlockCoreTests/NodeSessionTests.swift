@@ -486,11 +486,12 @@ import Testing
         }
     }
 
-    @Test("The take of a request that was cancelled is not wanted any more")
+    @Test("The take of an earlier attempt, or of a cancelled request, is not wanted any more")
     func cancelledTake() {
         play(nodes: 1, connected: false) { script in
             let lock = script.acquire()
             #expect(script.engine.requests.isWanted(.attempt(lock, number: 1)))
+            #expect(!script.engine.requests.isWanted(.attempt(lock, number: 0)))
             script.cancel(lock)
             #expect(!script.engine.requests.isWanted(.attempt(lock, number: 1)))
         }

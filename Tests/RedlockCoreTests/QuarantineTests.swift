@@ -399,12 +399,13 @@ struct QuarantineTests {
         }
     }
 
-    @Test("A replica that becomes a primary is barred, although its run and its uptime are the same")
-    func promotedInPlace() {
+    @Test("A replica that restarts as a primary is another server, although it keeps every write")
+    func promotedByRestart() {
         Self.play { script in
             var memory = NodeMemory()
             memory.metUnfit(Self.facts("a", up: .seconds(5_000), isReplica: true), dialledAt: script.now)
-            _ = memory.met(Self.facts("a", up: .seconds(5_000)), dialledAt: script.now, at: script.moment)
+            script.pause(for: .seconds(5))
+            _ = memory.met(Self.facts("b", up: .zero, .everyWrite), dialledAt: script.now, at: script.moment)
             #expect(memory.quarantine(at: script.now)?.reason == .replaced)
         }
     }

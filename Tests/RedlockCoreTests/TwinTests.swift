@@ -223,13 +223,13 @@ import Testing
         }
     }
 
-    @Test("the vote moves on to a third name, if the second has gone too")
+    @Test("the vote moves on to a third name, if the second leads to another server too")
     func thirdName() {
         Self.play(twins: false) { script in
             for node in 0..<3 { script.connected(node, Self.server("a")) }
-            script.disconnect(0)
+            Self.reconnect(script, 0, Self.server("b"))
             script.advance(by: .seconds(10))
-            script.disconnect(1)
+            Self.reconnect(script, 1, Self.server("c"))
             script.advance(by: Self.longestTTL - .seconds(1))
             #expect(!script.engine.nodes.isUsable(2, at: script.now))
             script.advance(by: .seconds(2))

@@ -391,7 +391,11 @@ import Testing
             script.advance(by: .milliseconds(10))
             refuseAll()
             script.cancel(first)
-            script.advance(by: .milliseconds(10))
+            while script.subscriptions(0).contains("b") {
+                script.advance(by: .milliseconds(10))
+                refuseAll()
+            }
+            #expect(script.subscriptions(0).contains("a"))
             let before = script.asked[0]
             script.tell(0, .released, key: "a")
             script.advance(by: .milliseconds(20))

@@ -30,6 +30,8 @@ struct Nodes: Sendable {
     private var subscriptions: Subscriptions
     /// Nodes that were reported because they deny notifications.
     private var denying = NodeSet()
+    /// The nodes that got the source of a script with a line on their present connection: for rows, and for other locks.
+    private var haveSource = (rows: NodeSet(), locks: NodeSet())
     private var connections: UInt64 = 0
     private var broadcasts: UInt64 = 0
     /// The commands of all broadcasts, to each node.
@@ -172,6 +174,20 @@ extension Nodes {
         return (asked, failed)
     }
 
+    /// How to send a take that asks for a place: as source the first time on a connection. If a node does not know the script,
+    /// the others may refuse the attempt before it is sent again. Then the request would have no place there.
+    mutating func spelling(ofPlaceFor mode: Mode, on targets: NodeSet, at now: Instant) -> Command.Spelling {
+        let known = mode.hasRows ? haveSource.rows : haveSource.locks
+        let new = targets.subtracting(known).filter { isUsable($0, at: now) }
+        if mode.hasRows { haveSource.rows = known.union(new) } else { haveSource.locks = known.union(new) }
+        return new.isEmpty ? .digest : .source
+    }
+
+    private mutating func forgetScripts(of node: Int) {
+        haveSource.rows.remove(node)
+        haveSource.locks.remove(node)
+    }
+
     /// Matches an answer with the oldest unanswered command. Returns nil if it concerns no other part.
     ///
     /// - Parameter isWanted: Whether a command that has to be sent again is still of use.
@@ -189,12 +205,13 @@ extension Nodes {
         let entry = sessions[node].answered(at: batch.moment)
         let error = answer.errorKind
         if isLate, !sessions[node].isStalled { batch.report(.answersAgain(node: node)) }
-        if error == .unknownScript,
-            let again = sessions[node].resend(
-                entry, isWanted: isWanted(entry.purpose), isLate: isLate, at: batch.moment)
-        {
-            batch.directives.append(.send(again, to: node))
-            return nil
+        if error == .unknownScript {
+            let isWanted = isWanted(entry.purpose)
+            if let again = sessions[node].resend(entry, isWanted: isWanted, isLate: isLate, at: batch.moment) {
+                batch.directives.append(.send(again, to: node))
+                return nil
+            }
+            forgetScripts(of: node)
         }
         if !isLate { batch.endPart(of: entry.broadcast, node) }
         switch entry.command.operation {
@@ -321,6 +338,7 @@ extension Nodes {
         guard let arrival = sessions[node].connected(connection, greeting, at: batch.moment, isWanted: isWanted) else {
             return
         }
+        forgetScripts(of: node)
         batch.report(.connected(node: node))
         if let setBack { batch.report(.quarantined(node: node, setBack)) }
         for news in arrival.news { batch.report(news.report(on: node)) }

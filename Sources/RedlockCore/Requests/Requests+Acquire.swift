@@ -62,8 +62,8 @@ extension Requests {
         let line = isContended && policy.parameters.hasLines ? line(forAttemptOf: place, &nodes, &batch) : nil
         var first = nodes.all
         // All at once if there is no time to ask twice, because the last refusal must contain the votes of all nodes. So does a
-        // request that is cut off, because all nodes must know that.
-        if let arbiter = approach.asksFirst, line?.place.isCutOff != true,
+        // request that is cut off, because all nodes must know that, and one whose places are due.
+        if let arbiter = approach.asksFirst, line?.place.isCutOff != true, batch.now < line?.renewsAt ?? .distantFuture,
             locks[place].request.mode.hasArbiter(policy.parameters), nodes.isUsable(arbiter, at: batch.now),
             locks[place].mayAskTwice(at: batch.moment)
         {
@@ -90,6 +90,10 @@ extension Requests {
         // Only the arbiter announces that its key was taken, because waiters that heard of the same release ask it first.
         if case .take(_, let take) = verb, take != .plain {
             command.line = linePlace(forTakeOf: place, on: targets)
+            // A first attempt that nobody seems to contend must not overtake a release that has to be sent again.
+            if command.line?.stay ?? 0 > 0, locks[place].attemptNumber > 1 || waiting.isWatching {
+                command.spelling = nodes.spelling(ofPlaceFor: command.mode, on: targets, at: batch.now)
+            }
             if let arbiter = waiting.arbiter(for: place), nodes.isUsable(arbiter, at: batch.now) {
                 silent = targets.subtracting(NodeSet(arbiter))
             }

@@ -6,8 +6,8 @@ struct LineState: Sendable {
     var place = LinePlace()
     /// The nodes that were asked to keep its place since it last left.
     var nodes = NodeSet()
-    /// When it last asked all nodes to keep its place; nil if it does not stand in their lines.
-    var renewedAt: Instant?
+    /// From when on an attempt asks all nodes, so that it has a place at each; the distant future if it stands in no line.
+    var renewsAt = Instant.distantFuture
     /// Whether it may stand in a line. After an outage it must not: it would keep out clients that do reach a quorum.
     var mayStand = true
     /// From when on it passes a lasting reservation; nil until one has kept it from a free key.
@@ -24,6 +24,19 @@ struct LineState: Sendable {
     mutating func meetReservation(deadline: Instant, at now: Instant) {
         passesAt = passesAt ?? now + min((deadline - now) / 2, Limits.longestReservation)
         isKeptOut = true
+    }
+
+    /// Plans when to ask all nodes, after a refusal. An attempt that asks only the arbiter never postpones that.
+    mutating func planRenewal(hasAskedAll: Bool, metReaders: Bool, at now: Instant, _ policy: Policy) {
+        if place.stay == 0 {
+            renewsAt = .distantFuture
+        } else if hasAskedAll {
+            // Places last for two fallback delays.
+            renewsAt = now + policy.longestFallbackDelay
+        } else if metReaders {
+            // Readers skip the arbiter, so only places at the other nodes keep them out.
+            renewsAt = now
+        }
     }
 }
 
@@ -56,6 +69,11 @@ extension Requests {
         let stay =
             stands ? policy.rules.stay(fallback: policy.parameters.fallbackDelay, grace: grace, left: left) : .zero
         line.place.stay = Int32(clamping: stay.millisecondsRoundedUp)
+        if stands, line.renewsAt == .distantFuture {
+            // The time in its process counts. Later requests may stand at all nodes by then, and would win those.
+            let pause = min(policy.parameters.retryDelay, policy.parameters.fallbackDelay)
+            line.renewsAt = locks[place].requestedAt + pause
+        }
         line.place.grace = Int32(clamping: grace.millisecondsRoundedUp)
         line.place.admission = line.isKeptOut && line.passesAt ?? .distantFuture <= batch.now ? .patience : nil
         // It cannot tell a long hold from being passed by an arbiter that it does not know, or hears too late. A request
@@ -87,17 +105,13 @@ extension Requests {
         if attempt.remarks.metReservation {
             line.meetReservation(deadline: locks[place].request.deadline, at: batch.now)
         }
-        if !refusal.votes.contains(.notAsked) { line.renewedAt = batch.now }
-        if line.place.stay == 0 { line.renewedAt = nil }
-        // Places last two fallback delays, and the next pause up to one and a half. The arbiter renews only its own.
-        let isEverywhere = line.renewedAt.map { batch.now - $0 <= policy.parameters.fallbackDelay / 2 } ?? false
-        if line.isKeptOut, let passesAt = line.passesAt, isEverywhere || line.place.stay == 0 || passesAt <= batch.now {
-            refusal.presence = .passing(at: passesAt)
-        } else if isEverywhere {
-            refusal.presence = .everywhere
-        } else {
-            refusal.presence = attempt.remarks.metReaders && line.place.stay > 0 ? .behindReaders : .notEverywhere
-        }
+        line.planRenewal(
+            hasAskedAll: !refusal.votes.contains(.notAsked), metReaders: attempt.remarks.metReaders, at: batch.now,
+            policy)
+        let passesAt = line.isKeptOut ? line.passesAt : nil
+        refusal.presence = Refusal.Presence(
+            isOutside: line.place.stay == 0 && passesAt == nil,
+            nextAttempt: min(line.renewsAt, passesAt ?? .distantFuture))
         // A node that names a taken name does not count the requests ahead.
         if line.place.stay > 0, refusal.takenName == nil, line.ahead != refusal.aheadInLine {
             line.ahead = refusal.aheadInLine

@@ -396,15 +396,12 @@ extension Contention {
         if refusal.reason == .heldByAnother {
             grantsInARow = 0
             if refusal.presence != nil { hasRivals = true }
-            // The votes are split, or may be, or only the arbiter has its place: retry soon, then less and less often.
+            // The votes are split, or may be, or nobody will call it: retry soon, then less and less often.
             let isSoon =
                 refusal.votes.contains(where: \.isOurs) || watch?.value.forecast.knowsAnything != true
-                || refusal.presence == .notEverywhere
-            // The refusals so far may be those of earlier requests, and must not delay the places at the other nodes.
-            let doublings = refusal.presence != nil && refusal.votes.contains(.notAsked) ? 0 : min(refusals - 1, 20)
-            let pause = isSoon ? min(retry * (1 << doublings), fallback) : fallback
-            plan = Plan(latest: moment.now + (refusal.presence == .behindReaders ? .zero : pause))
-            if case .passing(let instant) = refusal.presence { plan.latest = min(plan.latest, instant) }
+                || refusal.presence?.isOutside == true
+            let pause = isSoon ? min(retry * (1 << min(refusals - 1, 20)), fallback) : fallback
+            plan = Plan(latest: min(moment.now + pause, refusal.presence?.nextAttempt ?? .distantFuture))
         }
         if missedPermits > 0 {
             let window = moment.rules.permitWindow(roundTrip: context.roundTrip, missed: missedPermits)
