@@ -308,4 +308,26 @@ struct LineTests {
             #expect((0..<3).count { script.unanswered($0).contains(where: \.isTake) } == (isLong ? 3 : 1))
         }
     }
+
+    @Test("A lease leaves the line of a node that was stalled when it was won")
+    func stalledAtGrant() throws {
+        try play(nodes: 4) { script in
+            let lock = script.acquire(wait: .seconds(600))
+            let rank = try #require(stand(script) { _ in .refused(milliseconds: 60_000) }).rank
+            // Node 3 stalls in a renewal, and the next attempt wins.
+            while !script.isGranted(lock) {
+                let isStalled = !script.engine.nodes.isResponsive(3)
+                for node in 0..<3 {
+                    while let command = script.unanswered(node).first {
+                        let answer = command.isTake && !isStalled ? Answer.refused(milliseconds: 60_000) : nil
+                        script.reply(node, answer ?? script.execute(command, on: node))
+                    }
+                }
+                script.advance(by: .milliseconds(5))
+            }
+            #expect(script.machine(of: lock).attempt?.asked == NodeSet(first: 3))
+            script.release(lock)
+            #expect(script.sent(3).last?.line == LinePlace(rank: rank))
+        }
+    }
 }

@@ -89,7 +89,7 @@ extension Requests {
         var command = locks[place].command(verb)
         // Only the arbiter announces that its key was taken, because waiters that heard of the same release ask it first.
         if case .take(_, let take) = verb, take != .plain {
-            command.line = linePlace(forTakeOf: place, on: targets)
+            command.line = linePlace(forTakeOf: place)
             // A first attempt that nobody seems to contend must not overtake a release that has to be sent again.
             if command.line?.stay ?? 0 > 0, locks[place].attemptNumber > 1 || waiting.isWatching {
                 command.spelling = nodes.spelling(ofPlaceFor: command.mode, on: targets, at: batch.now)
@@ -106,6 +106,7 @@ extension Requests {
             failed += rest.failed
         }
         locks[place].recordAsked(asked, failed: failed)
+        if command.line?.stay ?? 0 > 0 { recordPlaces(of: place, on: asked) }
         for (node, failure) in failed { count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch) }
     }
 

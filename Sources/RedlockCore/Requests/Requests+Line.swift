@@ -85,14 +85,19 @@ extension Requests {
         return line
     }
 
-    /// The place for a take that goes to these nodes now.
-    mutating func linePlace(forTakeOf place: Int, on targets: NodeSet) -> LinePlace? {
+    /// The place for a take that is sent now.
+    func linePlace(forTakeOf place: Int) -> LinePlace? {
+        locks[place].readAttempt { attempt in
+            guard var line = attempt.line?.place else { return nil }
+            if !attempt.tally.locked.isEmpty { line.admission = line.admission ?? .arbiter }
+            return line
+        } ?? nil
+    }
+
+    /// Records the nodes that were asked to keep a place for the request.
+    mutating func recordPlaces(of place: Int, on asked: NodeSet) {
         locks[place].changeAttempt { attempt in
-            guard var line = attempt.line else { return nil }
-            if !attempt.tally.locked.isEmpty { line.place.admission = line.place.admission ?? .arbiter }
-            if line.place.stay > 0 { line.nodes = line.nodes.union(targets) }
-            attempt.remarks.line = line
-            return line.place
+            if let nodes = attempt.line?.nodes { attempt.remarks.line?.nodes = nodes.union(asked) }
         }
     }
 

@@ -34,8 +34,10 @@ extension Requests {
         endExtensions(.released, place, &batch)
         let rules = policy.rules
         let targets = locks[place].readHold {
-            rules.nodesToRelease(
+            let keys = rules.nodesToRelease(
                 asked: $0.attempt.asked, granted: $0.attempt.tally.locked, repaired: $0.guarding.repaired)
+            // A node that the winning attempt could not ask may still have the request's place.
+            return keys.union($0.attempt.line?.nodes ?? NodeSet())
         }
         guard let targets else { return }
         let awaited: NodeSet
