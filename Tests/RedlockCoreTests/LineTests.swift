@@ -330,4 +330,20 @@ struct LineTests {
             #expect(script.sent(3).last?.line == LinePlace(rank: rank))
         }
     }
+
+    @Test("A hand-over inside a process leaves the line of a node that has not granted", arguments: [false, true])
+    func handOverWithPlace(isGrantedByAll: Bool) {
+        play { script in
+            let first = script.acquire(wait: .seconds(600))
+            _ = stand(script) { _ in .refused(milliseconds: 1) }
+            while !script.isGranted(first) {
+                script.advance(by: .milliseconds(5))
+                for node in 0..<2 { script.serve(node) }
+                if isGrantedByAll { script.serve(2) } else { while !script.unanswered(2).isEmpty { script.refuse(2) } }
+            }
+            let requests = script.engine.requests
+            let line = requests.linePlace(forReleaseOf: Int(first.place), handsOver: true, at: script.now)
+            #expect(line?.rank == (isGrantedByAll ? nil : requests.rank(of: Int(first.place))))
+        }
+    }
 }

@@ -135,15 +135,18 @@ extension Requests {
     }
 
     /// The place for the release of a lease; nil if it is not worth looking for a line, which costs a node time.
-    func linePlace(forReleaseOf place: Int, at now: Instant) -> LinePlace? {
+    ///
+    /// - Parameter handsOver: Whether a take of this process follows. That calls the first of the line, if it is another request.
+    func linePlace(forReleaseOf place: Int, handsOver: Bool, at now: Instant) -> LinePlace? {
         guard policy.parameters.hasLines else { return nil }
         return locks[place].readHold { hold in
-            if let line = hold.attempt.line {
-                // A request that was never refused has no place, and must not delete that of another with the same rank.
-                let hasStood = hold.attempt.number > 1 || !hold.attempt.tally.refused.isEmpty
-                return hasStood ? LinePlace(rank: line.place.rank) : LinePlace()
+            // A grant ends the place on its node. Without a place, the rank could only delete that of another request.
+            if let line = hold.attempt.line, !line.nodes.subtracting(hold.attempt.tally.locked).isEmpty {
+                return LinePlace(rank: line.place.rank)
             }
-            return now - hold.wonAt > Limits.briefHold || hold.attempt.adoption != nil ? LinePlace() : nil
+            let mayHaveLine =
+                hold.attempt.line != nil || hold.attempt.adoption != nil || now - hold.wonAt > Limits.briefHold
+            return mayHaveLine && !handsOver ? LinePlace() : nil
         } ?? nil
     }
 }
