@@ -33,6 +33,8 @@ let package = Package(
         .library(name: "ClockShim", type: .dynamic, targets: ["ClockShim"]),
         // Preloaded into programs that a test stops at a certain moment.
         .library(name: "StopShim", type: .dynamic, targets: ["StopShim"]),
+        // Preloaded into programs whose system calls a test disturbs.
+        .library(name: "FaultShim", type: .dynamic, targets: ["FaultShim"]),
     ],
     traits: [
         .trait(name: "TLS", description: "rediss:// URLs, by OpenSSL 3 (libssl-dev)"),
@@ -259,6 +261,7 @@ let package = Package(
             swiftSettings: strict
         ),
         .target(name: "StopShim", path: "Tests/StopShim"),
+        .target(name: "FaultShim", path: "Tests/FaultShim"),
         // A process that takes locks: the integration tests start several of them.
         .executableTarget(
             name: "LockWorker", dependencies: ["HostSystem", "LocalCluster", "Platform", "Redlock"],
@@ -280,8 +283,8 @@ let package = Package(
 // The tools that need /proc, LD_PRELOAD or timers of Linux, and the tests that use them or Linux's own programs.
 if !isLinux {
     let linuxOnly = [
-        "Benchmarks", "CLivePage", "ClockShim", "LockWorker", "RedlockLive", "StopShim", "TCPProxy", "redlock-bench",
-        "redlock-sim",
+        "Benchmarks", "CLivePage", "ClockShim", "FaultShim", "LockWorker", "RedlockLive", "StopShim", "TCPProxy",
+        "redlock-bench", "redlock-sim",
         "BenchmarksTests", "ComposeTests", "IntegrationTests", "LiveTests", "NodeContract", "NodeLinksTests",
         "RedlockRedisTests", "SimulationTests",
     ]

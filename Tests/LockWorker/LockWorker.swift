@@ -37,6 +37,9 @@ struct LockWorker {
             configuration.nodeTimeout = .seconds(2)
             configuration.connectTimeout = .seconds(10)
         }
+        if arguments[0] == "count" {
+            configuration.observe { if [.nodeDisconnected, .noProgress].contains($0.kind) { answer("\($0)") } }
+        }
         if arguments[0] == "once" {
             configuration.nodeTimeout = .milliseconds(Int(arguments[3])!)
             configuration.observe { if $0.kind == .attempt, $0.resource != "first" { answer("asked") } }
