@@ -280,65 +280,49 @@ inline propose_above(lowest) {
     fi
 }
 
-active [2] proctype client() {
-    byte c = _pid, proposal;
-end:
-    do
-    :: atomic {
-        if
-        /* Vote. */
-        :: me.phase == IDLE && may_send ->
-            propose_above(0);
-            d_step { begin_round(ASKING); me.token = FRESH_TOKEN; me.number = proposal; send(SET, proposal) }
-        :: d_step {
-            me.phase == ASKING && VALIDITY_LEFT > 0 && count(granted) >= QUORUM &&
-                (NUMBERS == 0 || count(accepted) >= ACCEPTANCE_QUORUM) ->
-            me.valid = VALIDITY_LEFT;
-            printf("client %d holds for %d ticks, fencing token %d\n", c, me.valid, me.number);
-            check_beliefs(); check_token();
-            was_granted[c] = GOAL == BOTH_GRANTED;
-            reach(BOTH_GRANTED, was_granted[0] && was_granted[1]);
-            reach(RAISED_GRANT, commands[next_slot(c) - 1].kind == RAISE);
-            reach(GRANT_IN_QUARANTINE, nodes[0].barred + nodes[1].barred + nodes[2].barred > 0);
-            end_round(HOLDING)
-        }
+/* Vote. */
+#define may_ask (me.phase == IDLE)
+inline ask() { begin_round(ASKING); me.token = FRESH_TOKEN; me.number = proposal; send(SET, proposal) }
 
-        /* Raise: a quorum granted, and a node that granted did not accept. */
-        :: me.phase == ASKING && may_send && me.number < NUMBERS && count(granted) >= QUORUM &&
-                count(accepted) < count(granted) ->
-            propose_above(me.number);
-            d_step {
-                if :: RAISE_COUNTS_ANEW -> forget(accepted) :: else fi;
-                me.number = proposal; send(RAISE, proposal)
-            }
-
-        /* Extend. A client that begins the next extension has given up the last one. */
-        :: d_step {
-            EXTENDS && (me.phase == HOLDING || me.phase == EXTENDING) && may_send && MAY_EXTEND ->
-            begin_round(EXTENDING); send(EXTEND, 0)
-        }
-        :: d_step {
-            me.phase == EXTENDING && count(granted) >= EXTENSION_QUORUM && MAY_EXTEND ->
-            reach(EXTENSION, me.round > me.valid);
-            me.valid = max(me.valid, me.round);
-            printf("client %d has extended, and holds for %d ticks\n", c, me.valid);
-            check_beliefs();
-            end_round(HOLDING)
-        }
-
-        /* Repair, with what is left of the ttl of the last round that was won. */
-        :: d_step { EXTENDS && may_send && MAY_REPAIR -> send(REPAIR, me.valid + DRIFT) }
-
-        /* Release a lease, or give up an attempt: at any time, so also for every timeout and refusal. */
-        :: d_step {
-            me.phase != IDLE && may_send ->
-            send(RELEASE, 0); end_round(IDLE); me.token = 0; me.valid = 0; me.lapsed = false
-        }
-        fi;
-        d_step { proposal = 0; sort_nodes() }
-    }
-    od
+#define may_hold (me.phase == ASKING && VALIDITY_LEFT > 0 && count(granted) >= QUORUM \
+    && (NUMBERS == 0 || count(accepted) >= ACCEPTANCE_QUORUM))
+inline hold() {
+    me.valid = VALIDITY_LEFT;
+    printf("client %d holds for %d ticks, fencing token %d\n", c, me.valid, me.number);
+    check_beliefs(); check_token();
+    was_granted[c] = GOAL == BOTH_GRANTED;
+    reach(BOTH_GRANTED, was_granted[0] && was_granted[1]);
+    reach(RAISED_GRANT, commands[next_slot(c) - 1].kind == RAISE);
+    reach(GRANT_IN_QUARANTINE, nodes[0].barred + nodes[1].barred + nodes[2].barred > 0);
+    end_round(HOLDING)
 }
+
+/* Raise: a quorum granted, and a node that granted did not accept. */
+#define may_raise (me.phase == ASKING && count(granted) >= QUORUM && count(accepted) < count(granted))
+inline raise() {
+    if :: RAISE_COUNTS_ANEW -> forget(accepted) :: else fi;
+    me.number = proposal; send(RAISE, proposal)
+}
+
+/* Extend. A client that begins the next extension has given up the last one. */
+#define may_extend ((me.phase == HOLDING || me.phase == EXTENDING) && MAY_EXTEND)
+inline extend() { begin_round(EXTENDING); send(EXTEND, 0) }
+
+#define may_hold_longer (me.phase == EXTENDING && count(granted) >= EXTENSION_QUORUM && MAY_EXTEND)
+inline hold_longer() {
+    reach(EXTENSION, me.round > me.valid);
+    me.valid = max(me.valid, me.round);
+    printf("client %d has extended, and holds for %d ticks\n", c, me.valid);
+    check_beliefs();
+    end_round(HOLDING)
+}
+
+/* Repair, with what is left of the ttl of the last round that was won. */
+#define repair_ttl (me.valid + DRIFT)
+
+/* Release a lease, or give up an attempt: at any time, so also for every timeout and refusal. */
+#define may_release (me.phase != IDLE)
+inline release() { send(RELEASE, 0); end_round(IDLE); me.token = 0; me.valid = 0; me.lapsed = false }
 
 /* ---- Nodes ---- */
 
@@ -397,6 +381,54 @@ inline lose_commands(which) {
     skip
 }
 
+/* Quarantine. Clients count it from when they meet the new run, which is now at the earliest. */
+inline restart() {
+    printf("node %d restarts\n", n);
+    lost_number = max(lost_number, here.number);
+    delete_key(n); here.number = 0; here.barred = QUARANTINE;
+    lose_commands(n)
+}
+
+/* ---- Time ---- */
+
+inline tick() {
+    printf("tick\n");
+    for (c : 0 .. 1) {
+        me.lapsed = me.lapsed || me.valid == 1;
+        count_down(me.valid); count_down(me.round);
+        /* Votes that can win nothing any more would only multiply the states. */
+        if :: VALIDITY_LEFT == 0 -> end_round(me.phase) :: else fi
+    }
+    c = 0;
+    for (i : 0 .. 2) {
+        if :: nodes[i].barred > 0 -> lose_commands(i); nodes[i].barred-- :: else fi;
+        if :: nodes[i].left > 1 -> nodes[i].left-- :: else -> delete_key(i) fi
+    }
+    sort_nodes()
+}
+
+/* ---- All runs. traces.pml takes the same steps, in the order of a run of the library. ---- */
+
+#ifndef TRACES
+active [2] proctype client() {
+    byte c = _pid, proposal;
+end:
+    do
+    :: atomic {
+        if
+        :: may_ask && may_send -> propose_above(0); d_step { ask() }
+        :: d_step { may_hold -> hold() }
+        :: may_raise && may_send && me.number < NUMBERS -> propose_above(me.number); d_step { raise() }
+        :: d_step { EXTENDS && may_extend && may_send -> extend() }
+        :: d_step { may_hold_longer -> hold_longer() }
+        :: d_step { EXTENDS && MAY_REPAIR && may_send -> send(REPAIR, repair_ttl) }
+        :: d_step { may_release && may_send -> release() }
+        fi;
+        d_step { proposal = 0; sort_nodes() }
+    }
+    od
+}
+
 active [3] proctype node() {
     byte n = _pid - 2, slot, c;
 end:
@@ -416,41 +448,15 @@ end:
                 run_command()
             }
         :: d_step { !is_free && here.left <= DRIFT -> printf("node %d expires its key early\n", n); delete_key(n) }
-
-        /* Quarantine. Clients count it from when they meet the new run, which is now at the earliest. */
-        :: d_step {
-            restarts < RESTARTS ->
-            printf("node %d restarts\n", n);
-            restarts++;
-            lost_number = max(lost_number, here.number);
-            delete_key(n); here.number = 0; here.barred = QUARANTINE;
-            lose_commands(n)
-        }
+        :: d_step { restarts < RESTARTS -> restarts++; restart() }
         fi;
         d_step { slot = 0; c = 0; sort_nodes() }
     }
     od
 }
 
-/* ---- Time ---- */
-
 active proctype time() {
     byte c;
-    do
-    :: d_step {
-        printf("tick\n");
-        for (c : 0 .. 1) {
-            me.lapsed = me.lapsed || me.valid == 1;
-            count_down(me.valid); count_down(me.round);
-            /* Votes that can win nothing any more would only multiply the states. */
-            if :: VALIDITY_LEFT == 0 -> end_round(me.phase) :: else fi
-        }
-        c = 0;
-        for (i : 0 .. 2) {
-            if :: nodes[i].barred > 0 -> lose_commands(i); nodes[i].barred-- :: else fi;
-            if :: nodes[i].left > 1 -> nodes[i].left-- :: else -> delete_key(i) fi
-        }
-        sort_nodes()
-    }
-    od
+    do :: d_step { tick() } od
 }
+#endif
