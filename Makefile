@@ -48,7 +48,7 @@ help:
 	@echo "make bench     measure the library beside the bare wire, in one run"
 	@echo "make sanitize  run all tests under the thread sanitizer, then the address sanitizer"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
-	@echo "make sim       the simulator: all scenarios, all mutants, determinism, 10,000 seeds"
+	@echo "make sim       the simulator: all scenarios, all mutants, small worlds, traces for spin, 10,000 seeds"
 	@echo "make agree     the simulator beside real servers: 24 schedules in both worlds; prints those that disagree"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
 	@echo "make soak-sim  sweep new seeds of all profiles until Ctrl-C, into a ledger; .ci/soak sum adds it up"
@@ -140,7 +140,8 @@ sim:
 	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	@sim=$(dir $(built))redlock-sim; set -e; \
-	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" explore --depth 1; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds 10000; \
+	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" explore --depth 1; \
+	"$$sim" explore --states plain-2 fencing-2 extension-2 adoption-2; .ci/traces "$$sim"; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds 10000; \
 	"$$sim" sweep --profile fencing --first 72000000 --seeds 10000; \
 	for profile in clock amnesia chaos fencing operators rollout modes stores; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \

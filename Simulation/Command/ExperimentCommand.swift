@@ -2,7 +2,7 @@ import CommandSupport
 internal import JSONText
 import RedlockSimulation
 
-/// `experiment`: measures how often exclusion fails for faults of growing size, and updates docs/experiments.md.
+/// `experiment`: measures how often exclusion fails for faults of growing size, and updates their pages in docs.
 enum ExperimentCommand {
     static let subcommand = Subcommand(
         "experiment", operands: "NAME... | --all",
@@ -10,12 +10,12 @@ enum ExperimentCommand {
         options: [
             .init("all", "run all experiments"), .init("list", "print all experiments and their questions"),
             .init("seeds", .text("N"), "runs for each cell of a table (1000)"), .first, .jobs,
-            .init("docs", .outputFolder("FOLDER"), "update tables and charts in FOLDER/experiments.md"), .json,
+            .init("docs", .outputFolder("FOLDER"), "update tables and charts in the pages of FOLDER"), .json,
             .saveFolder,
         ],
         choices: Experiment.all.map(\.name),
         notes: """
-            In experiments.md, only the text between the marks of an experiment changes.
+            In the pages, only the text between the marks of an experiment changes.
               redlock-sim experiment --all --seeds 1000 --docs docs
             """,
         run: { try await run($0).rawValue })

@@ -1,25 +1,27 @@
 import CommandSupport
 import RedlockSimulation
 
-/// The file experiments.md in a folder, and its pictures.
+/// The pages of experiments in a folder, and their pictures.
 struct ExperimentDocs {
     private let folder: String
-    private var page: ExperimentPage
+    /// By the name of the file.
+    private var pages: [String: ExperimentPage] = [:]
 
-    private var path: String { "\(folder)/experiments.md" }
-
-    /// Reads the page, which must have a place for each of the experiments.
+    /// Reads the pages, which must have a place for each of the experiments.
     init(in folder: String, for experiments: [Experiment]) throws {
         self.folder = folder
-        let text = String(decoding: try File.read("\(folder)/experiments.md"), as: UTF8.self)
-        do {
-            page = try ExperimentPage(text)
-        } catch {
-            throw UsageError("\(folder)/experiments.md: \(error)")
-        }
-        for experiment in experiments where !page.names.contains(experiment.name) {
-            throw UsageError(
-                "\(path) has no place for \(experiment.name): the lines \(ExperimentPage.marks(experiment.name))")
+        for experiment in experiments {
+            let path = "\(folder)/\(experiment.page)"
+            let text = String(decoding: try File.read(path), as: UTF8.self)
+            do {
+                pages[experiment.page] = try ExperimentPage(text)
+            } catch {
+                throw UsageError("\(path): \(error)")
+            }
+            guard pages[experiment.page]?.names.contains(experiment.name) == true else {
+                throw UsageError(
+                    "\(path) has no place for \(experiment.name): the lines \(ExperimentPage.marks(experiment.name))")
+            }
         }
         try File.makeFolder("\(folder)/experiments")
     }
@@ -27,8 +29,8 @@ struct ExperimentDocs {
     mutating func write(_ results: [ExperimentResult]) throws {
         for result in results {
             try File.write(result.svg, to: "\(folder)/experiments/\(result.experiment.name).svg")
-            page.replace(result)
+            pages[result.experiment.page]?.replace(result)
         }
-        try File.write(page.text, to: path)
+        for (name, page) in pages { try File.write(page.text, to: "\(folder)/\(name)") }
     }
 }

@@ -7,23 +7,28 @@ enum ExploreCommand {
     static let subcommand = Subcommand(
         "explore", operands: "[WORLD...]", summary: "tries every set of a few deviations in small worlds",
         options: [
-            .init("depth", .text("N"), "deviations in a run, 1 to 4 (2)"),
-            .init("delays", "instead: all combinations of delays of the first messages"), .mutant, .jobs, .timeLimit,
-            .saveFolder,
+            .init("depth", .text("N"), "deviations in a run: 1 to 4 (2); with --states 0 to 4 (0)"),
+            .init("states", "visit every state, in every order of commands and timers"),
+            .init("traces", .text("N"), "print N random runs of one world, for the Promela model"), .first, .mutant,
+            .jobs, .timeLimit, .saveFolder,
         ],
+        notes: "With --states, the time limit is for each world.",
         run: { try await run($0).rawValue })
 
     private static func run(_ arguments: Arguments) async throws -> ExitCode {
+        if arguments.has("traces") {
+            try refuse(["states", "depth", "jobs", "time-limit", "save"], in: arguments, with: "--traces")
+            return try StatesCommand.walk(arguments)
+        }
+        try refuse(["first"], in: arguments, with: "a search")
+        if arguments.has("states") {
+            try refuse(["save"], in: arguments, with: "--states")
+            return try await StatesCommand.search(arguments)
+        }
         let named = try arguments.words(atMost: 100).map(world)
         let depth = try arguments.number("depth", 1...4, otherwise: 2)
         let mutant = try arguments.value("mutant").map { name throws(UsageError) in try RedlockSim.mutant(name) }
         let jobs = try RedlockSim.jobs(arguments)
-        if arguments.has("delays") {
-            guard named.isEmpty, !["depth", "mutant", "time-limit", "save"].contains(where: arguments.has) else {
-                throw UsageError("--delays has a world of its own, and takes no other option than --jobs")
-            }
-            return await exhaust(jobs: jobs)
-        }
         let deadline = try arguments.time("time-limit").map { ContinuousClock.now + $0 }
         var exitCode = ExitCode.asExpected
         for world in named.isEmpty ? SmallWorld.all : named {
@@ -50,29 +55,10 @@ enum ExploreCommand {
         return exitCode
     }
 
-    private static func exhaust(jobs: Int) async -> ExitCode {
-        let worlds = Exhaustive(nodes: 3, clients: 2)
-        let count = worlds.count
-        let begin = ContinuousClock.now
-        let (violations, grants) = await Parallel.run(
-            count: count, jobs: jobs, start: { ([(Int, String)](), 0) },
-            progress: { Console.progress("\(Format.grouped($0)) of \(Format.grouped(count)) worlds") },
-            work: { number, total in
-                let outcome = worlds.run(number)
-                total.1 += outcome.grants
-                if let worst = outcome.worst { total.0.append((number, "\(worst.oracle.rawValue): \(worst.message)")) }
-                return total.0.count < 10
-            },
-            add: { sum, total in
-                sum.0 += total.0
-                sum.1 += total.1
-            })
-        Console.endProgress()
-        for (number, message) in violations.sorted(by: { $0.0 < $1.0 }) { Console.say("world \(number): \(message)") }
-        Console.say(
-            "\(violations.count) of \(Format.grouped(count)) worlds violated, \(Format.grouped(grants)) grants, in "
-                + "\(begin.duration(to: .now).milliseconds) ms")
-        return violations.isEmpty ? .asExpected : .safety
+    private static func refuse(_ options: [String], in arguments: Arguments, with mode: String) throws {
+        if let option = options.first(where: arguments.has) {
+            throw UsageError("--\(option) does not apply to \(mode)")
+        }
     }
 
     private static func world(_ name: String) throws -> SmallWorld {

@@ -9,6 +9,7 @@ enum SweepCommand {
         options: [
             .seeds, .first, .jobs, .profile, .mutant, .timeLimit,
             .init("fault", .text("KEY=VALUE"), "change a setting of every run: clock_guard=false; repeatable"),
+            .init("guided", "in turns with new seeds, vary the schedules that reached something new"),
             .init("regressions", .input("FOLDER"), "known failures (Simulation/Regressions)"), .json,
             .init("junit", .output("FILE"), "write the result as JUnit XML"), .saveFolder,
         ],
@@ -30,26 +31,73 @@ enum SweepCommand {
         let regressions = try replayRegressions(arguments.value("regressions") ?? "Simulation/Regressions")
         Console.say("sweep: \(seeds.words), profile \(seeds.profile.rawValue), \(seeds.jobs) jobs")
         let begin = ContinuousClock.now
-        let tally = await Parallel.run(
-            count: seeds.count, jobs: seeds.jobs, until: seeds.timeLimit.map { begin + $0 }, start: { Tally() },
-            progress: { Console.progress("\(Format.grouped($0)) of \(Format.grouped(seeds.count)) seeds") },
-            work: { number, tally in
-                var schedule = seeds.schedule(number)
-                schedule.mutant = seeds.mutant?.name
-                seeds.mutant?.hunt(&schedule)
-                for setting in settings { try? RunCommand.set(setting, in: &schedule) }
-                Sweep.run(schedule, repeating: UInt64(number) % Sweep.repeated == 0, into: &tally)
-                return tally.violated.count < 16
-            },
-            add: { $0.add($1) })
+        let schedule: @Sendable (Int) -> Schedule = { number in
+            var schedule = seeds.schedule(number)
+            schedule.mutant = seeds.mutant?.name
+            seeds.mutant?.hunt(&schedule)
+            for setting in settings { try? RunCommand.set(setting, in: &schedule) }
+            return schedule
+        }
+        let deadline = seeds.timeLimit.map { begin + $0 }
+        let tally =
+            arguments.has("guided")
+            ? await runGuided(seeds, until: deadline, schedule) : await run(seeds, until: deadline, schedule)
         Console.endProgress()
-        let report = SweepReport(
+        var report = SweepReport(
             tally, seeds.profile, jobs: seeds.jobs, elapsed: begin.duration(to: .now), failedRegressions: regressions)
+        report.hasTarget = settings.isEmpty && seeds.mutant == nil && tally.runs >= Profile.seedsForCoverage
+        report.hasVariants = arguments.has("guided")
         report.print()
         if let path = arguments.value("json") { try File.write(report.json.pretty, to: path) }
         if let path = arguments.value("junit") { try File.write(report.junit, to: path) }
         if let folder = arguments.value("save") { try report.save(in: folder) }
         return report.exitCode
+    }
+
+    /// A sweep ends at this many violations.
+    private static let mostViolations = 16
+
+    private static func run(
+        _ seeds: SeedArguments, until deadline: ContinuousClock.Instant?,
+        _ schedule: @escaping @Sendable (Int) -> Schedule
+    ) async -> Tally {
+        await Parallel.run(
+            count: seeds.count, jobs: seeds.jobs, until: deadline, start: { Tally() },
+            progress: { Console.progress("\(Format.grouped($0)) of \(Format.grouped(seeds.count)) seeds") },
+            work: { number, tally in
+                Sweep.run(schedule(number), repeating: UInt64(number) % Sweep.repeated == 0, into: &tally)
+                return tally.violated.count < mostViolations
+            },
+            add: { $0.add($1) })
+    }
+
+    /// The corpus changes only between rounds of this many runs, so the result is the same for any number of jobs.
+    private static let round = 128
+
+    private static func runGuided(
+        _ seeds: SeedArguments, until deadline: ContinuousClock.Instant?,
+        _ schedule: @escaping @Sendable (Int) -> Schedule
+    ) async -> Tally {
+        var (total, corpus) = (Tally(), Corpus())
+        for first in stride(from: 0, to: seeds.count, by: round) where total.violated.count < mostViolations {
+            if let deadline, deadline <= .now { break }
+            Console.progress("\(Format.grouped(first)) of \(Format.grouped(seeds.count)) runs")
+            let runs = await Parallel.run(
+                count: min(round, seeds.count - first), jobs: seeds.jobs, start: { [(Int, Schedule, Outcome)]() },
+                work: { [corpus] number, runs in
+                    let variant =
+                        number % 2 == 1 ? corpus.variant(seeds.first + UInt64(first + number), seeds.profile) : nil
+                    var world = World(variant ?? schedule(first + number))
+                    runs.append((number, world.schedule, world.run()))
+                    return true
+                },
+                add: { $0 += $1 })
+            for (_, schedule, outcome) in runs.sorted(by: { $0.0 < $1.0 }) {
+                total.add(schedule, outcome)
+                corpus.offer(schedule, outcome.coverage)
+            }
+        }
+        return total
     }
 
     /// Replays old failures, which must not return. Returns the paths of the failures that did.

@@ -16,11 +16,14 @@ struct CommandTests {
         "returns the outcome as its exit code",
         arguments: [
             ("help", 0), ("scenario run happy-path", 0), ("sweep --seeds 10 --regressions none", 0),
-            ("determinism --seeds 3", 0), ("search --seeds 8 --rounds 1", 0),
+            ("determinism --seeds 3", 0), ("search --seeds 8 --rounds 1", 0), ("explore plain-3 --traces 1", 0),
+            ("sweep --guided --seeds 6 --regressions none", 0),
             // 1: a rule is broken, and that endangers the lock.
             ("run --seed 0 --mutant delete-without-check", 1), ("mutants --budget 1 no-jitter", 1),
             ("sweep --seeds 10 --mutant quorum-half --regressions none", 1),
-            ("search --seeds 10 --mutant quorum-half", 1),
+            ("search --seeds 10 --mutant quorum-half", 1), ("explore --states plain-2 --mutant quorum-half", 1),
+            // 2: the search is not complete.
+            ("explore --states plain-3 --time-limit 1ms", 2),
             // 3: a rule is broken, and that costs progress.
             ("run --seed 2 --mutant release-where-granted", 3),
             ("sweep --seeds 4 --mutant release-where-granted --regressions none", 3),
@@ -30,7 +33,8 @@ struct CommandTests {
             ("search --seeds 4 --rounds -1", 64), ("replay", 64), ("replay /nowhere/at-all.json", 64),
             ("shrink SCENARIO", 64), ("scenario run nonsense", 64),
             ("explore nonsense", 64), ("explore --depth 0", 64), ("mutate --count 0", 64),
-            ("explore --delays --mutant canary", 64),
+            ("explore --states nonsense", 64), ("explore --states --depth 5", 64), ("explore --traces 1", 64),
+            ("explore --first 1", 64), ("explore plain-2 --traces 1", 64),
         ] as [(String, Int32)])
     func exitCodes(line: String, expected: Int32) throws {
         try check(line, expected)

@@ -5,22 +5,21 @@ import Testing
 
 @Suite("The page of the experiments")
 struct ExperimentPageTests {
-    /// The path of docs/experiments.md in the repository.
-    private static var path: String {
+    /// The text of a page in the folder docs of the repository.
+    private static func text(of page: String) throws -> String {
         let parts = #filePath.split(separator: "/").dropLast(3)
-        return "/" + parts.joined(separator: "/") + "/docs/experiments.md"
+        return try #require(Folder.text(of: "/" + parts.joined(separator: "/") + "/docs/" + page))
     }
 
-    @Test("has a section for each experiment, and for nothing else")
-    func marks() throws {
-        let page = try ExperimentPage(try #require(Folder.text(of: Self.path)))
-        #expect(page.names == Experiment.all.map(\.name))
+    @Test("has a section for each experiment, and for nothing else", arguments: ["experiments.md", "peers.md"])
+    func marks(page: String) throws {
+        #expect(try ExperimentPage(Self.text(of: page)).names == Experiment.all.filter { $0.page == page }.map(\.name))
     }
 
     @Test("repeats the setting and the labels of each experiment", arguments: Experiment.all.map(\.name))
     func isUpToDate(name: String) throws {
         let experiment = try #require(Experiment.named(name))
-        let text = try #require(Folder.text(of: Self.path))
+        let text = try Self.text(of: experiment.page)
         let wanted = [experiment.setting] + experiment.points.map { "\n| \($0.label) |" }
         // Outside the expectation, which would print the whole page.
         let missing = wanted.filter { !text.contains($0) }

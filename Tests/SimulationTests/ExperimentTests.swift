@@ -29,7 +29,7 @@ struct ExperimentTests {
 
     @Test("use the same faults for all series of a point")
     func sameFaults() {
-        for experiment in Experiment.all where experiment.measure == .safety {
+        for experiment in Experiment.all where [.safety, .holders].contains(experiment.measure) {
             for point in experiment.points.indices {
                 let faults = experiment.series.indices.map { experiment.schedule(3, point: point, series: $0).faults }
                 #expect(faults.allSatisfy { $0 == faults[0] }, "\(experiment.name)")

@@ -24,7 +24,7 @@ struct JudgeTests {
 
     private static func stories(of oracle: Oracle) -> Pair {
         switch oracle {
-        case .overlap: pair { $0.twoHolders(second: $1 ? 2_079 : 2_080) }
+        case .overlap: pair { $0.twoHolders(second: $1 ? 2_077 : 2_078) }
         case .quorumMargin:
             pair { story, isBroken in
                 story.hold(0, at: 100, until: 2_080)
@@ -350,15 +350,38 @@ struct JudgeTests {
             "\(late ?? "")")
     }
 
-    @Test("a grant counts as judged without an excuse only if no excuse applied before the end of its belief")
+    @Test("a clock that jumps excuses a lost margin only if the keys that it took make the difference")
+    func shortKeys() {
+        var story = HistoryStory()
+        let attempt = story.hold(0, at: 100, until: 2_080)
+        story.jump(2, by: 10_000, at: 200)
+        var excused = story
+        excused.jump(1, by: 10_000, at: 500)
+        let margin = excused.findings(at: 600).violations.first { $0.oracle == .quorumMargin }
+        #expect(margin?.excuse?.assumption == .clockSteps)
+        for node in 0..<2 { story.release(0, attempt, node, at: 500) }
+        let violations = story.findings(at: 600).violations.filter { $0.oracle == .quorumMargin }
+        #expect(violations.contains { $0.excuse == nil }, "the holder has released a quorum itself")
+    }
+
+    @Test("a clock that jumps does not excuse an overlap of leases whose keys it has not touched")
+    func untouchedOverlap() {
+        var story = HistoryStory()
+        story.jump(0, by: 1, at: 50)
+        story.add(.broke(.clockSteps, "node 0"), at: 50)
+        story.hold(0, at: 100, until: 3_000)
+        story.hold(1, at: 2_500, until: 2_600)
+        #expect(story.findings(at: 2_700).violations.first { $0.oracle == .overlap }.map { $0.excuse == nil } == true)
+    }
+
+    @Test("a grant counts as judged without an excuse unless a broken assumption has shortened one of its keys")
     func shares() {
         var story = HistoryStory()
-        let first = story.hold(0, at: 100, until: 2_080)
-        story.giveBack(0, first, at: 200)
-        let second = story.hold(1, at: 300, until: 2_280)
-        story.add(.broke(.clockSteps, "node 0"), at: 350)
+        story.giveBack(0, story.hold(0, at: 100, until: 2_080), at: 200)
+        let second = story.hold(1, at: 300, until: 2_280, on: [0, 1, 2])
+        story.jump(0, by: 10_000, at: 350)
         story.giveBack(1, second, at: 400)
-        story.hold(0, at: 30_000, until: 31_980)
+        story.hold(0, at: 500, until: 2_480, on: [1, 2])
         #expect(story.findings(at: 60_000).unexcusedGrants == 2)
     }
 
@@ -368,7 +391,7 @@ struct JudgeTests {
     /// new run reports too long an uptime, because its clock was set forward.
     private func forgetful(knewServer: Bool) -> Findings {
         var story = HistoryStory()
-        story.hold(0, at: 100, until: 2_080, on: [0, 1])
+        story.hold(0, at: 100, until: 2_078, on: [0, 1])
         story.restart(1, at: 200, run: "run 1 again")
         if !knewServer {
             story.add(.clientEnded(1, "crashed"), at: 205)
@@ -387,7 +410,7 @@ struct JudgeTests {
         #expect(forgetful(knewServer: true).verdict == .violated)
         let other = forgetful(knewServer: false)
         #expect(other.violations.first { $0.oracle == .overlap }?.excuse?.assumption == .uptime)
-        #expect(other.verdict == .inconclusive)
+        #expect(other.verdict == .inconclusive, "\(other.violations)")
     }
 
     @Test("a node that forgot a lock and is barred by all clients lowers the margin only if a client asks it")
@@ -427,9 +450,9 @@ struct JudgeTests {
 }
 
 extension HistoryStory {
-    /// Client 0 holds for 1,980 ms, and client 1 holds from `second` on.
+    /// Client 0 holds for 1,978 ms, the ttl less the drift, and client 1 holds from `second` on.
     fileprivate mutating func twoHolders(second: Int64, first: Int64 = 100) {
-        let end = first + 1_980
+        let end = first + 1_978
         let attempt = hold(0, at: first, until: end)
         if second >= end { giveBack(0, attempt, at: end) }
         let other = hold(1, at: second, until: second + 100)

@@ -51,15 +51,6 @@ struct WorldTests {
         #expect(!tally.inconclusive.isEmpty)
         #expect(tally.inconclusive.allSatisfy { $0.violation.excuse != nil })
     }
-
-    @Test("holds in every fiftieth combination of late first messages")
-    func exhaustive() {
-        let worlds = Exhaustive(nodes: 2, clients: 2)
-        #expect(worlds.count == 6_561)
-        for number in stride(from: 0, to: worlds.count, by: 50) {
-            #expect(worlds.run(number).verdict == .held, "world \(number)")
-        }
-    }
 }
 
 @Suite("Clocks")

@@ -23,13 +23,14 @@ extension Clients {
         guard place >= 0 else { return }
         timeline.outcome.commands += 1
         timeline.record(.sent(command.operation, attempt: attempt, client: client, node: node))
-        if command.operation == .ask(.identity) { network.connections[place].looksSentAt.append(timeline.now) }
         if !command.key.isEmpty {
             timeline.trace(
                 .send, client: client, node: node, resource: SimulatedNode.resource(of: command), attempt: attempt,
                 command.words)
         }
-        network.send(.command(command, attempt: attempt), over: place, after: options.writeDelay, &timeline)
+        network.send(
+            .command(command, attempt: attempt, sentAt: timeline.now), over: place, after: options.writeDelay, &timeline
+        )
     }
 
     /// Closes the client's connection for commands.
@@ -71,9 +72,9 @@ extension Clients {
         let link = network.link(of: place)
         let generation = network.connections[place].generation
         while network.connections[place].generation == generation,
-            let next = network.connections[place].toClient.messages.first
+            let arrival = network.connections[place].toClient.nextArrival
         {
-            if next.arrival > timeline.now { return network.scheduleToClient(place, &timeline) }
+            if arrival > timeline.now { return network.scheduleToClient(place, &timeline) }
             if network.links[link].blocksToClient > 0 {
                 return network.connections[place].toClient.block(at: timeline.now)
             }
@@ -83,8 +84,7 @@ extension Clients {
             }
             // The kernel keeps the message until the process runs.
             if processes[client].pauses > 0 { return }
-            _ = network.connections[place].toClient.messages.popFirst()
-            take(next.message, place, &network, &timeline)
+            take(network.connections[place].toClient.messages.popFirst()!.message, place, &network, &timeline)
         }
     }
 
@@ -106,7 +106,8 @@ extension Clients {
             }
             feed(.connected(node: nodeOfClient, id, greeting), to: client, &network, &timeline)
         case .reply(let reply):
-            let replies = [reply] + popReplies(place, &network, at: timeline.now)
+            var replies = [reply]
+            popReplies(place, &network, at: timeline.now, into: &replies)
             record(replies, client, node, &timeline)
             if replies.count > 1 { timeline.mark(.answersTogether) }
             for reply in replies {
@@ -114,6 +115,7 @@ extension Clients {
                 if reply.isGrant, options.workersPerClient == 1, workers[client].phase == .held {
                     timeline.mark(.lateGrant)
                 }
+                cover(reply, of: client, &timeline)
                 timeline.trace(.reply, client: client, node: node, reply.answer.words)
             }
             feed(.answers(node: nodeOfClient, id, replies.map(\.answer)), to: client, &network, &timeline)
@@ -140,18 +142,25 @@ extension Clients {
         }
     }
 
+    private mutating func cover(_ reply: Connection.Reply, of client: Int, _ timeline: inout Timeline) {
+        guard reply.attempt >= 0, let verb = reply.verb else { return }
+        let left = reply.sentAt + options.nodeTimeout(of: client) - timeline.now
+        let situation = Coverage.Situation(attempts.stages[Int(reply.attempt)], verb, reply.answer, isLate: left < 0)
+        timeline.outcome.coverage.insert(situation, after: attempts.situations[Int(reply.attempt)])
+        timeline.outcome.coverage.insert(.answerAtTimeout, left: left)
+        attempts.situations[Int(reply.attempt)] = situation
+    }
+
     /// Removes the replies that have arrived by now. They are read together.
     private func popReplies(
-        _ place: Int, _ network: inout Network, at now: Int64
-    ) -> [Connection.Reply] {
-        var replies: [Connection.Reply] = []
-        while let next = network.connections[place].toClient.messages.first, next.arrival <= now,
-            case .reply(let reply) = next.message
+        _ place: Int, _ network: inout Network, at now: Int64, into replies: inout [Connection.Reply]
+    ) {
+        while network.connections[place].toClient.nextArrival ?? .max <= now,
+            case .reply(let reply) = network.connections[place].toClient.messages.first?.message
         {
             _ = network.connections[place].toClient.messages.popFirst()
             replies.append(reply)
         }
-        return replies
     }
 
     private func record(
@@ -163,7 +172,7 @@ extension Clients {
         }
         for reply in replies {
             guard case .identity(let greeting) = reply.answer else { continue }
-            timeline.record(.met(client: client, node: node, greeting, askedAt: reply.lookedAt, connection: 0))
+            timeline.record(.met(client: client, node: node, greeting, askedAt: reply.sentAt, connection: 0))
         }
     }
 }

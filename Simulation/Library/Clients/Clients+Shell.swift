@@ -36,7 +36,7 @@ extension Clients {
         if options.writeDelay > 0, mutant?.ignoresLateWrites != true {
             processes[client].engine.wroteLate(batchesSince: time, at: time + Nanoseconds(options.writeDelay))
         }
-        if let invariant = processes[client].engine.check() {
+        if processes[client].peer == nil, let invariant = processes[client].engine.check() {
             endWithoutProgress("in client \(client), it does not hold that \(invariant.rawValue)", &timeline)
         }
         if isTurnRecorded { timeline.record(.turnEnded(client)) }
@@ -78,7 +78,7 @@ extension Clients {
 
     /// Sets the timer. A timer for an earlier time stays, and is set again when it fires.
     mutating func setTimer(_ client: Int, _ timeline: inout Timeline) {
-        let deadline = processes[client].engine.nextDeadline
+        let deadline = processes[client].nextDeadline
         guard deadline.nanoseconds < processes[client].timerAt, deadline < .distantFuture else { return }
         processes[client].timerAt = deadline.nanoseconds
         processes[client].timerNumber &+= 1
@@ -105,14 +105,14 @@ extension Clients {
         }
         processes[client].timerAt = Clock.never
         let time = clientTime(client, at: timeline.now)
-        guard processes[client].engine.nextDeadline <= time else { return setTimer(client, &timeline) }
+        guard processes[client].nextDeadline <= time else { return setTimer(client, &timeline) }
         feed(.timer(), to: client, &network, &timeline)
         checkProgress(of: client, at: time, &timeline)
     }
 
     /// Checks for an idle loop after each timer event: an engine that is due again and again only asks for timers.
     private mutating func checkProgress(of client: Int, at time: Instant, _ timeline: inout Timeline) {
-        guard processes[client].progress.countTimer(at: time, nextDeadline: processes[client].engine.nextDeadline)
+        guard processes[client].progress.countTimer(at: time, nextDeadline: processes[client].nextDeadline)
         else {
             return
         }
@@ -135,7 +135,9 @@ extension Clients {
     /// The number of a command's token; -1 for a command without one.
     private mutating func attempt(of command: Command, _ client: Int, _ timeline: inout Timeline) -> Int32 {
         guard case .take(let milliseconds, _) = command.verb else {
-            return command.key.isEmpty ? -1 : attempts.number(of: command.token) ?? -1
+            let number = command.key.isEmpty ? -1 : attempts.number(of: command.token) ?? -1
+            if command.isRelease { attempts.advance(number, to: .released) }
+            return number
         }
         if let number = attempts.number(of: command.token) { return number }
         let number = attempts.add(command.token)

@@ -191,6 +191,7 @@ extension Clients {
         if options.scripted, options.use(of: workers[worker].resource) == .kept {
             _ = beginJob(worker, &network, &timeline)
         }
+        cover(.releaseAtEnd, of: worker, &timeline)
         timeline.record(.releasing(caller: worker))
         workers[worker].phase = .releasing
         workers[worker].releaseAsked = timeline.now
@@ -220,6 +221,7 @@ extension Clients {
             timeline.mark(.extended)
             count(callers, &timeline)
             guard let worker = worker(of: lock, client), workers[worker].phase == .held else { return }
+            cover(.extensionAtEnd, of: worker, &timeline)
             workers[worker].validUntil = max(workers[worker].validUntil, validUntil)
             workers[worker].isInDoubt = false
             timeline.record(.extended(caller: worker, validUntil: validUntil))
@@ -294,9 +296,12 @@ extension Clients {
         workers[worker].grant = grantCount
         workers[worker].fencingToken = grant.fencingToken
         grantCount += 1
+        workers[worker].attempt = attempt(of: worker)
+        attempts.advance(workers[worker].attempt, to: .held)
+        cover(.grantAtEnd, of: worker, &timeline)
         timeline.record(
             .granted(
-                caller: worker, resource: resource, attempt: attempt(of: worker), validUntil: grant.validUntil,
+                caller: worker, resource: resource, attempt: workers[worker].attempt, validUntil: grant.validUntil,
                 fencingToken: grant.fencingToken, attempts: grant.attempts))
         if options.visitsFirst, options.use(of: resource) == .plain { visit(worker, &timeline) }
         guard !options.scripted else { return }
@@ -366,6 +371,7 @@ extension Clients {
         recordPause(loss.pause, client, &timeline)
         tell(worker, "lost: \(loss.reason.words)" + Format.pause(loss.pause), &timeline)
         workers[worker].isLost = true
+        attempts.advance(workers[worker].attempt, to: .lost)
         timeline.record(
             .lost(caller: worker, byMaximumHold: loss.reason == .maximumHold, validUntil: loss.validUntil))
         guard !options.scripted else { return }
@@ -425,6 +431,12 @@ extension Clients {
     private func isOverAtShutdown(_ worker: Int, at time: Int64) -> Bool {
         let client = workers[worker].client
         return processes[client].isShuttingDown && clientTime(client, at: time) >= workers[worker].validUntil
+    }
+
+    /// Records what happens to a lease just at the end of its validity.
+    private func cover(_ threshold: Coverage.Threshold, of worker: Int, _ timeline: inout Timeline) {
+        let left = workers[worker].validUntil - clientTime(workers[worker].client, at: timeline.now)
+        timeline.outcome.coverage.insert(threshold, left: left.count)
     }
 
     /// Adds an answer to the trace.

@@ -24,6 +24,8 @@ struct Worker: Sendable {
     var requests: UInt32 = 0
     /// The number of its latest grant within the run; -1 before the first.
     var grant = -1
+    /// The attempt of that grant.
+    var attempt: Int32 = -1
     var fencingToken: Int64?
     /// When it plans to release.
     var holdUntil: Int64 = 0

@@ -10,6 +10,7 @@ extension Cluster {
     ) -> Answer {
         let node = network.connections[place].node
         makeRoom(node, &timeline)
+        coverExpiry(command, on: node, &timeline)
         let store = nodes[node].store
         var (answer, effect): (Answer, StoredKeys.Effect)
         if let refusal = store.capabilities.refusal(of: command) {
@@ -32,6 +33,14 @@ extension Cluster {
         }
         record(command, answer, effect, attempt, place, &network, &timeline)
         return answer
+    }
+
+    /// Records a take or an extension that meets a key just at its end.
+    private func coverExpiry(_ command: Command, on node: Int, _ timeline: inout Timeline) {
+        guard command.isTake || command.isExtension, let key = nodes[node].key(SimulatedNode.resource(of: command))
+        else { return }
+        let left = WorldOptions.milliseconds(key.expiresAt + 1) - nodes[node].clock.reading(at: timeline.now)
+        timeline.outcome.coverage.insert(command.isTake ? .takeAtExpiry : .extensionAtExpiry, left: left)
     }
 
     /// The command as a node takes it whose lines are wrong.
@@ -57,12 +66,14 @@ extension Cluster {
     }
 
     private func countSubscribers(_ command: Command, on node: Int, _ network: inout Network) -> Int {
-        SimulatedNode.resources(of: command).reduce(0) { $0 + subscribers(to: $1, on: node, &network).count }
+        guard command.notice != .nothing else { return 0 }
+        return SimulatedNode.resources(of: command).reduce(0) { $0 + subscribers(to: $1, on: node, &network).count }
     }
 
     /// Publishes the messages of the last command. Clients of other libraries do not publish.
     private mutating func publish(from place: Int, _ network: inout Network, _ timeline: inout Timeline) {
         let node = network.connections[place].node
+        guard !nodes[node].stored.published.isEmpty else { return }
         defer { nodes[node].stored.forgetMessages() }
         guard network.connections[place].client >= options.foreignClients, !nodes[node].stored.defects.tellsNobody
         else { return }

@@ -71,9 +71,9 @@ extension Cluster {
         let link = network.link(of: place)
         let generation = network.connections[place].generation
         while network.connections[place].generation == generation,
-            let next = network.connections[place].toNode.messages.first
+            let arrival = network.connections[place].toNode.nextArrival
         {
-            if next.arrival > timeline.now { return network.scheduleToNode(place, &timeline) }
+            if arrival > timeline.now { return network.scheduleToNode(place, &timeline) }
             if network.links[link].blocksToNode > 0 || nodes[node].power == .dark {
                 return network.connections[place].toNode.block(at: timeline.now)
             }
@@ -87,7 +87,7 @@ extension Cluster {
             if nodes[node].busyUntil > timeline.now {
                 return network.scheduleToNode(place, notBefore: nodes[node].busyUntil, &timeline)
             }
-            if case .command = next.message, nodes[node].store != .redis {
+            if nodes[node].store != .redis, case .command = network.connections[place].toNode.messages.first?.message {
                 let commitsAt = commitTime(over: place, &network, at: timeline.now)
                 guard commitsAt <= timeline.now else {
                     return network.scheduleToNode(place, notBefore: commitsAt, &timeline)
@@ -97,8 +97,7 @@ extension Cluster {
                     network.connections[place].transaction = nil
                 }
             }
-            _ = network.connections[place].toNode.messages.popFirst()
-            take(next.message, place, &network, &timeline)
+            take(network.connections[place].toNode.messages.popFirst()!.message, place, &network, &timeline)
         }
     }
 
@@ -112,14 +111,14 @@ extension Cluster {
             // Two more ways, because the greeting follows the handshake.
             let handshake = 2 * network.links[network.link(of: place)].delay
             network.send(.connected(greeting(of: node, at: timeline.now)), over: place, after: handshake, &timeline)
-        case .command(let command, let attempt):
+        case .command(let command, let attempt, let sentAt):
             let isLook = command.operation == .ask(.identity)
-            let lookedAt = isLook ? network.connections[place].looksSentAt.removeFirst() : -1
             let reply =
                 isLook ? look(at: node, at: timeline.now) : execute(command, attempt, place, &network, &timeline)
             if !network.connections[place].isClosedByClient {
                 network.send(
-                    .reply(Connection.Reply(answer: reply, verb: command.verb, lookedAt: lookedAt)), over: place,
+                    .reply(Connection.Reply(answer: reply, verb: command.verb, attempt: attempt, sentAt: sentAt)),
+                    over: place,
                     after: max(nodes[node].busyUntil - timeline.now, 0) + Self.usualService, &timeline)
             }
         case .subscribe(let isWanted, let resource): subscribe(place, to: resource, isWanted, &network, &timeline)
@@ -168,7 +167,7 @@ extension Cluster {
         while survivors > 0, nodes[node].power == .up, nodes[node].pauses == 0, network.links[link].blocksToNode == 0,
             let next = network.connections[place].toNode.messages.popFirst()
         {
-            if case .command(let command, let attempt) = next.message, command.operation != .ask(.identity) {
+            if case .command(let command, let attempt, _) = next.message, command.operation != .ask(.identity) {
                 _ = execute(command, attempt, place, &network, &timeline)
             }
             survivors -= 1

@@ -1,8 +1,8 @@
-// The experiments answer questions from the debate about Redlock. Each has a part in docs/experiments.md.
+// The experiments answer questions from the debate about Redlock. Each has a part in a page of docs.
 
 extension Experiment {
     package static var all: [Experiment] {
-        [clockJump, clockRate, pause, persistence, nodes, ttl, outage, overload]
+        [clockJump, clockRate, pause, persistence, nodes, ttl, outage, overload, peers]
     }
 }
 

@@ -15,6 +15,8 @@ package struct Experiment: Sendable {
     package struct Series: Sendable {
         package let name: String
         let apply: @Sendable (inout WorldOptions) -> Void
+        /// The library whose rules the clients follow; nil for this one.
+        var peer: PeerRules?
 
         init(_ name: String, _ apply: @escaping @Sendable (inout WorldOptions) -> Void = { _ in }) {
             self.name = name
@@ -30,6 +32,8 @@ package struct Experiment: Sendable {
         case service
         /// The number of grants.
         case goodput
+        /// The share of runs in which two clients believed in their leases, and the share of the time in which none did.
+        case holders
     }
 
     package let name: String
@@ -40,6 +44,8 @@ package struct Experiment: Sendable {
     package let points: [Point]
     package let series: [Series]
     package let measure: Measure
+    /// The page in docs that has its results.
+    package var page = "experiments.md"
     /// Configures the world for an amount.
     var world: @Sendable (inout WorldOptions, Int64) -> Void = { _, _ in }
     /// Adds the faults for an amount.
@@ -59,7 +65,7 @@ package struct Experiment: Sendable {
         faults(&schedule, amount, &random)
         schedule.faults.sort { $0.at < $1.at }
         // There is no healing, and progress is not judged, because the measure is whether clients get the lock.
-        // // After the last pause, a client gets one more second in which it can do harm.
+        // After the last pause, a client gets one more second in which it can do harm.
         let rest = WorldOptions.milliseconds(measure == .safety ? 1_000 : 0)
         schedule.endAt = max(Schedule.life, schedule.lastFaultEnd) + rest
         schedule.healAt = schedule.endAt
@@ -69,6 +75,8 @@ package struct Experiment: Sendable {
     package func run(_ seed: UInt64, point: Int, series: Int, into cell: inout ExperimentCell) {
         let schedule = schedule(seed, point: point, series: series)
         var world = World(schedule, stopsAtViolation: false)
-        cell.add(schedule, world.run())
+        let peer = self.series[series].peer
+        if let peer { world.follow(peer) }
+        cell.add(schedule, world.run(), isOurs: peer == nil)
     }
 }

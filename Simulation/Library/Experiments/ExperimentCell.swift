@@ -4,6 +4,8 @@ package struct ExperimentCell: Sendable {
     package private(set) var damage = Proportion()
     /// The share of granted requests among the answered ones.
     package private(set) var granted = Proportion()
+    /// The share of the nanoseconds in which nobody believed in a lease.
+    package private(set) var unheld = Proportion()
     /// The times until a grant, in nanoseconds.
     private var waits: [Int64] = []
     /// Runs that broke a promise without a broken assumption. If there are any, there is a bug.
@@ -14,12 +16,14 @@ package struct ExperimentCell: Sendable {
     package var runs: Int { overlap.total }
     package var grants: Int { granted.count }
 
-    package mutating func add(_ schedule: Schedule, _ outcome: Outcome) {
+    /// - Parameter isOurs: Whether the clients ran this library. Others have not made its promises.
+    package mutating func add(_ schedule: Schedule, _ outcome: Outcome, isOurs: Bool = true) {
+        unheld.add(Proportion(Int(outcome.duration - outcome.heldTime), of: Int(outcome.duration)))
         overlap.add(outcome.violations.contains { $0.oracle == .overlap })
         damage.add(outcome.damages > 0)
         granted.add(Proportion(outcome.grants, of: outcome.grants + outcome.refusals))
         waits += outcome.waits
-        if outcome.verdict == .violated, let worst = outcome.worst {
+        if isOurs, outcome.verdict == .violated, let worst = outcome.worst {
             violated.append(Tally.Failure(schedule: schedule, violation: worst))
         }
     }
@@ -28,6 +32,7 @@ package struct ExperimentCell: Sendable {
         overlap.add(other.overlap)
         damage.add(other.damage)
         granted.add(other.granted)
+        unheld.add(other.unheld)
         waits += other.waits
         violated += other.violated
     }
@@ -36,6 +41,11 @@ package struct ExperimentCell: Sendable {
     /// observation. The interval is therefore too wide rather than too narrow.
     package var availability: (share: Double, interval: ClosedRange<Double>) {
         (granted.share, Proportion.interval(granted.share, of: granted.total == 0 ? 0 : runs))
+    }
+
+    /// The share of the time without a holder. Each run counts as one observation here too.
+    package var idleness: (share: Double, interval: ClosedRange<Double>) {
+        (unheld.share, Proportion.interval(unheld.share, of: runs))
     }
 
     /// A quantile of the time until a grant; nil without a grant. The interval is that of the share, read off the same

@@ -22,6 +22,15 @@ extension ExperimentResult {
                         title: "99 % of the grants took at most", unit: "ms",
                         lines: lines { $0.wait(0.99).map(Self.milliseconds) }),
                 ]
+            case .holders:
+                [
+                    Plot.Panel(
+                        title: "Two clients held the lock", unit: "% of runs",
+                        lines: lines { Self.percent($0.overlap.share, $0.overlap.interval) }),
+                    Plot.Panel(
+                        title: "Nobody held the lock", unit: "% of the time", top: 100,
+                        lines: lines { Self.percent($0.idleness.share, $0.idleness.interval) }),
+                ]
             case .goodput:
                 [
                     Plot.Panel(
@@ -32,7 +41,9 @@ extension ExperimentResult {
                         })
                 ]
             }
-        return Plot(axis: experiment.axis, labels: experiment.points.map(\.label), panels: panels).svg
+        let labels = experiment.points.map(\.label)
+        return Plot(axis: experiment.axis, labels: labels, panels: panels, isOrdered: experiment.measure != .holders)
+            .svg
     }
 
     private func lines(_ value: (ExperimentCell) -> Plot.Value?) -> [Plot.Line] {

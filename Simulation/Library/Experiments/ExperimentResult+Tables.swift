@@ -14,6 +14,9 @@ extension ExperimentResult {
             parts.append(shareTable("Overlap") { ($0.overlap.share, $0.overlap.interval) })
             parts.append(shareTable("Damage") { ($0.damage.share, $0.damage.interval) })
             parts.append(grantsTable)
+        case .holders:
+            parts.append(shareTable("Two holders") { ($0.overlap.share, $0.overlap.interval) })
+            parts.append(shareTable("No holder") { $0.idleness })
         case .goodput:
             parts.append(grantsTable)
         case .service:

@@ -29,6 +29,8 @@ struct Plot {
     let axis: String
     let labels: [String]
     let panels: [Panel]
+    /// Whether the points are on a scale. If they are only cases, no line joins them.
+    var isOrdered = true
 
     private static let width = 430.0
     private static let height = 240.0
@@ -41,6 +43,7 @@ struct Plot {
     private static let strokes = [
         ("#0969da", "#58a6ff", ""), ("#bc4c00", "#f0883e", "6 3"), ("#1a7f37", "#3fb950", "2 3"),
         ("#8250df", "#bc8cff", "8 3 2 3"), ("#a40e26", "#ff7b72", "12 4"), ("#57606a", "#8b949e", "1 5"),
+        ("#9a6700", "#d29922", "4 4"),
     ]
 
     var svg: String {
@@ -63,7 +66,7 @@ struct Plot {
         }
         for (index, name) in names.enumerated() {
             let y = legend + Double(index) * Self.legendLine
-            text += path(index, [(Self.left, y - 4), (Self.left + 40, y - 4)])
+            if isOrdered { text += path(index, [(Self.left, y - 4), (Self.left + 40, y - 4)]) }
             text += marker(index, Self.left + 20, y - 4)
             text += label(name, Self.left + 50, y, "start")
         }
@@ -108,7 +111,7 @@ struct Plot {
         text += label(axis, left + width / 2, Self.top + Self.height + 36, "middle")
         for (index, line) in panel.lines.enumerated() {
             // The points are side by side, so that the bars of lines with equal values are visible.
-            let shift = (Double(index) - Double(panel.lines.count - 1) / 2) * 5
+            let shift = (Double(index) - Double(panel.lines.count - 1) / 2) * (isOrdered ? 5 : 7)
             var points: [(Double, Double)] = []
             for (point, known) in line.values.enumerated() {
                 guard let known else { continue }
@@ -117,7 +120,7 @@ struct Plot {
                     "s\(index)", (x(point) + shift, y(known.interval.lowerBound)),
                     (x(point) + shift, y(known.interval.upperBound)))
             }
-            text += path(index, points)
+            if isOrdered { text += path(index, points) }
             for point in points { text += marker(index, point.0, point.1) }
         }
         return text

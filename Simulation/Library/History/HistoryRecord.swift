@@ -19,10 +19,11 @@ package struct HistoryRecord: Sendable {
         self.at = at
     }
 
+    /// The large cases are on the heap, because each message makes several records, and each is copied.
     package enum What: Sendable {
         // MARK: Requests and answers of callers
 
-        case asked(caller: Int, Request)
+        indirect case asked(caller: Int, Request)
         /// `attempt` is -1 if the wire does not show whose token it is. `validUntil` is on the client's clock.
         /// `attempts` is the number that the caller got with its answer.
         case granted(
@@ -73,7 +74,7 @@ package struct HistoryRecord: Sendable {
         case refusedAsReplica(client: Int, node: Int)
         /// A node's greeting reached the client. `askedAt` is when the client asked or dialled; `connection` is zero
         /// for a look on the existing connection.
-        case met(client: Int, node: Int, Greeting, askedAt: Int64, connection: UInt32)
+        indirect case met(client: Int, node: Int, Greeting, askedAt: Int64, connection: UInt32)
         /// A dial found that the node does not accept connections.
         case servedNobody(client: Int, node: Int, dialledAt: Int64)
         /// The client's connection ended, or the client closed it.
@@ -94,15 +95,15 @@ package struct HistoryRecord: Sendable {
         /// The node may have lost everything that it granted until this time.
         case nodeForgot(Int, asOf: Int64)
         /// The node's wall clock from now on. `step` is the amount by which it was set, in nanoseconds.
-        case nodeClock(Int, Clock, step: Int64)
+        indirect case nodeClock(Int, Clock, step: Int64)
         /// A node may have lost keys. The history does not show which.
         case keysLost(node: Int, Cause)
         /// A node lost the fencing number of a resource. Nil: it may be any number that was granted so far.
         case numberLost(node: Int, resource: Int, Int64?)
         /// A client's process begins. `clock` is the clock that it uses, `wall` its wall clock.
-        case clientBegan(Int, clock: Clock, wall: Clock)
+        indirect case clientBegan(Int, clock: Clock, wall: Clock)
         case clientEnded(Int, String)
-        case clientClock(Int, clock: Clock, wall: Clock)
+        indirect case clientClock(Int, clock: Clock, wall: Clock)
         case clientPaused(Int, Bool)
         /// The engine of a client acts for the first time since its clocks were changed; and the end of this turn.
         /// `last` is the reading of its clock when it acted last; nil if it never did.

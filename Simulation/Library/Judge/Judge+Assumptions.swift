@@ -1,6 +1,6 @@
 import RedlockCore
 
-// The assumptions that a history breaks, and the failures that this excuses.
+// The assumptions that a history breaks.
 
 extension Judge {
     mutating func breach(_ assumption: Assumption, _ subject: String) {
@@ -13,47 +13,6 @@ extension Judge {
         }
         guard isTracing else { return }
         trace.append(TraceRecord(.breach, at: now, text: "\(subject): no longer true that \(assumption.rawValue)"))
-    }
-
-    /// The broken assumption that can explain a failure of this oracle now; nil if there is none.
-    ///
-    /// - Parameter isNumberLost: Whether lost fencing numbers explain this failure. This depends on the tokens, and not
-    ///   on the time.
-    func excuse(for oracle: Oracle, isNumberLost: Bool = false) -> Breach? {
-        findings.breaches.first {
-            $0.assumption.excuses(oracle) && ($0.assumption == .numbers ? isNumberLost : isInForce($0, since: now))
-        }
-    }
-
-    /// How long the effects of a broken assumption can last: one hold, three ttls and a second.
-    ///
-    /// The effects of a lost key end with the leases that it belonged to. Without an extension, a lease ends within a
-    /// ttl; with one, its client learns which nodes lack its key.
-    private var excuseLength: Int64 { options.hold + 3 * longestTTL + WorldOptions.milliseconds(1_000) }
-
-    /// Whether the effects of a broken assumption can last until a moment, or were in force since then.
-    private func isInForce(_ breach: Breach, since moment: Int64) -> Bool {
-        switch breach.assumption {
-        case .oneNodeList: true
-        // A lost number can explain the failure of a token, and of nothing else: see `isLost`.
-        case .numbers: false
-        case .clockRates where !clockRatesAgree: true
-        case .bootClocks where clients.contains { $0.wall.isStopped }: true
-        case .memory, .uptime, .clockSteps, .clockRates, .promptWrites, .longestTTL, .bootClocks:
-            moment - breach.latest <= excuseLength
-        }
-    }
-
-    /// Counts a grant as judged without an excuse when its belief, or the run, is over. No excuse may have been in
-    /// force since the grant that could have excused an overlap or a lack of keys.
-    mutating func countExcused(_ index: Int) {
-        guard !holders.all[index].isCounted else { return }
-        holders.all[index].isCounted = true
-        let grantedAt = holders.all[index].grantedAt
-        let isExcusable = findings.breaches.contains {
-            ($0.assumption.excuses(.overlap) || $0.assumption.excuses(.quorumMargin)) && isInForce($0, since: grantedAt)
-        }
-        if !isExcusable { findings.unexcusedGrants += 1 }
     }
 
     // MARK: Configuration and clock rates

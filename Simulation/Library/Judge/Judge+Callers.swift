@@ -24,6 +24,7 @@ extension Judge {
             judgeOvertaking(by: caller)
             judgeIdleness(after: caller)
             judgeAttempts(caller, attempts)
+            callers[caller].attempts = attempts
             judgeMaximumHold(caller)
             judgeAge(caller)
             if options.hasCapacity { judged(.load) }
@@ -141,9 +142,11 @@ extension Judge {
             clients[client].faults.isQuiet(since: trueTime(of: deadline, client))
         else { return }
         let late = clientTime(client) - deadline
-        // The first attempt of a process waits for its connections.
-        let connecting = max(clients[client].beganAt + options.connectTimeout - trueTime(of: deadline, client), 0)
-        let bound = Nanoseconds(connecting + options.nodeTimeout * 8 + WorldOptions.milliseconds(10))
+        // The first attempt of a process waits for its connections, by a clock that may have been stopped.
+        let connecting = max((clients[client].beganOnClock - deadline).count + options.connectTimeout, 0)
+        // A request tries other permits after its deadline, and each of these attempts may wait for room.
+        let tries = options.use(of: callers[caller].resource) == .permits ? Int64(Limits.permitTries) : 1
+        let bound = Nanoseconds(connecting + options.nodeTimeout * 8 * tries + WorldOptions.milliseconds(10))
         guard late > bound else { return }
         violate(
             .answers,

@@ -99,8 +99,9 @@ extension Judge {
             }
             guard earlier.token >= token else { continue }
             let oracle = isOrdered ? Oracle.fencingOrder : .fencingOvertaken
+            let isNumberLost = isExcusable(grant, after: earlier)
             violate(
-                oracle, excuse: excuse(for: oracle, isNumberLost: isExcusable(grant, after: earlier)),
+                oracle, excuse: excuse(for: oracle, between: earlier.hold, index, isNumberLost: isNumberLost),
                 lossStory(of: earlier, on: resource)
                     + "\(name(ofHold: index)) asked at \(seconds(began)) and was granted the token \(token); "
                     + "\(name(ofHold: earlier.hold)) had been granted \(earlier.token) at "

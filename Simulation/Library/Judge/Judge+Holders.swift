@@ -34,6 +34,8 @@ struct Hold: Sendable {
     var missedOn = NodeSet()
     /// Whether the grant is already counted as judged with or without an excuse.
     var isCounted = false
+    /// The broken assumption that took one of its keys early; nil if none did.
+    var touchedBy: Assumption?
 }
 
 /// All leases, and those in which a holder believes now.
@@ -43,6 +45,8 @@ struct Holders: Sendable {
     var believers: [[Int]]
     /// The latest lease of each resource; -1 for none.
     var latest: [Int]
+    /// The latest end of a belief that is counted in ``Findings/heldTime``.
+    var countedUntil: Int64 = 0
 
     init(resources: Int) {
         believers = Array(repeating: [], count: resources)
@@ -157,6 +161,7 @@ extension Judge {
     private mutating func close(_ index: Int, at moment: Int64, _ reason: String) {
         measure(index, at: min(moment, holders.all[index].end - 1))
         countExcused(index)
+        countHeldTime(index, until: moment)
         holders.all[index].isOpen = false
         let resource = holders.all[index].resource
         holders.believers[resource].removeAll { $0 == index }
@@ -169,6 +174,11 @@ extension Judge {
             TraceRecord(
                 .disbelieve, at: now, client: holders.all[index].client, worker: holders.all[index].caller,
                 resource: resource, attempt: holders.all[index].attempt, text: reason))
+    }
+
+    mutating func countHeldTime(_ index: Int, until end: Int64) {
+        findings.heldTime += max(end - max(holders.all[index].grantedAt, holders.countedUntil), 0)
+        holders.countedUntil = max(holders.countedUntil, end)
     }
 
     private mutating func recordBelief(_ index: Int) {
@@ -206,14 +216,15 @@ extension Judge {
         guard names == 0 || names & holders.all[other].names != 0 else { return }
         let resource = Format.letter(holders.all[index].resource)
         let end = seconds(holders.all[other].end)
+        let excuse = excuse(for: .overlap, between: other, index)
         guard let voters = doubleVoters(other, index) else {
             return violate(
-                .overlap,
+                .overlap, excuse: excuse,
                 "\(name(ofHold: other)) and \(name(ofHold: index)) both hold resource \(resource); the first until \(end)"
             )
         }
         violate(
-            .overlap,
+            .overlap, excuse: excuse,
             "\(voters) voted for \(name(ofHold: index)) while \(name(ofHold: other)) still held resource \(resource), until "
                 + end)
     }
@@ -231,6 +242,7 @@ extension Judge {
         guard evidence == .everything, isPlain(holders.all[index].resource) else { return }
         let hold = holders.all[index]
         guard moment >= hold.grantedAt, moment < hold.end else { return }
+        markIfTouched(index, at: moment)
         let view = clients[hold.client].view
         var gone = NodeSet()
         for node in view where nodes[node].isUp {
@@ -257,7 +269,7 @@ extension Judge {
             return
         }
         // A broken world may have thousands of these, so the message is made for only one of them.
-        let excuse = excuse(for: .quorumMargin)
+        let excuse = excuse(forMarginOf: index, without: gone, at: moment)
         guard !isKnown(.quorumMargin, isExcused: excuse != nil) else { return }
         keep(
             .quorumMargin, excuse: excuse,

@@ -8,8 +8,10 @@ struct Turns: Sendable {
     var idleSince: Int64?
     /// For each client, when one of its requests was last granted, refused or released. The next one stands in the lines only then.
     var movedAt: [Int: Int64] = [:]
-    /// Until when a new client may find a free key: the last holder had it briefly, and did not look for a line.
+    /// Until when a new client may find a free key: the last holder got it at once, had it briefly, and did not look for a line.
     var unreservedUntil: Int64 = 0
+    /// Until when a request for several names may miss its call: a lease of several names was over at its release.
+    var unorderedUntil: Int64 = 0
 }
 
 extension Judge {
@@ -41,7 +43,11 @@ extension Judge {
     mutating func judgeIdleness(after caller: Int) {
         guard isCalm else { return }
         let resource = callers[caller].resource
-        if callers[caller].phase != .waiting { turns[resource].movedAt[callers[caller].client] = now }
+        // The next request follows an exclusive release at once, if its process has read the clocks for a rank.
+        let isHandedOn =
+            callers[caller].phase == .idle && callers[caller].hold >= 0 && callers[caller].wasValid
+            && callers[caller].request.mode == .exclusive && options.guardsClocks
+        if callers[caller].phase != .waiting, !isHandedOn { turns[resource].movedAt[callers[caller].client] = now }
         if let since = turns[resource].idleSince {
             judged(.idle)
             if now - since > handOverBound {
@@ -62,18 +68,41 @@ extension Judge {
                 $0.ticket < $1.ticket
             }), !isHopeless(first)
         else { return false }
+        // Ranks decide between callers that came at about the same time.
+        let margin = rankMargin(of: first)
+        let hasRival = callers.contains {
+            $0.phase == .waiting && $0.client != first.client && $0.askedAt <= first.askedAt + margin + errorAtStart($0)
+                && excludes($0, first) && $0.request.mode != first.request.mode
+        }
+        guard !hasRival else { return false }
         let holding = callers.count { ($0.phase == .held || $0.phase == .releasing) && excludes($0, first) }
         return holding < (options.use(of: resource) == .permits ? options.permits : 1)
+    }
+
+    /// By how much the rank of a waiting caller may be off: it is read over the network, and clocks drift.
+    private func rankMargin(of caller: CallerScene) -> Int64 {
+        options.roundTrip + (now - caller.askedAt + WorldOptions.milliseconds(4_000)) / 50 + errorAtStart(caller)
+    }
+
+    /// A process that has just started reads the clocks of only the nodes that it has reached, and these may differ.
+    private func errorAtStart(_ caller: CallerScene) -> Int64 {
+        let age = caller.askedOnClock - clients[caller.client].beganOnClock
+        return age.count < 4 * options.roundTrip ? Limits.rankError.count : 0
     }
 
     /// Records the beginning of a release.
     mutating func recordHandOver(by caller: Int) {
         guard isCalm, callers[caller].hold >= 0 else { return }
         let length = now - holders.all[callers[caller].hold].grantedAt
-        let isBrief = length <= Limits.briefHold.count * 11 / 10 && !callers[caller].request.mode.hasRows
+        let isBrief =
+            length <= Limits.briefHold.count * 11 / 10 && callers[caller].attempts == 1
+            && !callers[caller].request.mode.hasRows
         // A lease that is over leaves free keys too.
         if isBrief || !callers[caller].wasValid {
             turns[callers[caller].resource].unreservedUntil = now + handOverBound
+        }
+        if !callers[caller].wasValid, callers[caller].request.mode == .several {
+            turns[callers[caller].resource].unorderedUntil = now + handOverBound
         }
     }
 
@@ -82,6 +111,7 @@ extension Judge {
         let (winner, resource) = (callers[caller], callers[caller].resource)
         // Permits go out in order, but several at a time. Keys that expire are not reserved.
         guard isCalm, options.use(of: resource) != .kept, options.use(of: resource) != .permits,
+            now > turns[resource].unorderedUntil,
             winner.askedAt > turns[resource].unreservedUntil
                 || winner.askedAt < turns[resource].unreservedUntil - 2 * handOverBound,
             !callers.contains(where: { $0.phase == .held && $0.client != winner.client && excludes($0, winner) })
@@ -101,9 +131,7 @@ extension Judge {
                 continue
             }
             judged(.overtaking)
-            // The clocks of nodes and clients drift.
-            let margin = options.roundTrip + (now - other.askedAt + WorldOptions.milliseconds(4_000)) / 50
-            guard other.askedAt + margin < winner.askedAt else { continue }
+            guard other.askedAt + rankMargin(of: other) + errorAtStart(winner) < winner.askedAt else { continue }
             violate(
                 .overtaking,
                 "client \(winner.client) was granted resource \(Format.letter(resource)), and client \(other.client) had asked "

@@ -95,7 +95,7 @@ struct ClientScene: Sendable {
     /// The number of its processes so far.
     var life = 0
     /// When the latest one began, on the judge's clock.
-    var beganAt: Int64 = 0
+    var beganOnClock = Instant(nanoseconds: 0)
     /// The lists of nodes of its process: one, or the old and the new one.
     var lists: [NodeSet] { didSet { view = Self.view(lists) } }
     /// The nodes of these lists, each once.
@@ -201,6 +201,8 @@ struct AttemptScene: Sendable {
     /// The nodes that answered that they no longer have the key, and when the first of them did.
     var goneFrom = NodeSet()
     var goneSince: Int64 = -1
+    /// The nodes that lost its key in a restart, which clients must notice.
+    var forgottenOn = NodeSet()
     /// The nodes to which its release was sent.
     var releasedOn = NodeSet()
     /// The lease that came from it; -1 for none.
@@ -328,7 +330,13 @@ extension Judge {
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {
             judgeLostKey(node, .unseen)
         }
+        if case .set = effect, attempt >= 0, case let hold = attempts[Int(attempt)].hold, hold >= 0 {
+            markIfTouched(hold, at: now)
+        }
         if let key {
+            if key.attempt == attempt, attempt >= 0, effect != .errorReply {
+                recordPromise(operation, of: Int(attempt), on: node)
+            }
             var state = NodeScene.Key(
                 attempt: key.attempt, expiresAt: key.expiresAt, connection: connection, setAt: now)
             if case .set = effect {
@@ -376,6 +384,9 @@ extension Judge {
             if isKept { return }
             if cause != .expired { measureAll() }
             judgeLostKey(node, cause)
+            if cause == .restart, options.toleratesAmnesia, before.attempt >= 0 {
+                attempts[Int(before.attempt)].forgottenOn.insert(node)
+            }
         }
         nodes[node].set(state, resource, at: now)
     }
@@ -416,8 +427,8 @@ extension Judge {
             clients[client].isDown = false
             clients[client].isShuttingDown = false
             clients[client].life += 1
-            clients[client].beganAt = now
             clients[client].clock = clock
+            clients[client].beganOnClock = clientTime(client)
             clients[client].wall = wall
             clients[client].gain = 0
             clients[client].unseenStop = nil

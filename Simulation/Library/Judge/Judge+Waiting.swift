@@ -118,6 +118,7 @@ extension Judge {
             AttemptScene(
                 client: client, resource: resource, life: clients[client].life, start: now, began: clientTime(client),
                 ttl: ttl, keysUntil: clientTime(client) + Nanoseconds(ttl)))
+        promises += repeatElement(clientTime(client), count: options.nodes)
         if isTracing {
             trace.append(
                 TraceRecord(.attempt, at: now, client: client, resource: resource, attempt: number))

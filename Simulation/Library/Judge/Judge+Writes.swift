@@ -51,7 +51,9 @@ extension Judge {
         guard hold.fencingToken == nil || latest >= 0 && holders.all[latest].fencingToken == nil else { return }
         judged(.staleWrite)
         guard isLate else { return }
-        violate(.staleWrite, lateWriteStory(of: grant, checkedAt: checkedAt, after: latest))
+        violate(
+            .staleWrite, excuse: excuse(for: .staleWrite, between: grant, latest),
+            lateWriteStory(of: grant, checkedAt: checkedAt, after: latest))
     }
 
     /// Counts damage: the resource accepted a write of a holder after a later holder had accessed it. The later holder

@@ -33,6 +33,8 @@ package struct Judge: Sendable {
     var links: [LinkScene]
     var callers: [CallerScene]
     var attempts: [AttemptScene] = []
+    /// For each attempt and node: until when the node must keep the key, on the client's clock.
+    var promises: [Instant] = []
     /// The latest attempt of each client on each resource; -1 for none.
     var latestAttempt: [Int32]
     var activeFaults = 0
@@ -101,7 +103,10 @@ package struct Judge: Sendable {
         advance(to: end)
         now = end
         measureAll()
-        for index in holders.open() { countExcused(index) }
+        for index in holders.open() {
+            countExcused(index)
+            countHeldTime(index, until: end)
+        }
         // The run came to its end, so the promise of progress is kept.
         judged(.progress)
         guard evidence == .everything else { return }
@@ -142,9 +147,10 @@ package struct Findings: Sendable {
     package var leastSlack: Int64?
     package var damages = 0
     package var fencedGrants = 0
-    /// Grants that were judged without an excuse in force that could have excused a failure of the grant. For overlap
-    /// and margin, the time is from the grant to the end of the belief. For fenced grants, it is the order of tokens at
-    /// the grant: no lost number could have excused a token that is too low.
+    /// The time in which somebody believed in a lease, in nanoseconds.
+    package var heldTime: Int64 = 0
+    /// Grants that were judged without an excuse. For overlap and margin: no broken assumption took one of its keys
+    /// before the end of the belief. For fenced grants: no lost number could have excused a token that is too low.
     package var unexcusedGrants = 0
     package var unexcusedFencedGrants = 0
     package var marks = Marks()

@@ -31,7 +31,10 @@ package struct Outcome: Sendable {
     /// The shortest time from the end of a belief until another client could get the lock. Only for worlds that measure
     /// it.
     package var leastSlack: Int64?
+    /// The time in which somebody believed in a lease, in nanoseconds.
+    package var heldTime: Int64 = 0
     package var marks = Marks()
+    package var coverage = Coverage()
     package var hash: UInt64 = 0
     /// How often each oracle judged something, by its place in `Oracle.allCases`.
     package var judged = Array(repeating: 0, count: Oracle.allCases.count)
@@ -46,6 +49,7 @@ package struct Outcome: Sendable {
         violations = findings.violations
         breaches = findings.breaches
         damages = findings.damages
+        heldTime = findings.heldTime
         fencedGrants = findings.fencedGrants
         leastMargin = findings.leastMargin
         leastSlack = findings.leastSlack

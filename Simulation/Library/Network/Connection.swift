@@ -5,7 +5,7 @@ struct Connection: Sendable {
     enum ToNode: Sendable {
         /// The dial and the greeting. The node answers only if its process runs.
         case hello
-        case command(Command, attempt: Int32)
+        case command(Command, attempt: Int32, sentAt: Int64)
         case subscribe(Bool, resource: Int)
         /// The client has closed its end.
         case close
@@ -15,8 +15,9 @@ struct Connection: Sendable {
         var answer: Answer
         /// What it answers; nil for another command.
         var verb: Verb?
-        /// When the look was sent that it answers; -1 for other commands.
-        var lookedAt: Int64
+        var attempt: Int32
+        /// When the command was sent.
+        var sentAt: Int64
 
         /// Whether it says that an attempt has the key.
         var isGrant: Bool {
@@ -29,15 +30,21 @@ struct Connection: Sendable {
 
     enum ToClient: Sendable {
         /// The connection is accepted; with the node's answer to the greeting.
-        case connected(Greeting)
+        indirect case connected(Greeting)
         case reply(Reply)
-        case push(Push)
+        indirect case push(Push)
         case closed(String)
     }
 
     /// One direction: the messages under way, and the reason of a delay.
     struct Lane<Message: Sendable>: Sendable {
-        var messages = Fifo<(arrival: Int64, message: Message)>()
+        /// Not a tuple, because Swift copies and destroys those by generic code here.
+        struct Packet: Sendable {
+            var arrival: Int64
+            var message: Message
+        }
+
+        var messages = Fifo<Packet>()
         /// The latest arrival so far. No message overtakes an earlier one.
         var lastArrival: Int64 = 0
         /// Whether an event is scheduled for the oldest message.
@@ -47,8 +54,11 @@ struct Connection: Sendable {
 
         mutating func append(_ message: Message, arrival: Int64) {
             lastArrival = max(lastArrival, arrival)
-            messages.append((lastArrival, message))
+            messages.append(Packet(arrival: lastArrival, message: message))
         }
+
+        /// When the oldest message arrives; nil if there is none. It does not copy the message.
+        var nextArrival: Int64? { messages.first(\.arrival) }
 
         /// Notes that the network drops the oldest message, if it is not known yet.
         mutating func block(at time: Int64) {
@@ -76,8 +86,6 @@ struct Connection: Sendable {
     /// When the client learned that it is connected; never before.
     var readyAt = Clock.never
     var dialledAt: Int64 = 0
-    /// When the unanswered looks were sent.
-    var looksSentAt: [Int64] = []
     /// The number of the connection within the run. A key remembers the connection that set it.
     var serial: UInt32 = 0
     /// The transaction that is under way on a SQL server or an etcd, and how many of its commands are left.

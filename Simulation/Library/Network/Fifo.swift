@@ -7,6 +7,9 @@ struct Fifo<Element: Sendable>: Sendable {
     var isEmpty: Bool { head == elements.count }
     var first: Element? { isEmpty ? nil : elements[head] }
 
+    @inline(__always)
+    func first<Part>(_ part: (Element) -> Part) -> Part? { isEmpty ? nil : part(elements[head]) }
+
     /// The elements, the oldest first.
     var waiting: ArraySlice<Element> { elements[head...] }
 

@@ -12,8 +12,6 @@ struct Network: Sendable {
     var random: [Randomness] = []
     /// Connections in use, and free ones.
     var connections: [Connection] = []
-    /// Delays of the first messages of each link and direction, for the exhaustive mode.
-    var plannedDelays: [[Int64]] = []
     private var freeConnections: [Int] = []
     private var connectionCount: UInt32 = 0
     private let nodes: Int
@@ -50,10 +48,7 @@ struct Network: Sendable {
 
 extension Network {
     /// The time that a message is under way, including retransmissions.
-    private mutating func transit(_ link: Int, lane: Int) -> Int64 {
-        if link * 2 + lane < plannedDelays.count, let planned = plannedDelays[link * 2 + lane].popLast() {
-            return planned
-        }
+    private mutating func transit(_ link: Int) -> Int64 {
         var delay = links[link].delay
         if jitter > 0 { delay += random[link].below(jitter + 1) }
         if links[link].extraDelay > 0 { delay += random[link].below(links[link].extraDelay + 1) }
@@ -71,7 +66,7 @@ extension Network {
     mutating func send(
         _ message: Connection.ToNode, over place: Int, after delay: Int64 = 0, _ timeline: inout Timeline
     ) {
-        connections[place].toNode.append(message, arrival: timeline.now + delay + transit(link(of: place), lane: 0))
+        connections[place].toNode.append(message, arrival: timeline.now + delay + transit(link(of: place)))
         scheduleToNode(place, &timeline)
     }
 
@@ -79,25 +74,25 @@ extension Network {
     mutating func send(
         _ message: Connection.ToClient, over place: Int, after delay: Int64 = 0, _ timeline: inout Timeline
     ) {
-        connections[place].toClient.append(message, arrival: timeline.now + delay + transit(link(of: place), lane: 1))
+        connections[place].toClient.append(message, arrival: timeline.now + delay + transit(link(of: place)))
         scheduleToClient(place, &timeline)
     }
 
     /// Schedules an event at the arrival of the oldest message to the node, but not before `time`.
     mutating func scheduleToNode(_ place: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
-        guard !connections[place].toNode.isScheduled, let next = connections[place].toNode.messages.first else {
+        guard !connections[place].toNode.isScheduled, let arrival = connections[place].toNode.nextArrival else {
             return
         }
         connections[place].toNode.isScheduled = true
-        timeline.add(.toNode, place, connections[place].generation, at: max(next.arrival, time, timeline.now))
+        timeline.add(.toNode, place, connections[place].generation, at: max(arrival, time, timeline.now))
     }
 
     mutating func scheduleToClient(_ place: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
-        guard !connections[place].toClient.isScheduled, let next = connections[place].toClient.messages.first else {
+        guard !connections[place].toClient.isScheduled, let arrival = connections[place].toClient.nextArrival else {
             return
         }
         connections[place].toClient.isScheduled = true
-        timeline.add(.toClient, place, connections[place].generation, at: max(next.arrival, time, timeline.now))
+        timeline.add(.toClient, place, connections[place].generation, at: max(arrival, time, timeline.now))
     }
 }
 

@@ -40,6 +40,14 @@ package struct World {
         addPlannedEvents()
     }
 
+    /// Lets all clients follow the rules of another library. They must have one worker each, and never end.
+    mutating func follow(_ rules: PeerRules) {
+        for client in clients.processes.indices {
+            let random = Randomness(seed: schedule.seed, .engine, client)
+            clients.processes[client].peer = Peer(rules, nodes: schedule.options.nodes, random: random)
+        }
+    }
+
     package var outcome: Outcome { timeline.outcome }
     package var trace: [TraceRecord] { timeline.records }
 

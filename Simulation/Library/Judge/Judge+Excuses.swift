@@ -1,0 +1,119 @@
+import RedlockCore
+
+// The failures that a broken assumption excuses.
+//
+// A node that sets or extends a key promises to keep it for the ttl less the drift, on the holder's clock. A key that is gone
+// before that is *short*. A lease rests on a quorum of such promises, so a lost key or a wrong clock can harm it only by a short key.
+
+extension Judge {
+    /// The broken assumption that can explain a failure of this oracle now, for any lease; nil if there is none.
+    ///
+    /// - Parameter isNumberLost: Whether lost fencing numbers explain this failure. This depends on the tokens, and not
+    ///   on the time.
+    func excuse(for oracle: Oracle, isNumberLost: Bool = false) -> Breach? {
+        findings.breaches.first {
+            $0.assumption.excuses(oracle) && ($0.assumption == .numbers ? isNumberLost : isInForce($0, since: now))
+        }
+    }
+
+    /// The broken assumption that explains a failure between two leases, because it has touched one of them.
+    func excuse(for oracle: Oracle, between one: Int, _ other: Int, isNumberLost: Bool = false) -> Breach? {
+        guard showsKeys(of: one), showsKeys(of: other) else { return excuse(for: oracle, isNumberLost: isNumberLost) }
+        return findings.breaches.first { breach in
+            guard breach.assumption.excuses(oracle) else { return false }
+            switch breach.assumption {
+            case .numbers: return isNumberLost
+            case .oneNodeList: return true
+            case .promptWrites: return writes.delays[one] != nil
+            case .memory, .uptime, .clockSteps, .clockRates, .longestTTL, .bootClocks:
+                return [one, other].contains {
+                    holders.all[$0].touchedBy == breach.assumption || !shortKeys(of: $0, by: breach, at: now).isEmpty
+                }
+            }
+        }
+    }
+
+    /// The broken assumption that explains why a lease has no margin. Short keys must make the difference.
+    func excuse(forMarginOf index: Int, without gone: NodeSet, at moment: Int64) -> Breach? {
+        guard showsKeys(of: index), !hasOtherLists else { return excuse(for: .quorumMargin) }
+        let causes = findings.breaches.map { (breach: $0, nodes: shortKeys(of: index, by: $0, at: moment)) }
+        let unexplained = causes.reduce(gone) { $0.subtracting($1.nodes) }
+        guard clients[holders.all[index].client].margin(without: unexplained) > 0 else { return nil }
+        return causes.first { !$0.nodes.isEmpty }?.breach
+    }
+
+    // MARK: Short keys
+
+    /// Whether the history shows what becomes of each key of the lease.
+    private func showsKeys(of index: Int) -> Bool {
+        evidence == .everything && holders.all[index].attempt >= 0 && isPlain(holders.all[index].resource)
+    }
+
+    private var hasOtherLists: Bool { findings.breaches.contains { $0.assumption == .oneNodeList } }
+
+    /// Records that a node has set or extended the key of an attempt by this command.
+    mutating func recordPromise(_ operation: Command.Operation, of attempt: Int, on node: Int) {
+        let ttl: Nanoseconds
+        switch operation {
+        case .verb(.take(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): ttl = .milliseconds(time)
+        case .verb(.raise), .verb(.release), .announce, .ask: return
+        }
+        let (client, place) = (attempts[attempt].client, attempt * options.nodes + node)
+        promises[place] = max(promises[place], clientTime(client) + (ttl - clients[client].rules.drift(of: ttl)))
+        attempts[attempt].forgottenOn.remove(node)
+    }
+
+    /// The nodes on which the key of a lease is short, if this breach can be the cause.
+    private func shortKeys(of index: Int, by breach: Breach, at moment: Int64) -> NodeSet {
+        guard isInForce(breach, since: now) else { return NodeSet() }
+        let number = holders.all[index].attempt
+        let attempt = attempts[Int(number)]
+        let time = instant(moment, attempt.client)
+        let short = attempt.setOn.subtracting(attempt.releasedOn).filter {
+            time < promises[Int(number) * options.nodes + $0] && !nodes[$0].has(number, attempt.resource, at: moment)
+        }
+        return switch breach.assumption {
+        // The quarantine has to cover a restart, whatever else goes wrong.
+        case .memory, .clockSteps: short.subtracting(attempt.forgottenOn)
+        case .uptime, .longestTTL, .clockRates, .bootClocks: short
+        case .promptWrites, .numbers, .oneNodeList: NodeSet()
+        }
+    }
+
+    /// Marks a lease that has a short key. Must be called before the key is set again, and at the end of the belief.
+    mutating func markIfTouched(_ index: Int, at moment: Int64) {
+        guard !findings.breaches.isEmpty, holders.all[index].touchedBy == nil, showsKeys(of: index) else { return }
+        let cause = findings.breaches.first { !shortKeys(of: index, by: $0, at: moment).isEmpty }
+        holders.all[index].touchedBy = cause?.assumption
+    }
+
+    /// Counts a grant when its belief, or the run, is over: it was judged without an excuse if none has touched it.
+    mutating func countExcused(_ index: Int) {
+        guard !holders.all[index].isCounted else { return }
+        holders.all[index].isCounted = true
+        let hold = holders.all[index]
+        let isExcusable =
+            showsKeys(of: index)
+            ? hold.touchedBy != nil || hasOtherLists
+            : findings.breaches.contains { $0.assumption.excuses(.overlap) && isInForce($0, since: hold.grantedAt) }
+        if !isExcusable { findings.unexcusedGrants += 1 }
+    }
+
+    // MARK: Time
+
+    /// How long the effects of a broken assumption can last: one hold, three ttls and a second.
+    private var excuseLength: Int64 { options.hold + 3 * longestTTL + WorldOptions.milliseconds(1_000) }
+
+    /// Whether the effects of a broken assumption can last until a moment, or were in force since then.
+    private func isInForce(_ breach: Breach, since moment: Int64) -> Bool {
+        switch breach.assumption {
+        case .oneNodeList: true
+        // A lost number can explain the failure of a token, and of nothing else: see `isLost`.
+        case .numbers: false
+        case .clockRates where !clockRatesAgree: true
+        case .bootClocks where clients.contains { $0.wall.isStopped }: true
+        case .memory, .uptime, .clockSteps, .clockRates, .promptWrites, .longestTTL, .bootClocks:
+            moment - breach.latest <= excuseLength
+        }
+    }
+}
