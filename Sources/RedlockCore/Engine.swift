@@ -108,7 +108,7 @@ extension Engine {
         case .acquire(let lock, let request), .adopt(let lock, let request, _):
             requests.turnAway(lock, request, &nodes, &batch)
         case .extend(let lock, let caller, let ttl): requests.extend(lock, caller, ttl: ttl, &nodes, &waiting, &batch)
-        case .detach(let lock): requests.detach(lock, &batch)
+        case .detach(let lock): requests.detach(lock, &nodes, &batch)
         case .release(let lock): requests.release(lock, &nodes, &waiting, &batch)
         case .beginWork(let lock): requests.beginWork(lock)
         case .finish(let lock, let end, let time):

@@ -44,7 +44,8 @@ package struct Right: Hashable, Sendable {
             NodeFactsReader.questions[3]),
         Right(
             "+time", .comfort, "read the clock",
-            "If the clock jumps and ends locks early, clients do not notice.", ["TIME"]),
+            "If the clock jumps and ends locks early, clients do not notice. Readers and permits do not work.",
+            ["TIME"]),
         // With XX, the command sets nothing.
         Right("+set", .vote, "acquire", failedVote, ["SET", key, "doctor", "XX", "PX", "1"]),
         Right("+get", .vote, "check a lock's owner", failedVote, ["GET", key]),

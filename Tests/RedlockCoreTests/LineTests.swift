@@ -226,7 +226,8 @@ struct LineTests {
         play { script in
             let lock = script.acquire(wait: .seconds(600))
             for node in 0..<3 { script.refuse(node) }
-            #expect(stand(script) { _ in .error("LOADING") }?.stay ?? 0 > 0)
+            let place = stand(script) { _ in .error("LOADING") }
+            #expect(place?.stay ?? 0 > 0)
             #expect(script.machine(of: lock).attempt?.line?.nodes.isEmpty == true)
             while !script.unanswered(0).contains(where: \.isTake) {
                 for node in 0..<3 { script.serve(node) }
@@ -313,7 +314,8 @@ struct LineTests {
     func stalledAtGrant() throws {
         try play(nodes: 4) { script in
             let lock = script.acquire(wait: .seconds(600))
-            let rank = try #require(stand(script) { _ in .refused(milliseconds: 60_000) }).rank
+            let place = stand(script) { _ in .refused(milliseconds: 60_000) }
+            let rank = try #require(place).rank
             // Node 3 stalls in a renewal, and the next attempt wins.
             while !script.isGranted(lock) {
                 let isStalled = !script.engine.nodes.isResponsive(3)
@@ -345,5 +347,65 @@ struct LineTests {
             let line = requests.linePlace(forReleaseOf: Int(first.place), handsOver: true, at: script.now)
             #expect(line?.rank == (isGrantedByAll ? nil : requests.rank(of: Int(first.place))))
         }
+    }
+
+    enum End: CaseIterable {
+        case minimumHold, marker, ticket
+    }
+
+    @Test(
+        "A lease that keeps its keys at its end leaves the line of a node that has not granted", arguments: End.allCases
+    )
+    func endWithKeys(end: End) throws {
+        try play { script in
+            let lock = script.acquire(wait: .seconds(600), minimumHold: end == .minimumHold ? .seconds(5) : nil)
+            let place = stand(script) { _ in .refused(milliseconds: 1) }
+            let rank = try #require(place).rank
+            while !script.isGranted(lock) {
+                script.advance(by: .milliseconds(5))
+                for node in 0..<2 { script.serve(node) }
+                while !script.unanswered(2).isEmpty { script.refuse(2) }
+            }
+            script.beginWork(lock)
+            switch end {
+            case .minimumHold: script.release(lock)
+            case .marker: script.finish(lock, .succeeded, remembered: .seconds(5))
+            case .ticket: script.detach(lock)
+            }
+            #expect((0..<3).map { script.leaves($0, rank) } == [false, false, true])
+            for node in 0..<3 { script.serve(node) }
+            #expect(script.hasKey(0))
+        }
+    }
+
+    @Test("A waiter that finds its work done leaves the lines")
+    func doneMeanwhile() throws {
+        try play { script in
+            let lock = script.acquire(wait: .seconds(600), mode: .once)
+            let place = stand(script) { _ in .refused(milliseconds: 1) }
+            let rank = try #require(place).rank
+            _ = stand(script) { _ in .refused(.done, milliseconds: 60_000) }
+            #expect(script.refusal(of: lock)?.reason == .alreadyDone)
+            #expect((0..<3).allSatisfy { script.leaves($0, rank) })
+        }
+    }
+
+    @Test("A request that takes a new rank gives up its old place")
+    func newRank() throws {
+        try play { script in
+            func refuse() -> LinePlace? { stand(script) { _ in .refused(milliseconds: 60_000) } }
+            script.acquire(wait: .seconds(600))
+            let old = try #require(refuse()).rank
+            for node in 0..<3 { script.setClock(node, by: .seconds(-10)) }
+            for _ in 0..<10 where !script.leaves(0, old) { _ = refuse() }
+            #expect(refuse()?.rank != old && (0..<3).allSatisfy { script.leaves($0, old) })
+        }
+    }
+}
+
+extension Script {
+    /// Whether the node was told to delete the place with this rank.
+    fileprivate func leaves(_ node: Int, _ rank: Rank) -> Bool {
+        sent(node).contains { $0.verb == .release() && $0.line == LinePlace(rank: rank) }
     }
 }

@@ -58,7 +58,11 @@ extension Requests {
                 random: batch.moment.random())
             // After a clock was set back, the old rank would be behind all later requests.
             let error = abs((rank.arrival - line.place.rank.arrival).count)
-            if error > Limits.rankError.count { line.place.rank = rank }
+            if error > Limits.rankError.count {
+                if !line.nodes.isEmpty { line.renewsAt = batch.now }
+                leaveLines(place, &nodes, &batch)
+                (line.place.rank, line.nodes) = (rank, NodeSet())
+            }
         }
         let left = request.deadline - batch.now
         let isLast = request.maximumAttempts.map { locks[place].attemptNumber + 1 >= $0 } ?? false
@@ -123,6 +127,17 @@ extension Requests {
             batch.report(.queued(locks.lock(in: place), behind: refusal.aheadInLine + 1))
         }
         locks[place].changeAttempt { $0.remarks.line = line }
+    }
+
+    /// Gives up the places of a request, where no release of its own does. The command has another token, so it deletes no key.
+    func leaveLines(_ place: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+        guard let attempt = locks[place].attempt, let line = attempt.line else { return }
+        // A refused attempt takes its place again when it gives a key back.
+        let targets = locks[place].hold == nil ? line.nodes : line.nodes.subtracting(attempt.tally.locked)
+        guard !targets.isEmpty else { return }
+        var command = locks[place].command(.release())
+        (command.token, command.line) = (Token(number: 0), LinePlace(rank: line.place.rank))
+        nodes.broadcast(command, to: targets, purpose: .none, &batch)
     }
 
     /// The release of a refused attempt, with the nodes at which the request has to leave the line.

@@ -42,6 +42,7 @@ extension Requests {
         guard let targets else { return }
         let awaited: NodeSet
         if let leaving {
+            leaveLines(place, &nodes, &batch)
             // The more nodes remember, the better.
             awaited = leave(
                 leaving, on: leaving.isMarker ? targets.union(nodes.distinct) : targets, place, &nodes, &batch)
@@ -119,11 +120,12 @@ extension Requests {
     }
 
     /// Forgets a lease without a release, so that another process can adopt it.
-    mutating func detach(_ lock: LockID, _ batch: inout Batch) {
+    mutating func detach(_ lock: LockID, _ nodes: inout Nodes, _ batch: inout Batch) {
         guard let place = locks.place(of: lock), locks[place].isHeld else {
             return batch.answer(.detached(lock, false))
         }
         endExtensions(.released, place, &batch)
+        leaveLines(place, &nodes, &batch)
         locks[place].detach()
         batch.answer(.detached(lock, true))
     }
@@ -168,6 +170,7 @@ extension Requests {
         else { return false }
         let verb = Verb.release(leaving: .marker(milliseconds: objections.doneFor.millisecondsRoundedUp))
         nodes.broadcast(locks[place].command(verb, notice: .nothing), to: attempt.asked, purpose: .none, &batch)
+        leaveLines(place, &nodes, &batch)
         return true
     }
 }
