@@ -333,19 +333,20 @@ struct LineTests {
         }
     }
 
-    @Test("A hand-over inside a process leaves the line of a node that has not granted", arguments: [false, true])
-    func handOverWithPlace(isGrantedByAll: Bool) {
-        play { script in
-            let first = script.acquire(wait: .seconds(600))
-            _ = stand(script) { _ in .refused(milliseconds: 1) }
-            while !script.isGranted(first) {
-                script.advance(by: .milliseconds(5))
-                for node in 0..<2 { script.serve(node) }
-                if isGrantedByAll { script.serve(2) } else { while !script.unanswered(2).isEmpty { script.refuse(2) } }
-            }
-            let requests = script.engine.requests
-            let line = requests.linePlace(forReleaseOf: Int(first.place), handsOver: true, at: script.now)
-            #expect(line?.rank == (isGrantedByAll ? nil : requests.rank(of: Int(first.place))))
+    @Test("A hand-over inside a process leaves the line of a node that has not granted, and its release calls nobody")
+    func handOverWithPlace() throws {
+        try play { script in
+            let first = script.acquire()
+            for node in 0..<3 { script.serve(node) }
+            let second = script.acquire(wait: .seconds(600))
+            script.acquire(wait: .seconds(600))
+            script.release(first)
+            for node in 0..<2 { script.serve(node) }
+            while !script.unanswered(2).isEmpty { script.refuse(2) }
+            let rank = try #require(script.machine(of: second).attempt?.line?.place.rank)
+            script.release(second)
+            #expect((0..<3).map { script.leaves($0, rank) } == [false, false, true])
+            #expect(script.unanswered(0).first { $0.isRelease }?.line == nil)
         }
     }
 

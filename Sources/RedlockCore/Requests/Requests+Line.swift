@@ -129,14 +129,15 @@ extension Requests {
         locks[place].changeAttempt { $0.remarks.line = line }
     }
 
-    /// Gives up the places of a request, where no release of its own does. The command has another token, so it deletes no key.
+    /// Gives up the places of a request, where no release of its own does. The command has a new token, so it deletes no key.
     func leaveLines(_ place: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
         guard let attempt = locks[place].attempt, let line = attempt.line else { return }
         // A refused attempt takes its place again when it gives a key back.
         let targets = locks[place].hold == nil ? line.nodes : line.nodes.subtracting(attempt.tally.locked)
         guard !targets.isEmpty else { return }
         var command = locks[place].command(.release())
-        (command.token, command.line) = (Token(number: 0), LinePlace(rank: line.place.rank))
+        command.token = Token(using: &batch.moment.generator)
+        command.line = LinePlace(rank: line.place.rank)
         nodes.broadcast(command, to: targets, purpose: .none, &batch)
     }
 
@@ -150,9 +151,7 @@ extension Requests {
     }
 
     /// The place for the release of a lease; nil if it is not worth looking for a line, which costs a node time.
-    ///
-    /// - Parameter handsOver: Whether a take of this process follows. That calls the first of the line, if it is another request.
-    func linePlace(forReleaseOf place: Int, handsOver: Bool, at now: Instant) -> LinePlace? {
+    func linePlace(forReleaseOf place: Int, at now: Instant) -> LinePlace? {
         guard policy.parameters.hasLines else { return nil }
         return locks[place].readHold { hold in
             // A grant ends the place on its node. Without a place, the rank could only delete that of another request.
@@ -161,7 +160,7 @@ extension Requests {
             }
             let mayHaveLine =
                 hold.attempt.line != nil || hold.attempt.adoption != nil || now - hold.wonAt > Limits.briefHold
-            return mayHaveLine && !handsOver ? LinePlace() : nil
+            return mayHaveLine ? LinePlace() : nil
         } ?? nil
     }
 }

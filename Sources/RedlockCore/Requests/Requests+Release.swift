@@ -69,9 +69,9 @@ extension Requests {
     ) -> NodeSet {
         let purpose = Purpose.release(locks.lock(in: place))
         var command = locks[place].command(.release())
+        command.line = linePlace(forReleaseOf: place, at: batch.now)
         // Each node announces whether it became free. Nobody in this process takes over.
         if command.mode.hasRows {
-            command.line = linePlace(forReleaseOf: place, handsOver: false, at: batch.now)
             if case .permit = command.mode { releasedPermit = (command.key, command.mode) }
             return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked
         }
@@ -79,7 +79,12 @@ extension Requests {
         let guards = locks[place].readHold(\.guarding.nodes) ?? NodeSet()
         let announcer = isValid ? nodes.announcer(among: guards, at: batch.now) : nil
         let handsOver = waiting.release(place, command.token, announcer: announcer, &batch)
-        command.line = linePlace(forReleaseOf: place, handsOver: handsOver, at: batch.now)
+        if handsOver, command.line != nil {
+            // The take that follows calls the first of the line, if that is another request. It would not, if this quiet
+            // release had reserved the key already.
+            command.line = nil
+            leaveLines(place, &nodes, &batch)
+        }
         guard let announcer else {
             command.notice = handsOver ? .nothing : .node
             return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked
