@@ -9,6 +9,9 @@ struct HolderCrowd {
     /// The length of each measurement.
     let time: Duration
 
+    /// The crowds are measured in turn, because the speed of a machine drifts by more than they differ.
+    private static let turns = 9
+
     struct Row: Sendable {
         var kind: KindOfLoad
         var beside: Int
@@ -30,16 +33,28 @@ struct HolderCrowd {
     private func measure(
         _ load: KindOfLoad, _ kind: LockKind, _ counts: [Int], _ redlock: Redlock, _ progress: (Int) -> Void
     ) async throws -> [Row] {
-        let locks = OneMore(redlock: redlock, resource: Resource("\(keyPrefix)crowd:\(load.rawValue)"), kind: kind)
-        var (held, rows): ([Lease], [Row]) = ([], [])
+        var (crowds, held): ([OneMore], [Lease]) = ([], [])
         for count in counts {
             progress(count)
-            while held.count < count { held.append(try await locks.acquire(0)) }
-            let median = try await TaskLoad(locks: locks).run(callers: 1, for: time).median
-            rows.append(Row(kind: load, beside: count, median: median, ratio: median / (rows.first?.median ?? median)))
+            let resource = Resource("\(keyPrefix)crowd:\(load.rawValue):\(count)")
+            let crowd = OneMore(redlock: redlock, resource: resource, kind: kind)
+            for _ in 0..<count { held.append(try await crowd.acquire(0)) }
+            crowds.append(crowd)
+        }
+        var turns: [[Double]] = []
+        for _ in 0..<Self.turns {
+            var medians: [Double] = []
+            for crowd in crowds {
+                medians.append(try await TaskLoad(locks: crowd).run(callers: 1, for: time / Self.turns).median)
+            }
+            turns.append(medians)
         }
         for lease in held { await lease.release() }
-        return rows
+        return counts.enumerated().map { index, count in
+            Row(
+                kind: load, beside: count, median: turns.map { $0[index] }.median,
+                ratio: turns.map { $0[index] / $0[0] }.median)
+        }
     }
 }
 
