@@ -63,7 +63,9 @@ package struct Right: Hashable, Sendable {
             "+@hash", .comfort, "keep the names of readers and holders of permits", "Readers and permits fail.",
             ["HGET", key, "doctor"]),
         Right("+publish", .comfort, "announce a release", byTheClock, ["PUBLISH", channel, "0"]),
-        Right("+pubsub|numsub", .comfort, "ask whether other clients wait", byTheClock, ["PUBSUB", "NUMSUB", channel]),
+        Right(
+            "+pubsub|numsub", .comfort, "ask whether clients wait", "The status of a lock does not count them.",
+            ["PUBSUB", "NUMSUB", channel]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
         Right("+subscribe", .comfort, "subscribe to releases", byTheClock, ["SUBSCRIBE", channel]),
         Right("+unsubscribe", .comfort, "unsubscribe from them", byTheClock, ["UNSUBSCRIBE", channel]),

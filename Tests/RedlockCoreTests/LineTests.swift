@@ -333,20 +333,19 @@ struct LineTests {
         }
     }
 
-    @Test("A hand-over inside a process leaves the line of a node that has not granted, and its release calls nobody")
-    func handOverWithPlace() throws {
-        try play { script in
-            let first = script.acquire()
-            for node in 0..<3 { script.serve(node) }
-            let second = script.acquire(wait: .seconds(600))
-            script.acquire(wait: .seconds(600))
-            script.release(first)
-            for node in 0..<2 { script.serve(node) }
-            while !script.unanswered(2).isEmpty { script.refuse(2) }
-            let rank = try #require(script.machine(of: second).attempt?.line?.place.rank)
-            script.release(second)
-            #expect((0..<3).map { script.leaves($0, rank) } == [false, false, true])
-            #expect(script.unanswered(0).first { $0.isRelease }?.line == nil)
+    @Test(
+        "A hand-over inside a process is announced, and its take consults the lines, though no rival is known",
+        arguments: [[], ["a", "b"]])
+    func handOver(names: [String]) {
+        play { script in
+            let locks = (0..<3).map { _ in script.acquire(wait: .seconds(600), names: names) }
+            for lock in locks.dropLast() {
+                for node in 0..<3 { script.serve(node) }
+                script.release(lock)
+                let commands = (0..<3).flatMap(script.unanswered)
+                #expect(commands.count { $0.isRelease && $0.notice == .everywhere } == 1)
+                #expect(commands.count { $0.isTake && $0.usesLine } == 3)
+            }
         }
     }
 

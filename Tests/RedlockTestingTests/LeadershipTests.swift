@@ -45,6 +45,25 @@ struct LeadershipTests {
         for process in processes { await process.shutdown() }
     }
 
+    @Test("a higher priority leads before a task that has queued in the leader's process", .timeLimit(.minutes(1)))
+    func priorityBeforeQueue() async throws {
+        let nodes = InMemoryNodes(3)
+        let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
+        let (stream, signs) = AsyncStream.makeStream(of: (Sign, Int64).self)
+        var iterator = stream.makeAsyncIterator()
+        // Both candidates queue behind this lease, so neither comes while the other leads.
+        let lease = try await one.acquire("scheduler", ttl: .seconds(60))
+        var tasks = (0..<2).map { _ in Self.campaign("abroad", one, signs) }
+        while await one.health.waiting < 2 { await Task.yield() }
+        await lease.release()
+        #expect(await iterator.next()?.0 == .began("abroad", term: 1))
+        tasks.append(Self.campaign("home", two, signs, priority: 1))
+        #expect(await iterator.next()?.0 == .ended("abroad"))
+        #expect(await iterator.next()?.0 == .began("home", term: 1))
+        for task in tasks { task.cancel() }
+        for process in [one, two] { await process.shutdown() }
+    }
+
     @Test("a hand-over ends the term, and the next in line leads", .timeLimit(.minutes(1)), arguments: [0, 1, 2])
     func handOverOnRequest(asker: Int) async throws {
         let nodes = InMemoryNodes(3)

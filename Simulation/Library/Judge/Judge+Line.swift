@@ -62,8 +62,8 @@ extension Judge {
     }
 
     private func isIdle(_ resource: Int) -> Bool {
-        // Minimum holds and markers keep a resource for nobody, and a request for several names reserves them.
-        guard options.use(of: resource) != .kept, options.use(of: resource) != .several,
+        // Minimum holds and markers keep a resource for nobody.
+        guard options.use(of: resource) != .kept, now > turns[resource].unorderedUntil,
             let first = callers.filter({ $0.phase == .waiting && $0.resource == resource }).min(by: {
                 $0.ticket < $1.ticket
             }), !isHopeless(first)
@@ -72,7 +72,8 @@ extension Judge {
         let margin = rankMargin(of: first)
         let hasRival = callers.contains {
             $0.phase == .waiting && $0.client != first.client && $0.askedAt <= first.askedAt + margin + errorAtStart($0)
-                && excludes($0, first) && $0.request.mode != first.request.mode
+                && excludes($0, first)
+                && ($0.request.mode != first.request.mode || $0.request.names != first.request.names)
         }
         guard !hasRival else { return false }
         let holding = callers.count { ($0.phase == .held || $0.phase == .releasing) && excludes($0, first) }

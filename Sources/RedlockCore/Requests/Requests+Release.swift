@@ -79,12 +79,6 @@ extension Requests {
         let guards = locks[place].readHold(\.guarding.nodes) ?? NodeSet()
         let announcer = isValid ? nodes.announcer(among: guards, at: batch.now) : nil
         let handsOver = waiting.release(place, command.token, announcer: announcer, &batch)
-        if handsOver, command.line != nil {
-            // The take that follows calls the first of the line, if that is another request. It would not, if this quiet
-            // release had reserved the key already.
-            command.line = nil
-            leaveLines(place, &nodes, &batch)
-        }
         guard let announcer else {
             command.notice = handsOver ? .nothing : .node
             return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked

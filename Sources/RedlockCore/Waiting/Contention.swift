@@ -88,8 +88,7 @@ struct Contention: Sendable {
     /// The node that announces releases; see ``Watch/arbiter``.
     var arbiter: Int? { watch?.value.arbiter }
 
-    /// Whether the next request of this process takes over at once, so that no other process needs to know of the
-    /// release.
+    /// Whether the next request of this process takes over at once.
     var handsOver: Bool {
         if case .vacant(.atOnce(takingOverFrom: .some)) = state { true } else { false }
     }
@@ -322,10 +321,8 @@ extension Contention {
     private mutating func giveTurn(_ waiter: Waiter, takingOverFrom token: Token?, at moment: borrowing Moment) {
         let seemsFree = isFree(at: moment)
         var approach = Approach(takingOverFrom: token, isContended: token == nil && (waiter.hasTried || isWatched))
-        // If it came while the last holder had the lock, another process may have come before it.
-        if moment.parameters.hasLines, hasRivals || token != nil && waiter.grantsBefore == grants {
-            approach.isContended = true
-        }
+        // Only the lines know whether another process comes first: it may have a priority, or not be known to wait.
+        if moment.parameters.hasLines, hasRivals || token != nil { approach.isContended = true }
         if token == nil, let arbiter = watch?.value.arbiterHeard {
             let isWorthIt = waiter.hasTried ? seemsFree : hasRivals || !seemsFree
             if isWorthIt, watch?.value.mayAskArbiterFirst == true { approach.asksFirst = arbiter }

@@ -148,12 +148,13 @@ extension Waiting {
         if let index = members[place].queueIndex { apply(.waitOver(index), for: place, &batch) }
     }
 
-    /// Vacates the front of a holder that releases. True if the next request of this process takes over at once.
+    /// Vacates the front of a holder that releases. True if no other process needs to know of the release, because
+    /// the next request of this process takes over. That is never so with lines: they may have another request first.
     mutating func release(_ place: Int, _ token: Token, announcer: Int?, _ batch: inout Batch) -> Bool {
         // A lost lease has left the front already, and its successor may hold the lock.
         guard let index = index(of: place), contentions.front(at: index) == place else { return false }
         apply(.released(token), at: index, &batch)
-        if contentions.handsOver(at: index) { return true }
+        if !batch.moment.parameters.hasLines, contentions.handsOver(at: index) { return true }
         if isWatching, let announcer { apply(.announced(by: announcer), at: index, &batch) }
         return false
     }
