@@ -4,7 +4,7 @@ import Platform
 /// The command `redlock`.
 package enum RedlockCommand {
     static let program = Program(
-        "redlock", summary: "a lock over independent Redis nodes", version: version,
+        "redlock", summary: "a lock over independent nodes", version: version,
         notes: "Exit codes, environment and the lines of --json: docs/command.md.",
         [
             RunCommand.subcommand, StatusCommand.subcommand, BreakCommand.subcommand, HandOverCommand.subcommand,

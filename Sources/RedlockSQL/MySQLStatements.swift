@@ -60,24 +60,19 @@ enum MySQLStatements {
         INSERT INTO redlock (resource, token, expires) VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01');
         """
 
-    /// Raises the floor and deletes the numbers up to it, in one transaction. A SELECT reads how many.
-    static func forgetNumbers(
-        upTo cutoff: Int64, age: Nanoseconds, prefix: [UInt8], isDry: Bool
-    ) -> [String] {
-        // One time for all statements, so no deleted number is above the floor.
-        let horizon = """
-            SET @horizon = LEAST(\(cutoff),
-            TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) - \(age.count / 1_000))
-            """
-        let old = """
-            resource <> '' AND number BETWEEN 1 AND @horizon AND expires < UTC_TIMESTAMP(6)
-            AND LEFT(resource, \(prefix.count)) = \(literal(prefix))
-            """
-        if isDry { return [horizon, "SELECT count(*) FROM redlock WHERE \(old)"] }
-        return [
-            horizon, "START TRANSACTION", "UPDATE redlock SET number = GREATEST(number, @horizon) WHERE resource = ''",
-            "DELETE FROM redlock WHERE \(old)", "COMMIT",
-        ]
+    /// Sets the time up to which numbers are old. It is one time for all statements, so no deleted number is above the floor.
+    static func horizon(upTo cutoff: Int64, age: Nanoseconds) -> String {
+        "SET @horizon = LEAST(\(cutoff), \(microseconds("UTC_TIMESTAMP(6)")) - \(age.count / 1_000))"
+    }
+
+    static let raiseFloor = "UPDATE redlock SET number = GREATEST(number, @horizon) WHERE resource = ''"
+
+    /// The condition for a row whose number may be forgotten.
+    static func hasOldNumber(prefix: [UInt8]) -> String {
+        """
+        resource <> '' AND number BETWEEN 1 AND @horizon AND expires < UTC_TIMESTAMP(6)
+        AND LEFT(resource, \(prefix.count)) = \(literal(prefix))
+        """
     }
 
     /// The texts for a statement. Its result has the columns of all rows, and the number of all rows that were changed.
@@ -85,6 +80,7 @@ enum MySQLStatements {
         switch statement {
         case .take(let key, let token, let milliseconds, let label, let isContended):
             take(literal(key), values(token, milliseconds, label), isContended: isContended)
+                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND token = '\(token)'"]
         case .together(let changes):
             together(changes)
         case .extend(let key, let token, let milliseconds):
@@ -123,6 +119,8 @@ enum MySQLStatements {
             ["SELECT \(microseconds("UTC_TIMESTAMP(6)"))"]
         case .facts:
             facts(dialect)
+        case .record:
+            ["SELECT holder FROM redlock WHERE resource = ''"]
         case .claim(let claim, let earlier):
             ["UPDATE redlock SET holder = '\(claim.text)' WHERE resource = '' AND holder = \(literal(earlier.utf8))"]
         case .renew:
@@ -134,7 +132,8 @@ enum MySQLStatements {
                 "UPDATE redlock SET expires = UTC_TIMESTAMP(6) WHERE resource = '' AND @stale = 1",
             ]
         case .clean(let place):
-            clean(after: place)
+            // An expired key stays for some seconds, because a waiter often takes it.
+            deletePage(after: place, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND")
         case .announceTaken, .announce, .subscribers, .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
@@ -252,9 +251,11 @@ enum MySQLStatements {
         return [text] + (isMariaDB ? [] : counts) + shown
     }
 
-    /// Deletes the expired keys of one page, and reads the last key of the page, as hexadecimal digits. A key stays for some
-    /// seconds, because it is often taken again.
-    private static func clean(after place: String) -> [String] {
+    /// Deletes the rows of one page that meet a condition, and reads the last key of the page. Both places are keys, as hexadecimal
+    /// digits.
+    ///
+    /// A row that another transaction has locked is left alone. A plain DELETE would wait for any such row of the page.
+    static func deletePage(after place: String, where condition: String) -> [String] {
         let place = place.filter { $0.isASCII && $0.isHexDigit }
         return [
             // The subquery of a SET would lock the rows that it reads, and cause deadlocks with clients that take them.
@@ -263,8 +264,10 @@ enum MySQLStatements {
             (SELECT resource FROM redlock WHERE resource > x'\(place)' ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
             """,
             """
-            DELETE FROM redlock WHERE resource > x'\(place)' AND resource <= @last
-            AND number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND
+            DELETE line FROM (SELECT resource FROM redlock FORCE INDEX (PRIMARY)
+            WHERE resource > x'\(place)' AND resource <= @last AND \(condition)
+            LIMIT \(Cleaning.pageRows) FOR UPDATE SKIP LOCKED) AS ended
+            STRAIGHT_JOIN redlock AS line FORCE INDEX (PRIMARY) ON line.resource = ended.resource
             """,
             "SELECT HEX(@last)",
         ]

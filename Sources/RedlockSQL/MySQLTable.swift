@@ -16,11 +16,18 @@ enum MySQLTable {
         upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, _ prefix: [UInt8], _ isDry: Bool
     ) throws(SQLTable.Failure) -> Int {
         let handle = try connect(to: address)
-        var count = 0
-        for statement in MySQLStatements.forgetNumbers(upTo: cutoff, age: age, prefix: prefix, isDry: isDry) {
-            let result = try run(statement, by: handle)
-            if let number = result[0] { count = Int(number) }
-            if statement.hasPrefix("DELETE") { count = result.changed }
+        let isOld = MySQLStatements.hasOldNumber(prefix: prefix)
+        _ = try run(MySQLStatements.horizon(upTo: cutoff, age: age), by: handle)
+        if isDry { return Int(try run("SELECT count(*) FROM redlock WHERE \(isOld)", by: handle)[0] ?? 0) }
+        // Each statement commits by itself, so that acquires do not wait. The floor comes first.
+        _ = try run(MySQLStatements.raiseFloor, by: handle)
+        var (count, place): (Int, String?) = (0, "")
+        while let last = place {
+            for statement in MySQLStatements.deletePage(after: last, where: isOld) {
+                let result = try run(statement, by: handle)
+                if statement.hasPrefix("DELETE") { count += result.changed }
+                place = result.row.first.flatMap { $0 }
+            }
         }
         return count
     }

@@ -65,6 +65,7 @@ extension SQLStatement {
             return [.prepared(.subscribers, [.text(String(PostgreSQLChannel(key).number))])]
         case .clock: return [.prepared(.clock, [])]
         case .facts: return [.prepared(.facts, [])]
+        case .record: return [.prepared(.record, [])]
         case .clean(let place): return [.prepared(.clean, [.text(place)])]
         case .claim(let claim, let earlier):
             return [.text(PostgreSQLStatements.turnToClaim), .prepared(.claim, [.text(claim.text), .text(earlier)])]

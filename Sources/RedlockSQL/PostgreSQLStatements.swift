@@ -18,6 +18,7 @@ enum PostgreSQLStatements: String, CaseIterable {
     case subscribers
     case clock
     case facts
+    case record
     case claim
     case renew
     case clean
@@ -36,7 +37,7 @@ enum PostgreSQLStatements: String, CaseIterable {
             INSERT INTO redlock (resource, token, expires, holder)
             SELECT $1, $2, \(Self.end("$3")), $4 FROM found WHERE place IS NULL
             ON CONFLICT (resource) DO NOTHING RETURNING 1)
-            SELECT FROM taken UNION ALL SELECT FROM made
+            TABLE taken UNION ALL TABLE made
             """
         case .together:
             Self.togetherText
@@ -88,6 +89,8 @@ enum PostgreSQLStatements: String, CaseIterable {
             "SELECT \(Self.microseconds("clock_timestamp()"))"
         case .facts:
             Self.factsText
+        case .record:
+            "SELECT holder, tableoid FROM redlock WHERE ctid = \(Self.place(of: "''"))"
         case .claim:
             "UPDATE redlock SET holder = $1::text WHERE resource = '' AND holder = $2::text"
         case .renew:
@@ -238,7 +241,7 @@ enum PostgreSQLStatements: String, CaseIterable {
 
     private static func microseconds(_ time: String) -> String { "(extract(epoch FROM \(time)) * 1000000)::bigint" }
 
-    /// A key stays for some seconds, because it is often taken again. A row that another transaction has locked is left alone. The
+    /// An expired key stays for some seconds, because a waiter often takes it. A row that another transaction has locked is left alone. The
     /// commit need not be on the disk before others go on.
     private static let cleanText = """
         WITH page AS MATERIALIZED (

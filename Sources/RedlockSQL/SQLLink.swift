@@ -28,6 +28,8 @@ final class SQLLink {
     private let claimant: Claimant
     /// The server that was greeted.
     private var server: SQLResult?
+    /// What ``SQLStatement/record`` reads of the table that was greeted.
+    private var record: [String?] = []
     private var cleaning = Cleaning()
     private var nextRenewal = Int64.min
     private var hasGranted = false
@@ -93,11 +95,15 @@ final class SQLLink {
         // A barred server gets extensions too, and what an onlooker copies. If they renewed the line, a restored table would
         // look recent.
         let mayGrant = scripts.contains { $0.newKey != nil || $0.grants && hasGranted }
-        if mayGrant, claimant != .onlooker, case let now = time.nanoseconds, now >= nextRenewal {
-            nextRenewal = now + Self.renewalInterval
-            scripts.append(.renewal)
-        }
+        if mayGrant, beginRenewal() { scripts.append(.renewal) }
         return SQLBatch(scripts)
+    }
+
+    /// False if this client is not to renew the table's first line now.
+    private func beginRenewal() -> Bool {
+        guard claimant != .onlooker, case let now = time.nanoseconds, now >= nextRenewal else { return false }
+        nextRenewal = now + Self.renewalInterval
+        return true
     }
 
     private func run(_ batch: SQLBatch) {
@@ -106,11 +112,15 @@ final class SQLLink {
         if batch.statements.isEmpty { batch.succeeded([]) }
         if let answers = batch.result {
             phase = .idle
-            hasGranted = hasGranted || answers.contains(.granted)
+            if !hasGranted, answers.contains(.granted) {
+                hasGranted = true
+                // The extension of a ticket is the only one of its process.
+                if batch.hasExtension, beginRenewal() { queue.append(.renewal) }
+            }
             return handler(.answers(answers))
         }
         phase = .busy(batch)
-        connection.run(batch.statements)
+        connection.run(batch.statements + (batch.grants ? [.record] : []))
     }
 
     private func handle(_ event: SQLEvent) {
@@ -119,15 +129,21 @@ final class SQLLink {
             break
         case (.opened, _):
             phase = .greeting(claimsLeft: Self.claims)
-            connection.run([.facts])
+            connection.run([.record, .facts])
         case (.committed(_, let server), _) where server != self.server ?? server:
             // Its answers must not count: nothing is known about that server.
             end("a proxy has led the connection to another server", .unreachable)
         case (.committed(let results, let server), .greeting(let claimsLeft)):
             self.server = server
-            greeted(results.last.flatMap { SQLFacts($0.row) }, claimsLeft: claimsLeft)
+            let facts = results.last.flatMap { SQLFacts($0.row) }
+            // Another client may have written its claim between the two statements.
+            record = [facts?.line] + (results.dropLast().last?.row.dropFirst() ?? [])
+            greeted(facts, claimsLeft: claimsLeft)
         case (.rolledBack(let failure), .greeting):
             end(failure.reason, .turnedAway)
+        case (.committed(let results, _), .busy(let batch)) where batch.grants && results.last?.row != record:
+            // The next look would notice it too, but this table may lack locks now.
+            end("its table or the table's record was replaced", .unreachable)
         case (.committed(let results, _), .busy(var batch)):
             batch.succeeded(results)
             run(batch)
@@ -167,7 +183,9 @@ final class SQLLink {
             phase = .greeting(claimsLeft: claimsLeft - 1)
             // A new table has all its writes so far.
             connection.run(
-                [.claim(claim, insteadOf: facts?.line ?? "")] + (claimant == .maker ? [.renew] : []) + [.facts])
+                [.claim(claim, insteadOf: facts?.line ?? "")] + (claimant == .maker ? [.renew] : []) + [
+                    .record, .facts,
+                ])
         case .claim:
             end("another server writes its table too; name one server, the primary", .turnedAway)
         case nil:

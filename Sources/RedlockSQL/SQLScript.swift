@@ -52,8 +52,8 @@ extension SQLScript {
             // Most keys are free, and one statement takes them. Only a refusal needs to know more.
             let take = SQLStatement.take(
                 key: key, token: token, milliseconds: milliseconds, label: label, isContended: false)
-            self.init(key, [take]) { $0[0].changed > 0 ? .granted : .refused() }
-            sequel = { $0[0].changed > 0 ? nil : SQLScript(taking: key, token, milliseconds, .plain, label, nil) }
+            self.init(key, [take]) { $0[0].isTaken ? .granted : .refused() }
+            sequel = { $0[0].isTaken ? nil : SQLScript(taking: key, token, milliseconds, .plain, label, nil) }
         case .take(let milliseconds, let take):
             let isAnnounced = notifies && command.notice != .nothing
             let message = isAnnounced ? Channel.Message.taken(.milliseconds(milliseconds)) : nil
@@ -101,14 +101,14 @@ extension SQLScript {
         if let message { statements.append(.announceTaken(key: key, token: token, message: message.payload)) }
         self.init(key, statements) { results in
             let state = KeyState(results[last])
-            guard results[0].changed > 0 else {
+            guard results[0].isTaken else {
                 return take == .plain ? .refused() : .refused(milliseconds: state?.milliseconds ?? Self.undecidedTime)
             }
             return take.number == nil || results[1].changed > 0
                 ? .granted : .tooLow(state?.number ?? Limits.fencingNumber)
         }
         sequel = { results in
-            guard results[0].changed == 0, KeyState(results[last]) == nil else { return nil }
+            guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
             return SQLScript(taking: key, token, milliseconds, take, label, message)
         }
     }

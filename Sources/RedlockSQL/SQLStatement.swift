@@ -3,7 +3,7 @@ internal import RedlockCore
 /// What a SQL server is asked to do, whatever its dialect. One row of the table is one resource: its key, the token of its holder,
 /// when that expires by the server's clock, and its fencing number.
 enum SQLStatement: Hashable, Sendable {
-    /// Gives the key this token, and the label of its holder, if it is free. Changes a row if so.
+    /// Gives the key this token, and the label of its holder, if it is free. See ``SQLResult/isTaken``.
     ///
     /// - Parameter isContended: If so, a refusal must lock no row. Otherwise contenders would wait for each other's commits.
     case take(key: [UInt8], token: Token, milliseconds: Int64, label: String, isContended: Bool)
@@ -36,11 +36,13 @@ enum SQLStatement: Hashable, Sendable {
     case clock
     /// Reads the columns of ``SQLFacts``.
     case facts
+    /// Reads the holder of the table's first line, and then what else distinguishes the table from a copy.
+    case record
     /// Replaces the holder of the table's first line, if that is still the earlier one.
     case claim(Claim, insteadOf: String)
     /// Sets the expiry of the table's first line to now, unless that was done within a second or is being done.
     case renew
-    /// Deletes the keys of one page that expired some time ago. Returns where to go on; null after the last key. Both places are
+    /// Deletes the keys of one page that were released, or expired some time ago. Returns where to go on; null after the last key. Both places are
     /// keys, as hexadecimal digits.
     case clean(after: String)
     case subscribe(key: [UInt8])
@@ -62,6 +64,9 @@ struct SQLResult: Hashable, Sendable {
     var row: [String?] = []
     /// How many rows were changed.
     var changed = 0
+
+    /// Whether a take changed its row, and read its token there. A change alone may be that of a trigger, or of a table with versions.
+    var isTaken: Bool { changed > 0 && !row.isEmpty }
 
     subscript(column: Int) -> Int64? {
         row.indices.contains(column) ? row[column].flatMap { Int64($0) } : nil

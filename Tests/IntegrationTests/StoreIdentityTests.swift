@@ -62,6 +62,16 @@ struct StoreIdentityTests {
 #if PostgreSQL || MySQL
 @Suite("A SQL server that is not what it was", .timeLimit(.minutes(4)))
 struct SQLIdentityTests {
+    @Test("A connected client gets no lock from the moment that the record is cleared", arguments: SQLStore.allCases)
+    func atOnce(on store: SQLStore) async throws {
+        let server = try await store.start()
+        let redlock = try Redlock.patient([server.url])
+        #expect(await redlock.answer() == "granted")
+        try server.clearRecord()
+        #expect(await redlock.answer() != "granted")
+        await redlock.shutdown()
+    }
+
     @Test(
         "A new client does not trust a restart if the data is older than the longest ttl", arguments: SQLStore.allCases)
     func oldData(on store: SQLStore) async throws {
@@ -113,6 +123,18 @@ struct SQLIdentityTests {
         let server = try await MySQLServer.start(.mySQL)
         try server.administrate("CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'nowhere.invalid' FOR CHANNEL 'group1'")
         #expect(try await Redlock.firstAnswer(of: server.url).contains("it is a replica"))
+    }
+
+    @Test("A held lock is refused although the table changes its row at each attempt")
+    func versions() async throws {
+        let server = try await MySQLServer.start(.mariaDB)
+        try server.administrate("ALTER TABLE redlock ADD SYSTEM VERSIONING")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        let holder = try Redlock.patient([server.url])
+        let lease = try await holder.acquire("resource", ttl: .seconds(60))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains("held"))
+        await lease.release()
+        await holder.shutdown()
     }
 
     @Test("Settings for results have no effect, and read-only transactions are named")
@@ -191,6 +213,7 @@ struct PostgreSQLIdentityTests {
             INSERT INTO restored.redlock TABLE redlock; DROP TABLE redlock;
             GRANT USAGE ON SCHEMA restored TO client; GRANT ALL ON restored.redlock TO client
             """)
+        #expect(await redlock.answer() != "granted")
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
         try await eventually("the client finds the new table") { await redlock.answer().contains(replaced) }
         await redlock.shutdown()

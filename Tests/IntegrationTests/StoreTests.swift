@@ -168,6 +168,48 @@ struct SQLNodeTests {
         await redlock.shutdown()
     }
 
+    @Test(
+        "A row that another session has locked hinders neither the clean-up nor `forget-numbers`",
+        arguments: SQLStore.allCases)
+    func lockedRow(on store: SQLStore) async throws {
+        let server = try await store.start(
+            settings: store(postgreSQL: ["-c", "max_prepared_transactions=1"], mariaDB: []))
+        let rows = (0..<1_200).map { "('old \($0)', '', '1970-01-01', \($0 % 2))" }.joined(separator: ",")
+        try server.administrate("INSERT INTO redlock (resource, token, expires, number) VALUES \(rows)")
+        let change = "UPDATE redlock SET token = 'x' WHERE resource = 'old 0'"
+        try server.administrate(
+            store(
+                postgreSQL: "BEGIN; \(change); PREPARE TRANSACTION 'open'",
+                mariaDB: "XA START 'open'; \(change); XA END 'open'; XA PREPARE 'open'"))
+        let forgotten = try await Programs.run([
+            Programs.redlock, "forget-numbers", "--older-than", "30d", "--node", server.url,
+        ])
+        #expect(forgotten.lines.joined().contains("600"), "\(forgotten.lines)")
+        let redlock = try Redlock.patient([server.url])
+        try await eventually("the other rows are gone") {
+            _ = await redlock.answer()
+            return await onOwnThread {
+                (try? server.administrate("SELECT count(*) FROM redlock WHERE resource BETWEEN 'old' AND 'ole'")) == "1"
+            }
+        }
+        await redlock.shutdown()
+    }
+
+    @Test("The extension of a ticket renews the record", arguments: SQLStore.allCases)
+    func ticket(on store: SQLStore) async throws {
+        let server = try await store.start()
+        let options = ["--trust-durable", "--node-timeout", "2s", "--node", server.url]
+        let ticket = try await Programs.run([Programs.redlock, "acquire", "--ttl", "60s", "resource"] + options).lines
+        let (before, line) = ("\(type(of: server).now) - INTERVAL '10' MINUTE", "WHERE resource = ''")
+        try server.administrate("UPDATE redlock SET expires = \(before) \(line)")
+        _ = try await Programs.run([Programs.redlock, "extend"] + ticket + options)
+        try await eventually("the record is recent") {
+            await onOwnThread {
+                (try? server.administrate("SELECT count(*) FROM redlock \(line) AND expires > \(before)")) == "1"
+            }
+        }
+    }
+
     @Test("docs/stores.md has the SQL that creates the table", arguments: SQLStore.allCases)
     func documentation(of store: SQLStore) throws {
         let blocks = TextFile.lines(of: "docs/stores.md").split(separator: "```sql").dropFirst()

@@ -15,7 +15,7 @@ struct SQLBatchTests {
     }
 
     /// Results of statements: rows that were changed, or the values of a row.
-    private static let changed = SQLResult(changed: 1)
+    private static let changed = SQLResult(row: ["1"], changed: 1)
     private static let none = SQLResult()
     private static func held(_ milliseconds: Int) -> SQLResult { SQLResult(row: ["0", "\(milliseconds)", "0"]) }
 

@@ -12,7 +12,7 @@ struct SQLLinkTests {
         var transactions: [[SQLStatement]] = []
         var isClosed = false
         let canListen = false
-        private var line = ""
+        var line = ""
 
         init(_ handler: @escaping (SQLEvent) -> Void) {
             self.handler = handler
@@ -23,10 +23,14 @@ struct SQLLinkTests {
         func run(_ statements: [SQLStatement]) {
             transactions.append(statements)
             if case .claim(let claim, _) = statements[0] { line = claim.text }
-            guard statements.last != .facts else {
-                return handler(.committed([SQLResult(row: SQLFacts.row(line: line))]))
+            let results = statements.map {
+                switch $0 {
+                case .facts: SQLResult(row: SQLFacts.row(line: line))
+                case .record: SQLResult(row: [line])
+                default: SQLResult(row: ["1", "1", "1"], changed: 1)
+                }
             }
-            handler(.committed(statements.map { _ in SQLResult(changed: 1) }))
+            handler(.committed(results))
         }
 
         func close(discardUnsent: Bool) { isClosed = true }
@@ -64,11 +68,32 @@ struct SQLLinkTests {
         }
         #expect(!renews(.release()))
         #expect(!renews(.extend(milliseconds: 9)), "the server may be barred")
+        #expect(made?.transactions.last == [.renew], "but it has granted the extension")
+        await time.advance(by: SQLLink.renewalInterval)
         #expect(renews(.take(milliseconds: 9)))
         #expect(!renews(.extend(milliseconds: 9)))
         await time.advance(by: SQLLink.renewalInterval)
         #expect(renews(.extend(milliseconds: 9)))
         #expect(answers.count == 5, "the renewal has no answer")
+    }
+
+    @Test(
+        "No grant counts after the table's record has changed",
+        arguments: [Verb.take(milliseconds: 9), .extend(milliseconds: 9), .repair(milliseconds: 9)])
+    func replacedRecord(verb: Verb) throws {
+        var made: FastConnection?
+        var answers: [Answer] = []
+        let link = SQLLink(
+            loop: try EventLoop(),
+            by: {
+                made = FastConnection($0)
+                return made!
+            }, handler: { if case .answers(let more) = $0 { answers += more } })
+        link.open()
+        made?.line = ""
+        link.take(SQLScript(Command(.verb(verb), key: [1], token: Token(number: 1)), of: .mariaDB))
+        link.flush()
+        #expect(answers.isEmpty && made?.isClosed == true)
     }
 
     @Test("An onlooker writes no claim, and does not renew the first line")
@@ -84,7 +109,7 @@ struct SQLLinkTests {
         let take = SQLScript(Command(.verb(.take(milliseconds: 9)), key: [1], token: Token(number: 1)), of: .mariaDB)
         link.take(take)
         link.flush()
-        #expect(made?.transactions.prefix(2) == [[.facts], take.statements])
+        #expect(made?.transactions.prefix(2) == [[.record, .facts], take.statements + [.record]])
     }
 
     @Test("Releases that are left are sent when the link closes, also to a server that ends the transaction at once")
