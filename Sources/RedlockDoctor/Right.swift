@@ -44,7 +44,7 @@ package struct Right: Hashable, Sendable {
             NodeFactsReader.questions[3]),
         Right(
             "+time", .comfort, "read the clock",
-            "If the clock jumps and ends locks early, clients do not notice. Readers and permits do not work.",
+            "If the clock jumps and ends locks early, clients do not notice. Waiters can starve, and readers and permits fail.",
             ["TIME"]),
         // With XX, the command sets nothing.
         Right("+set", .vote, "acquire", failedVote, ["SET", key, "doctor", "XX", "PX", "1"]),
@@ -58,13 +58,14 @@ package struct Right: Hashable, Sendable {
         Right("+evalsha", .vote, "run a script by its digest", failedVote, ["EVALSHA", scriptDigest, "1", key]),
         Right(
             "+@sortedset", .comfort, "keep a line of the clients that wait, and the ends of readers and permits",
-            "Clients get locks in no order, and readers and permits fail.", ["ZCARD", key]),
+            "Clients get locks in no order and can starve, and readers and permits fail.", ["ZCARD", key]),
         Right(
             "+@hash", .comfort, "keep the names of readers and holders of permits", "Readers and permits fail.",
             ["HGET", key, "doctor"]),
         Right("+publish", .comfort, "announce a release", byTheClock, ["PUBLISH", channel, "0"]),
         Right(
-            "+pubsub|numsub", .comfort, "ask whether clients wait", "The status of a lock does not count them.",
+            "+pubsub|numsub", .comfort, "ask whether clients wait",
+            "The status of a lock does not count them. If other stores make a quorum, clients may starve.",
             ["PUBSUB", "NUMSUB", channel]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
         Right("+subscribe", .comfort, "subscribe to releases", byTheClock, ["SUBSCRIBE", channel]),

@@ -11,7 +11,7 @@ struct LineTests {
         rethrows
     {
         try RedlockCoreTests.play(nodes: nodes) {
-            ($0.hasLines, $0.watchesClocks) = (true, true)
+            ($0.lines, $0.watchesClocks) = (NodeSet(first: $0.nodes), true)
             change(&$0)
         } script: { stage in
             for node in 0..<nodes { stage.serve(node) }
@@ -110,7 +110,7 @@ struct LineTests {
 
     @Test("A rank is the time of the median clock")
     func median() {
-        RedlockCoreTests.play(nodes: 5, { ($0.hasLines, $0.watchesClocks) = (true, true) }) { script in
+        RedlockCoreTests.play(nodes: 5, { ($0.lines, $0.watchesClocks) = (NodeSet(first: $0.nodes), true) }) { script in
             for node in 0..<5 {
                 script.setClock(node, by: .seconds(Int64(100 * node)))
                 script.serve(node)
@@ -240,7 +240,7 @@ struct LineTests {
 
     @Test("Clocks that are not watched are read for a rank, at most once a second")
     func unwatchedClocks() {
-        RedlockCoreTests.play(nodes: 1, { ($0.hasLines, $0.retryDelay) = (true, .milliseconds(10)) }) { script in
+        RedlockCoreTests.play(nodes: 1, { ($0.lines, $0.retryDelay) = (NodeSet(0), .milliseconds(10)) }) { script in
             script.acquire(wait: .seconds(600))
             for _ in 0..<3 { _ = stand(script) { _ in .refused(milliseconds: 1) } }
             #expect(script.now < Instant(nanoseconds: 0) + .seconds(2))
@@ -346,6 +346,21 @@ struct LineTests {
                 #expect(commands.count { $0.isRelease && $0.notice == .everywhere } == 1)
                 #expect(commands.count { $0.isTake && $0.usesLine } == 3)
             }
+        }
+    }
+
+    @Test(
+        "Lines are used unless the other stores make a quorum, and a node with a line announces the release",
+        arguments: [("rrrpp", 2, true), ("pprrr", 4, true), ("rrpp", 1, true), ("rpp", 2, false), ("ppr", 2, false)])
+    func mixedStores(list: String, announcer: Int, hasLines: Bool) {
+        play(nodes: list.count) {
+            $0.adapt(to: list.map { $0 == "r" ? .redis : .postgreSQL })
+            #expect($0.hasLines == hasLines)
+        } script: { script in
+            let lock = script.acquire()
+            for node in 0..<list.count { script.serve(node) }
+            script.release(lock)
+            #expect(script.unanswered(announcer).first?.notice == .everywhere)
         }
     }
 

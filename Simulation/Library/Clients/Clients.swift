@@ -75,13 +75,10 @@ struct Clients {
         var parameters = Parameters(nodes: view)
         let lists = options.lists(of: client, at: time, mutant?.rollout)
         if lists.count > 1 { parameters.lists = lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) } }
+        parameters.adapt(to: nodes.map { options.store(ofNode: $0).capabilities })
         parameters.nodeTimeout = Nanoseconds(options.nodeTimeout(of: client))
-        parameters.unpipelined = NodeSet(first: view).filter {
-            !options.store(ofNode: nodes[$0]).capabilities.isPipelined
-        }
         // Clients of other libraries know no lines.
-        parameters.hasLines =
-            client >= options.foreignClients && nodes.contains { options.store(ofNode: $0).capabilities.hasAllModes }
+        if client < options.foreignClients { parameters.lines = NodeSet() }
         parameters.connectTimeout = Nanoseconds(options.connectTimeout)
         parameters.silenceTimeout = Nanoseconds(options.asSeen(by: client).silenceTimeout)
         parameters.driftPartsPerMillion = options.drift(of: client)

@@ -64,10 +64,13 @@ extension [Capabilities] {
 }
 
 extension Parameters {
-    /// Adapts the parameters to the store of each node. Without stores, all nodes are Redis.
+    /// Adapts the parameters to the store of each node. Without stores, all nodes are Redis. Call it after ``lists`` is set.
     package mutating func adapt(to stores: [Capabilities]) {
         unpipelined = NodeSet(first: stores.count).filter { !stores[$0].isPipelined }
-        hasLines = stores.isEmpty || stores.contains { $0.hasAllModes }
+        let all = NodeSet(first: nodes)
+        let able = all.filter { stores.isEmpty || stores[$0].hasAllModes }
+        // Lines keep no order if a request can win without them.
+        lines = Quorum(nodes: nodes, lists: lists).isMet(by: all.subtracting(able)) ? NodeSet() : able
         nodeTimeout = nodeTimeout * (stores.map(\.roundTrips).max() ?? 1)
     }
 }

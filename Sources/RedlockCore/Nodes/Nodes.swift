@@ -277,18 +277,21 @@ extension Nodes {
     /// The node that announces a release, among those that have the key; nil if none of them can be asked.
     ///
     /// It is the last one. A shell writes to the nodes in order, and a woken waiter must not come before the other
-    /// nodes have been sent their release.
-    func announcer(among nodes: NodeSet, at now: Instant) -> Int? {
-        var last: Int?
-        for node in nodes where sessions[node].isUsable(at: now) && !denying.contains(node) { last = node }
-        return last
+    /// nodes have been sent their release. A node with a line is preferred, because it becomes the arbiter.
+    func announcer(among nodes: NodeSet, at moment: borrowing Moment) -> Int? {
+        var (last, lastWithLine): (Int?, Int?)
+        for node in nodes where sessions[node].isUsable(at: moment.now) && !denying.contains(node) {
+            last = node
+            if moment.parameters.lines.contains(node) { lastWithLine = node }
+        }
+        return lastWithLine ?? last
     }
 
     /// Makes another node announce a release if the node that was to announce it has failed. Otherwise the waiters
     /// would have to wait for the clock.
     private mutating func announceElsewhere(_ command: Command, besides node: Int, _ batch: inout Batch) {
         guard command.notice == .everywhere,
-            let announcer = announcer(among: all.subtracting(NodeSet(node)), at: batch.now)
+            let announcer = announcer(among: all.subtracting(NodeSet(node)), at: batch.moment)
         else { return }
         let command = Command(
             .announce, key: command.key, token: command.token, notice: .everywhere,

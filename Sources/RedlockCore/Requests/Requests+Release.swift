@@ -77,7 +77,7 @@ extension Requests {
         }
         command.isForeign = locks[place].readAttempt { $0.adoption != nil } == true
         let guards = locks[place].readHold(\.guarding.nodes) ?? NodeSet()
-        let announcer = isValid ? nodes.announcer(among: guards, at: batch.now) : nil
+        let announcer = isValid ? nodes.announcer(among: guards, at: batch.moment) : nil
         let handsOver = waiting.release(place, command.token, announcer: announcer, &batch)
         guard let announcer else {
             command.notice = handsOver ? .nothing : .node
@@ -86,7 +86,7 @@ extension Requests {
         var announcers = NodeSet(announcer)
         // Clients that know only the other list of nodes do not hear the announcer.
         if let list = policy.quorum.listWithout(announcer),
-            let second = nodes.announcer(among: list.intersection(guards), at: batch.now)
+            let second = nodes.announcer(among: list.intersection(guards), at: batch.moment)
         {
             announcers.insert(second)
         }
