@@ -364,6 +364,14 @@ struct LineTests {
         }
     }
 
+    @Test("While the list of nodes changes, lines are used only if both lists have them", arguments: [false, true])
+    func twoLists(isFromRedis: Bool) {
+        var parameters = Parameters(nodes: 4)
+        parameters.lists = [NodeSet(0), NodeSet(first: 4).subtracting(NodeSet(0))]
+        parameters.adapt(to: [isFromRedis ? .redis : .postgreSQL, .redis, .redis, .redis])
+        #expect(parameters.hasLines == isFromRedis)
+    }
+
     enum End: CaseIterable {
         case minimumHold, marker, ticket
     }
@@ -414,6 +422,26 @@ struct LineTests {
             for node in 0..<3 { script.setClock(node, by: .seconds(-10)) }
             for _ in 0..<10 where !script.leaves(0, old) { _ = refuse() }
             #expect(refuse()?.rank != old && (0..<3).allSatisfy { script.leaves($0, old) })
+        }
+    }
+
+    @Test(
+        "Without lines, tasks that take turns pause after a fallback delay if the nodes do not count the waiters",
+        arguments: [nil, 0])
+    func uncounted(subscribers: Int?) {
+        RedlockCoreTests.play(nodes: 1) { script in
+            let locks = (0..<5).map { _ in script.acquire(wait: .seconds(600)) }
+            var pauses: [Bool] = []
+            for lock in locks.dropLast() {
+                script.serve(0)
+                script.advance(by: .milliseconds(600))
+                script.release(lock)
+                _ = script.execute(script.unanswered(0)[0], on: 0)
+                script.reply(0, .released(subscribers: subscribers))
+                pauses.append(script.unanswered(0).isEmpty)
+                if script.unanswered(0).isEmpty { script.advance(by: .milliseconds(200)) }
+            }
+            #expect(pauses == [false, false, subscribers == nil, false])
         }
     }
 }

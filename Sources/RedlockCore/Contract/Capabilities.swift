@@ -69,8 +69,8 @@ extension Parameters {
         unpipelined = NodeSet(first: stores.count).filter { !stores[$0].isPipelined }
         let all = NodeSet(first: nodes)
         let able = all.filter { stores.isEmpty || stores[$0].hasAllModes }
-        // Lines keep no order if a request can win without them.
-        lines = Quorum(nodes: nodes, lists: lists).isMet(by: all.subtracting(able)) ? NodeSet() : able
+        // Lines keep no order if a request can win a list without them.
+        lines = Quorum(nodes: nodes, lists: lists).isMetInOneList(by: all.subtracting(able)) ? NodeSet() : able
         nodeTimeout = nodeTimeout * (stores.map(\.roundTrips).max() ?? 1)
     }
 }

@@ -57,6 +57,8 @@ struct Contention: Sendable {
     private(set) var lostLeases = 0
     /// Whether other processes were seen to wait.
     private(set) var hasRivals = false
+    /// Since when this process hands the lock on and cannot learn whether others wait; the distant future if it does not.
+    private var uncountedSince = Instant.distantFuture
     /// Nil while the channels of the resource are not subscribed to.
     private(set) var watch: OnHeap<Watch>?
     /// The steps that follow from the input that is being handled. Empty between inputs.
@@ -126,6 +128,8 @@ extension Contention {
         case announced(by: Int)
         /// Whether other processes are subscribed to the resource's channel.
         case rivals(Bool)
+        /// At a hand-over, the node did not say that.
+        case rivalsUncounted
         /// This message came on the channel at this node. `ours`: the rank of the front.
         case heard(Channel.Message, node: Int, ours: Rank? = nil)
         /// A vote on the front's attempt. `remaining`: how long another client's key still lives on the node.
@@ -206,7 +210,8 @@ extension Contention {
         case .refused(let refusal, isFinal: true, _, _): passOnPlan(refusal, context, at: &moment)
         case .released(let token):
             guard case .held = state else { return }
-            vacate(succession(after: token, context, moment.policy))
+            vacate(succession(after: token, context, at: &moment))
+            if !handsOver { uncountedSince = .distantFuture }
         case .lost:
             lostLeases += 1
             guard case .held = state else { return }
@@ -221,6 +226,7 @@ extension Contention {
             planAgain(at: moment)
         case .announced(let node): watch?.value.arbiter = node
         case .rivals(let areThere): hasRivals = areThere
+        case .rivalsUncounted: uncountedSince = min(uncountedSince, moment.now)
         case .heard(let message, let node, let rank): hear(message, node, ours: rank, at: moment)
         case .voted(let vote, let node, let remaining, let askedAt):
             planByVote(vote, of: node, remaining, askedAt, at: moment)
@@ -307,11 +313,16 @@ extension Contention {
     }
 
     /// What follows a release: the next request of this process takes over, unless it has to let other processes go first.
-    private func succession(after token: Token, _ context: Context, _ policy: Policy) -> Succession {
+    private func succession(after token: Token, _ context: Context, at moment: inout Moment) -> Succession {
         guard !queue.isEmpty, !context.isShuttingDown else { return .atOnce(takingOverFrom: nil) }
         // The lines decide which process is next.
-        if hasRivals, policy.parameters.hasLines { return .atOnce(takingOverFrom: nil) }
-        return mustGiveWay(policy) ? .givingWay : .atOnce(takingOverFrom: token)
+        if hasRivals, moment.parameters.hasLines { return .atOnce(takingOverFrom: nil) }
+        if uncountedSince <= moment.now - moment.parameters.fallbackDelay {
+            // Hand-overs leave no gap. This pause is long enough for a waiter that polls.
+            let pause = moment.policy.retryDelay(random: moment.random())
+            return .asPlanned(Plan(latest: moment.now + pause, followsWatch: false))
+        }
+        return mustGiveWay(moment.policy) ? .givingWay : .atOnce(takingOverFrom: token)
     }
 }
 
