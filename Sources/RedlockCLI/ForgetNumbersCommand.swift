@@ -98,9 +98,10 @@ extension NumberRemoval {
         #endif
         #if PostgreSQL || MySQL
         do throws(SQLTable.Failure) {
-            report.deleted = Int64(
-                try SQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix: prefix, isDry: isDry))
-            report.numbers = report.deleted
+            try SQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix: prefix, isDry: isDry) {
+                report.deleted += Int64($0)
+                report.numbers = report.deleted
+            }
         } catch {
             report.failure = error.description
         }

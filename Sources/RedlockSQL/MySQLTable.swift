@@ -13,23 +13,23 @@ enum MySQLTable {
     }
 
     static func forgetNumbers(
-        upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, _ prefix: [UInt8], _ isDry: Bool
-    ) throws(SQLTable.Failure) -> Int {
+        upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, _ prefix: [UInt8], _ isDry: Bool,
+        _ count: (Int) -> Void
+    ) throws(SQLTable.Failure) {
         let handle = try connect(to: address)
         let isOld = MySQLStatements.hasOldNumber(prefix: prefix)
         _ = try run(MySQLStatements.horizon(upTo: cutoff, age: age), by: handle)
-        if isDry { return Int(try run("SELECT count(*) FROM redlock WHERE \(isOld)", by: handle)[0] ?? 0) }
+        if isDry { return count(Int(try run("SELECT count(*) FROM redlock WHERE \(isOld)", by: handle)[0] ?? 0)) }
         // Each statement commits by itself, so that acquires do not wait. The floor comes first.
         _ = try run(MySQLStatements.raiseFloor, by: handle)
-        var (count, place): (Int, String?) = (0, "")
+        var place: String? = ""
         while let last = place {
             for statement in MySQLStatements.deletePage(after: last, where: isOld) {
                 let result = try run(statement, by: handle)
-                if statement.hasPrefix("DELETE") { count += result.changed }
+                if statement.hasPrefix("DELETE") { count(result.changed) }
                 place = result.row.first.flatMap { $0 }
             }
         }
-        return count
     }
 
     private static func connect(to address: NodeAddress) throws(SQLTable.Failure) -> MySQLHandle {

@@ -256,9 +256,10 @@ enum PostgreSQLStatements: String, CaseIterable {
         SELECT encode(resource, 'hex'), set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
         """
 
-    /// Raises the floor and deletes the numbers up to it, in one transaction. Reads how many.
+    /// Raises the floor and deletes the numbers of one page up to it. Reads how many, and the last key of the page. Both places are
+    /// keys, as hexadecimal digits.
     static func forgetNumbers(
-        upTo cutoff: Int64, age: Nanoseconds, prefix: [UInt8], isDry: Bool
+        upTo cutoff: Int64, age: Nanoseconds, prefix: [UInt8], after place: String, isDry: Bool
     ) -> String {
         // The time of `now()` is the same in the whole statement, so no deleted number is above the floor.
         let horizon = "least(\(cutoff), (extract(epoch FROM now()) * 1000000)::bigint - \(age.count / 1_000))"
@@ -266,10 +267,14 @@ enum PostgreSQLStatements: String, CaseIterable {
             resource <> '' AND number BETWEEN 1 AND \(horizon) AND expires < clock_timestamp()
             AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
             """
-        if isDry { return "SELECT count(*) FROM redlock WHERE \(old)" }
+        let (page, last) = ("resource > decode('\(place.filter(\.isHexDigit))', 'hex')", "(SELECT resource FROM last)")
+        let rows = "FROM redlock WHERE \(page) AND resource <= \(last) AND \(old)"
+        let floor = "floor AS (UPDATE redlock SET number = \(horizon) WHERE resource = '' AND number < \(horizon)),"
         return """
-            WITH floor AS (UPDATE redlock SET number = greatest(number, \(horizon)) WHERE resource = ''),
-            forgotten AS (DELETE FROM redlock WHERE \(old) RETURNING 1) SELECT count(*) FROM forgotten
+            WITH last AS (SELECT resource FROM (SELECT resource FROM redlock WHERE \(page)
+            ORDER BY resource LIMIT \(Cleaning.pageRows)) page ORDER BY resource DESC LIMIT 1),
+            \(isDry ? "old AS (SELECT \(rows))" : "\(floor) old AS (DELETE \(rows) RETURNING 1)")
+            SELECT count(*), encode(\(last), 'hex') FROM old
             """
     }
 

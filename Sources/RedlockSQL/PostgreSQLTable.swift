@@ -25,12 +25,21 @@ enum PostgreSQLTable {
     }
 
     static func forgetNumbers(
-        upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, _ prefix: [UInt8], _ isDry: Bool
-    ) throws(SQLTable.Failure) -> Int {
+        upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, _ prefix: [UInt8], _ isDry: Bool,
+        _ count: (Int) -> Void
+    ) throws(SQLTable.Failure) {
         try unsafe connected(to: address) { connection throws(SQLTable.Failure) in
-            let text = PostgreSQLStatements.forgetNumbers(upTo: cutoff, age: age, prefix: prefix, isDry: isDry)
             let path = unsafe try schema(over: connection).map { "SET LOCAL search_path = \($0); " } ?? ""
-            return Int(unsafe try run(path + text, over: connection)[0] ?? 0)
+            let settings = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; \(path)"
+            // A transaction for each page, because a row that is being deleted cannot be taken.
+            var place: String? = ""
+            while let last = place {
+                let text = PostgreSQLStatements.forgetNumbers(
+                    upTo: cutoff, age: age, prefix: prefix, after: last, isDry: isDry)
+                let result = unsafe try run(settings + text, over: connection)
+                count(Int(result[0] ?? 0))
+                place = result.row.last.flatMap { $0 }
+            }
         }
     }
 

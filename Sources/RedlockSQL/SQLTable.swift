@@ -59,24 +59,26 @@ package enum SQLTable {
         throw Failure("\(address.store.name) needs no table")
     }
 
-    /// Raises the floor of the fencing numbers, and deletes the numbers up to it. Returns how many. Blocks.
+    /// Raises the floor of the fencing numbers, and deletes the numbers up to it, in steps. Blocks.
     ///
     /// - Parameters:
     ///   - cutoff: In microseconds since 1970.
     ///   - age: The least distance between the cutoff and the server's own clock.
     ///   - prefix: Only numbers of locks whose keys begin so.
     ///   - isDry: Whether nothing is changed, and the numbers are only counted.
+    ///   - count: Gets the numbers of each step.
     package static func forgetNumbers(
-        upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, prefix: [UInt8], isDry: Bool
-    ) throws(Failure) -> Int {
+        upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, prefix: [UInt8], isDry: Bool,
+        count: (Int) -> Void
+    ) throws(Failure) {
         #if PostgreSQL
         if address.store == .postgreSQL {
-            return try PostgreSQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix, isDry)
+            return try PostgreSQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix, isDry, count)
         }
         #endif
         #if MySQL
         if address.store == .mariaDB {
-            return try MySQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix, isDry)
+            return try MySQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix, isDry, count)
         }
         #endif
         throw Failure("\(address.store.name) has no table")
