@@ -361,8 +361,8 @@ extension NodeSession {
         return entry.command
     }
 
-    /// Begins to read a clock that is not watched, if that is due.
-    mutating func sampleUnwatched(at moment: borrowing Moment) -> Command? {
+    /// Begins to read the clock, watched or not, if that is due.
+    mutating func sampleForRank(at moment: borrowing Moment) -> Command? {
         isResponsive && !isFull && clock.due <= moment.now ? beginSample(at: moment) : nil
     }
 

@@ -87,15 +87,15 @@ extension Nodes {
     /// What the nodes' clocks read at this instant, as the time since 1970; nil while a node's answer is missing or old. It is the
     /// median, so that one wrong clock does not matter.
     mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
-        for node in all where !batch.moment.parameters.watchesClocks {
-            if let sample = sessions[node].sampleUnwatched(at: batch.moment) {
+        let read = all.filter(isResponsive)
+        let isFresh = read.allSatisfy { batch.now - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 }
+        // A watched clock is read with votes, but an attempt may ask the arbiter alone.
+        for node in read where !isFresh || !batch.moment.parameters.watchesClocks {
+            if let sample = sessions[node].sampleForRank(at: batch.moment) {
                 batch.directives.append(.send(sample, to: node))
             }
         }
-        let read = all.filter(isResponsive)
-        guard read.allSatisfy({ batch.now - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 }) else {
-            return nil
-        }
+        guard isFresh else { return nil }
         let offsets = read.compactMap { sessions[$0].clock.offset }.sorted()
         return offsets.isEmpty ? nil : Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
     }
