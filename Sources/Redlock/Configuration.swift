@@ -102,6 +102,9 @@ extension Redlock {
         /// It covers releases of which this client gets no message: clients of other Redlock libraries publish none, a
         /// message can be lost with a connection, and a user may not be allowed to subscribe. It costs one command for
         /// each node, and for each resource that a process waits for.
+        ///
+        /// If the nodes keep no line of waiters, it is also the time after which tasks that hand a lock on among themselves pause
+        /// for 150 ms, so that other processes get it.
         public var fallbackDelay: Duration = .seconds(1)
 
         /// The largest number of attempts in one wait; at least 1. Default nil: no limit until the wait is over.

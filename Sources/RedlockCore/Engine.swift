@@ -139,8 +139,6 @@ extension Engine {
         }
         if case .released(let subscribers?) = answer, subscribers > 0 || waiting.knowsRivals {
             waiting.countRivals(subscribers, after: match.order.command, on: node, &batch)
-        } else if case .released(nil) = answer, match.order.command.notice == .count {
-            waiting.missRivals(after: match.order.command, &batch)
         }
         requests.count(match.vote, answer, of: node, for: match.order.purpose, &nodes, &waiting, &batch)
     }

@@ -79,6 +79,9 @@ package enum Limits {
     /// Grants in a row of one process on one resource while others wait, on stores without lines. After that, it lets the others go first.
     package static let grantsInARow = 4
 
+    /// The pause of a process that has handed a lock on for a fallback delay, on stores without lines. A waiter that polls meets it.
+    package static let handOverGap = Nanoseconds.milliseconds(150)
+
     /// Resources that one process subscribes to. Requests for further resources do not hear of releases, and retry by
     /// the clock.
     package static let watchedResources = 65_536

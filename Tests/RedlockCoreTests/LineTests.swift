@@ -425,23 +425,35 @@ struct LineTests {
         }
     }
 
-    @Test(
-        "Without lines, tasks that take turns pause after a fallback delay if the nodes do not count the waiters",
-        arguments: [nil, 0])
-    func uncounted(subscribers: Int?) {
+    @Test("Without lines, tasks that take turns leave a gap after each fallback delay")
+    func gaps() {
         RedlockCoreTests.play(nodes: 1) { script in
-            let locks = (0..<5).map { _ in script.acquire(wait: .seconds(600)) }
-            var pauses: [Bool] = []
-            for lock in locks.dropLast() {
+            let locks = (0..<7).map { _ in script.acquire(wait: .seconds(600)) }
+            var gaps: [Bool] = []
+            for (lock, next) in zip(locks, locks.dropFirst()) {
                 script.serve(0)
                 script.advance(by: .milliseconds(600))
                 script.release(lock)
-                _ = script.execute(script.unanswered(0)[0], on: 0)
-                script.reply(0, .released(subscribers: subscribers))
-                pauses.append(script.unanswered(0).isEmpty)
-                if script.unanswered(0).isEmpty { script.advance(by: .milliseconds(200)) }
+                script.serve(0)
+                gaps.append(!script.isGranted(next))
+                if gaps.last == true { script.advance(by: Limits.handOverGap) }
             }
-            #expect(pauses == [false, false, subscribers == nil, false])
+            #expect(gaps == [false, false, true, false, false, true])
+        }
+    }
+
+    @Test("A gap that the deadline of the next task cuts short is made up for at the next release")
+    func shortGap() {
+        RedlockCoreTests.play(nodes: 1) { script in
+            let locks = [600_000, 600_000, 1_010, 600_000].map { script.acquire(wait: .milliseconds($0)) }
+            for (lock, hold) in zip(locks, [0, 1_000, 10]) {
+                script.serve(0)
+                script.advance(by: .milliseconds(Int64(hold)))
+                script.serve(0)
+                script.release(lock)
+            }
+            script.serve(0)
+            #expect(!script.isGranted(locks[3]))
         }
     }
 }

@@ -57,8 +57,8 @@ struct Contention: Sendable {
     private(set) var lostLeases = 0
     /// Whether other processes were seen to wait.
     private(set) var hasRivals = false
-    /// Since when this process hands the lock on and cannot learn whether others wait; the distant future if it does not.
-    private var uncountedSince = Instant.distantFuture
+    /// Without lines: since when this process hands the lock on without a gap; the distant future if it does not.
+    private var handsOverSince = Instant.distantFuture
     /// Nil while the channels of the resource are not subscribed to.
     private(set) var watch: OnHeap<Watch>?
     /// The steps that follow from the input that is being handled. Empty between inputs.
@@ -128,8 +128,6 @@ extension Contention {
         case announced(by: Int)
         /// Whether other processes are subscribed to the resource's channel.
         case rivals(Bool)
-        /// At a hand-over, the node did not say that.
-        case rivalsUncounted
         /// This message came on the channel at this node. `ours`: the rank of the front.
         case heard(Channel.Message, node: Int, ours: Rank? = nil)
         /// A vote on the front's attempt. `remaining`: how long another client's key still lives on the node.
@@ -210,8 +208,7 @@ extension Contention {
         case .refused(let refusal, isFinal: true, _, _): passOnPlan(refusal, context, at: &moment)
         case .released(let token):
             guard case .held = state else { return }
-            vacate(succession(after: token, context, at: &moment))
-            if !handsOver { uncountedSince = .distantFuture }
+            vacate(succession(after: token, context, at: moment))
         case .lost:
             lostLeases += 1
             guard case .held = state else { return }
@@ -226,7 +223,6 @@ extension Contention {
             planAgain(at: moment)
         case .announced(let node): watch?.value.arbiter = node
         case .rivals(let areThere): hasRivals = areThere
-        case .rivalsUncounted: uncountedSince = min(uncountedSince, moment.now)
         case .heard(let message, let node, let rank): hear(message, node, ours: rank, at: moment)
         case .voted(let vote, let node, let remaining, let askedAt):
             planByVote(vote, of: node, remaining, askedAt, at: moment)
@@ -307,22 +303,24 @@ extension Contention {
     /// a lost lease until that is released.
     private mutating func retire(_ context: Context) {
         guard lostLeases == 0 else { return }
-        latestRefusal = nil
+        (latestRefusal, handsOverSince) = (nil, .distantFuture)
         state = .vacant(.atOnce(takingOverFrom: nil))
         steps.append(.retire(lingers: !context.isShuttingDown && (isWatched || hasRivals)))
     }
 
     /// What follows a release: the next request of this process takes over, unless it has to let other processes go first.
-    private func succession(after token: Token, _ context: Context, at moment: inout Moment) -> Succession {
+    private mutating func succession(after token: Token, _ context: Context, at moment: borrowing Moment) -> Succession
+    {
         guard !queue.isEmpty, !context.isShuttingDown else { return .atOnce(takingOverFrom: nil) }
         // The lines decide which process is next.
-        if hasRivals, moment.parameters.hasLines { return .atOnce(takingOverFrom: nil) }
-        if uncountedSince <= moment.now - moment.parameters.fallbackDelay {
-            // Hand-overs leave no gap. This pause is long enough for a waiter that polls.
-            let pause = moment.policy.retryDelay(random: moment.random())
-            return .asPlanned(Plan(latest: moment.now + pause, followsWatch: false))
+        guard !moment.parameters.hasLines else { return .atOnce(takingOverFrom: hasRivals ? nil : token) }
+        guard !mustGiveWay(moment.policy) else { return .givingWay }
+        // Not every store says whether others wait, so leave a gap from time to time in any case.
+        handsOverSince = min(handsOverSince, moment.now)
+        guard moment.now - handsOverSince >= moment.parameters.fallbackDelay else {
+            return .atOnce(takingOverFrom: token)
         }
-        return mustGiveWay(moment.policy) ? .givingWay : .atOnce(takingOverFrom: token)
+        return .asPlanned(Plan(latest: moment.now + Limits.handOverGap, followsWatch: false))
     }
 }
 
@@ -330,6 +328,8 @@ extension Contention {
 
 extension Contention {
     private mutating func giveTurn(_ waiter: Waiter, takingOverFrom token: Token?, at moment: borrowing Moment) {
+        // A gap that a deadline cuts short does not count.
+        if case .waiting(_, let plan) = state, plan.latest <= moment.now { handsOverSince = .distantFuture }
         let seemsFree = isFree(at: moment)
         var approach = Approach(takingOverFrom: token, isContended: token == nil && (waiter.hasTried || isWatched))
         // Only the lines know whether another process comes first: it may have a priority, or not be known to wait.
@@ -402,7 +402,7 @@ extension Contention {
         let fallback = moment.rules.fallbackDelay(moment.parameters.fallbackDelay, random: random)
         var plan = Plan(latest: moment.now + min(retry, fallback), followsWatch: false)
         if refusal.reason == .heldByAnother {
-            grantsInARow = 0
+            (grantsInARow, handsOverSince) = (0, .distantFuture)
             if refusal.presence != nil { hasRivals = true }
             // The votes are split, or may be, or nobody will call it: retry soon, then less and less often.
             let isSoon =
@@ -499,7 +499,7 @@ extension Contention {
     /// Lets other processes go first: the front tries when they have had their chance, or have had the resource.
     private mutating func planAfterOthers(_ context: Context, at moment: inout Moment) -> Plan {
         beginWatch(NodeSet(), moment.now, context, at: moment)
-        grantsInARow = 0
+        (grantsInARow, handsOverSince) = (0, .distantFuture)
         let plan = Plan(latest: moment.now + moment.policy.retryDelay(random: moment.random()))
         watch?.value.giveWay(window: context.wakeWindow, at: &moment)
         return plan

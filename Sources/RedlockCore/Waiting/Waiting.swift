@@ -215,11 +215,6 @@ extension Waiting {
         for index in contentions.watched { apply(.unsubscribed(node: node), at: index, &batch) }
     }
 
-    /// Notes that a node has not counted the subscribers at a hand-over.
-    mutating func missRivals(after release: Command, _ batch: inout Batch) {
-        if let index = contentions.index(of: release.key) { apply(.rivalsUncounted, at: index, &batch) }
-    }
-
     /// Learns whether other processes wait, from the number of subscribers that a node reports with a release.
     mutating func countRivals(_ subscribers: Int, after release: Command, on node: Int, _ batch: inout Batch) {
         guard release.notice != .nothing, !batch.isShuttingDown else {
