@@ -442,18 +442,20 @@ struct LineTests {
         }
     }
 
-    @Test("A gap that the deadline of the next task cuts short is made up for at the next release")
-    func shortGap() {
+    @Test(
+        "After a gap that the deadline of the next task cuts to a third, the next gap comes after a third of the time",
+        arguments: [300, 360])
+    func shortGap(hold: Int64) {
         RedlockCoreTests.play(nodes: 1) { script in
-            let locks = [600_000, 600_000, 1_010, 600_000].map { script.acquire(wait: .milliseconds($0)) }
-            for (lock, hold) in zip(locks, [0, 1_000, 10]) {
+            let locks = [600_000, 600_000, 1_050, 600_000].map { script.acquire(wait: .milliseconds($0)) }
+            for (lock, (gap, hold)) in zip(locks, [(0, 0), (0, 1_000), (50, hold)]) {
+                script.advance(by: .milliseconds(Int64(gap)))
                 script.serve(0)
-                script.advance(by: .milliseconds(Int64(hold)))
-                script.serve(0)
+                script.advance(by: .milliseconds(hold))
                 script.release(lock)
+                script.serve(0)
             }
-            script.serve(0)
-            #expect(!script.isGranted(locks[3]))
+            #expect(script.isGranted(locks[3]) == (hold == 300))
         }
     }
 }

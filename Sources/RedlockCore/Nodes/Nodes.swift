@@ -88,7 +88,7 @@ extension Nodes {
     /// median, so that one wrong clock does not matter.
     mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
         let read = all.filter(isResponsive)
-        let isFresh = read.allSatisfy { batch.now - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 }
+        let isFresh = areClocksFresh(at: batch.now)
         // A watched clock is read with votes, but an attempt may ask the arbiter alone.
         for node in read where !isFresh || !batch.moment.parameters.watchesClocks {
             if let sample = sessions[node].sampleForRank(at: batch.moment) {
@@ -98,6 +98,11 @@ extension Nodes {
         guard isFresh else { return nil }
         let offsets = read.compactMap { sessions[$0].clock.offset }.sorted()
         return offsets.isEmpty ? nil : Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
+    }
+
+    /// Whether each responsive node has answered a sample lately.
+    func areClocksFresh(at now: Instant) -> Bool {
+        all.allSatisfy { !isResponsive($0) || now - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 }
     }
 
     /// All nodes but second names of a server.

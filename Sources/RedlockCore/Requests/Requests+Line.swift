@@ -14,6 +14,8 @@ struct LineState: Sendable {
     var passesAt: Instant?
     /// Whether the last attempt met a lasting reservation.
     var isKeptOut = false
+    /// When to ask again, with the rank from clocks that are being read; the distant future if none is awaited.
+    var ranksAt = Instant.distantFuture
     /// The number of requests ahead that was reported last.
     var ahead: Int?
 
@@ -64,6 +66,10 @@ extension Requests {
                 (line.place.rank, line.nodes) = (rank, NodeSet())
             }
         }
+        // Before the new readings are old again.
+        let soon = min(policy.parameters.retryDelay + policy.parameters.retryJitter, ClockWatch.interval)
+        line.ranksAt =
+            line.place.rank == .last && !nodes.areClocksFresh(at: batch.now) ? batch.now + soon : .distantFuture
         let left = request.deadline - batch.now
         let isLast = request.maximumAttempts.map { locks[place].attemptNumber + 1 >= $0 } ?? false
         let stands =
@@ -120,7 +126,7 @@ extension Requests {
         let passesAt = line.isKeptOut ? line.passesAt : nil
         refusal.presence = Refusal.Presence(
             isOutside: line.place.stay == 0 && passesAt == nil,
-            nextAttempt: min(line.renewsAt, passesAt ?? .distantFuture))
+            nextAttempt: min(line.renewsAt, line.ranksAt, passesAt ?? .distantFuture))
         // A node that names a taken name does not count the requests ahead.
         if line.place.stay > 0, refusal.takenName == nil, line.ahead != refusal.aheadInLine {
             line.ahead = refusal.aheadInLine

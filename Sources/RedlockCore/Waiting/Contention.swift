@@ -328,8 +328,7 @@ extension Contention {
 
 extension Contention {
     private mutating func giveTurn(_ waiter: Waiter, takingOverFrom token: Token?, at moment: borrowing Moment) {
-        // A gap that a deadline cuts short does not count.
-        if case .waiting(_, let plan) = state, plan.latest <= moment.now { handsOverSince = .distantFuture }
+        if case .waiting(_, let plan) = state, handsOverSince < .distantFuture { endGap(plan, at: moment) }
         let seemsFree = isFree(at: moment)
         var approach = Approach(takingOverFrom: token, isContended: token == nil && (waiter.hasTried || isWatched))
         // Only the lines know whether another process comes first: it may have a priority, or not be known to wait.
@@ -494,6 +493,14 @@ extension Contention {
     /// Whether this process had the resource often enough in a row while others wait. Only for stores without lines.
     private func mustGiveWay(_ policy: Policy) -> Bool {
         hasRivals && grantsInARow >= Limits.grantsInARow && !policy.parameters.hasLines
+    }
+
+    /// Ends a gap. If a deadline cuts it short, the next one comes as much sooner, so gaps keep their share of the time.
+    private mutating func endGap(_ plan: Plan, at moment: borrowing Moment) {
+        let missing = min(max(plan.latest - moment.now, .zero), Limits.handOverGap)
+        let advance =
+            moment.parameters.fallbackDelay / Limits.handOverGap.millisecondsRoundedUp * missing.millisecondsRoundedUp
+        handsOverSince = missing == .zero ? .distantFuture : moment.now - advance
     }
 
     /// Lets other processes go first: the front tries when they have had their chance, or have had the resource.
