@@ -117,9 +117,9 @@ extension Judge {
                 || winner.askedAt < turns[resource].unreservedUntil - 2 * handOverBound,
             !callers.contains(where: { $0.phase == .held && $0.client != winner.client && excludes($0, winner) })
         else { return }
-        // A request may pass a reservation after half of its wait.
+        // A request may pass a reservation after half of its wait. One is enough, on a node that the holder lacks.
         let patience = min((winner.request.deadline - winner.askedOnClock).count / 2, Limits.longestReservation.count)
-        guard options.use(of: resource) != .several || now - winner.askedAt < patience * 9 / 10 else { return }
+        guard now - winner.askedAt < patience * 9 / 10 else { return }
         let settling = 4 * (options.retryDelay + options.retryJitter) + 16 * options.roundTrip
         for other in callers where other.phase == .waiting && other.client != winner.client && excludes(other, winner) {
             let since = max(other.askedAt, turns[resource].movedAt[other.client] ?? 0)
