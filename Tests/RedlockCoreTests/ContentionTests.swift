@@ -11,7 +11,7 @@ import Testing
     /// A contention and its events, at a time that only the test moves.
     private struct Scene {
         var contention = Contention(key: ResourceKey(bytes: [1]))
-        let now = Instant(nanoseconds: 1_000_000_000)
+        var now = Instant(nanoseconds: 1_000_000_000)
         /// When the front tries next, by the last step that said so.
         private(set) var next = Instant(nanoseconds: 0)
         private var generator: any RandomNumberGenerator = SplitMix64(seed: 1)
@@ -254,6 +254,23 @@ import Testing
         #expect(scene.state == .vacant(.givingWay))
         _ = scene.tell(.advance)
         guard case .waiting = scene.state else { return #expect(Bool(false)) }
+    }
+
+    @Test("held: the pause for others counts from the release, however long ago the nodes were heard to be free")
+    func givesWayAgain() {
+        var scene = Scene()
+        _ = scene.tell(.rivals(true))
+        for place in 0...2 * Limits.grantsInARow { _ = scene.join(place) }
+        for _ in 0..<2 {
+            for _ in 0..<Limits.grantsInARow {
+                _ = scene.tell(.granted)
+                scene.now = scene.now + .milliseconds(200)
+                _ = scene.tell(.released(token()))
+                _ = scene.tell(.advance)
+            }
+            #expect(scene.next > scene.now)
+            _ = scene.tell(.due)
+        }
     }
 
     @Test("held: a shutdown hands nothing over")

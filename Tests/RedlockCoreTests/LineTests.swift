@@ -21,7 +21,7 @@ struct LineTests {
 
     /// Lets each node answer takes like this, until an attempt has asked all nodes with a place.
     private func stand(_ script: Script, _ answer: (Int) -> Answer) -> LinePlace? {
-        for _ in 0..<400 {
+        for _ in 0..<1_000 {
             var place: LinePlace?
             for node in 0..<script.nodeCount {
                 while let command = script.unanswered(node).first {
@@ -413,9 +413,11 @@ struct LineTests {
         }
     }
 
-    @Test("A request that takes a new rank gives up its old place")
-    func newRank() throws {
-        try play { script in
+    @Test("A request that takes a new rank gives up its old place", arguments: [1, 3])
+    func newRank(fallbackDelay: Int64) throws {
+        try play {
+            $0.fallbackDelay = .seconds(fallbackDelay)
+        } script: { script in
             func refuse() -> LinePlace? { stand(script) { _ in .refused(milliseconds: 60_000) } }
             script.acquire(wait: .seconds(600))
             let old = try #require(refuse()).rank

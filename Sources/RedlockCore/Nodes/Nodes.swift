@@ -84,7 +84,7 @@ extension Nodes {
     func quarantine(of node: Int, at now: Instant) -> Quarantine? { sessions[node].memory.quarantine(at: now) }
     func owedReleases(of node: Int) -> Int { sessions[node].owedCount }
 
-    /// What the nodes' clocks read at this instant, as the time since 1970; nil while a node's answer is missing or old. It is the
+    /// What the nodes' clocks read at this instant, as the time since 1970, by the last answers; nil without any. It is the
     /// median, so that one wrong clock does not matter.
     mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
         let read = all.filter(isResponsive)
@@ -95,14 +95,16 @@ extension Nodes {
                 batch.directives.append(.send(sample, to: node))
             }
         }
-        guard isFresh else { return nil }
         let offsets = read.compactMap { sessions[$0].clock.offset }.sorted()
         return offsets.isEmpty ? nil : Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
     }
 
-    /// Whether each responsive node has answered a sample lately.
+    /// The shortest time between two samples of a clock for a rank.
+    static let sampleInterval = ClockWatch.interval
+
+    /// Whether each responsive node has answered a sample within two intervals.
     func areClocksFresh(at now: Instant) -> Bool {
-        all.allSatisfy { !isResponsive($0) || now - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 }
+        all.allSatisfy { !isResponsive($0) || now - sessions[$0].clock.answeredAt < Self.sampleInterval * 2 }
     }
 
     /// All nodes but second names of a server.

@@ -53,7 +53,9 @@ extension Requests {
         precondition(policy.parameters.hasLines, "a request has a rank only if nodes keep lines")
         var line = locks[place].readAttempt(\.line).flatMap { $0 } ?? LineState()
         let request = locks[place].request
-        if let arrival = nodes.wallClock(at: locks[place].requestedAt, &batch) {
+        // Old readings give no first rank. But they are no older than the rank that a request has.
+        let awaitsClocks = line.place.rank == .last && !nodes.areClocksFresh(at: batch.now)
+        if let arrival = nodes.wallClock(at: locks[place].requestedAt, &batch), !awaitsClocks {
             let rank = Rank(
                 priority: request.priority,
                 arrival: policy.rules.arrival(arrival, waited: batch.now - locks[place].requestedAt),
@@ -67,9 +69,8 @@ extension Requests {
             }
         }
         // Before the new readings are old again.
-        let soon = min(policy.parameters.retryDelay + policy.parameters.retryJitter, ClockWatch.interval)
-        line.ranksAt =
-            line.place.rank == .last && !nodes.areClocksFresh(at: batch.now) ? batch.now + soon : .distantFuture
+        let soon = min(policy.parameters.retryDelay + policy.parameters.retryJitter, Nodes.sampleInterval)
+        line.ranksAt = awaitsClocks ? batch.now + soon : .distantFuture
         let left = request.deadline - batch.now
         let isLast = request.maximumAttempts.map { locks[place].attemptNumber + 1 >= $0 } ?? false
         let stands =

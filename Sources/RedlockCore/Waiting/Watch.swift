@@ -102,6 +102,8 @@ struct Watch: Sendable {
     /// resource.
     mutating func giveWay(window: Nanoseconds, at moment: inout Moment) {
         takenNames = 0
+        // The back-off counts from when the nodes are free. Hand-overs are not announced, so that may seem long ago.
+        for node in forecast.freeAt.indices { forecast.taken(node, for: .zero, at: moment.now) }
         forecast.releasedEverywhere(at: moment.now)
         let pause = moment.rules.wakeDelay(window, random: moment.random())
         backoffAfterOthers = pause
