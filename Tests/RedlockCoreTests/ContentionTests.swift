@@ -264,13 +264,30 @@ import Testing
         for _ in 0..<2 {
             for _ in 0..<Limits.grantsInARow {
                 _ = scene.tell(.granted)
-                scene.now = scene.now + .milliseconds(200)
+                scene.now = scene.now + .milliseconds(100)
                 _ = scene.tell(.released(token()))
                 _ = scene.tell(.advance)
             }
             #expect(scene.next > scene.now)
             _ = scene.tell(.due)
         }
+    }
+
+    @Test("held: giving way postpones the gap only if another client has taken the lock", arguments: [false, true])
+    func gapAfterGivingWay(isTaken: Bool) {
+        var scene = Scene()
+        _ = scene.tell(.rivals(true))
+        for place in 0..<8 { _ = scene.join(place) }
+        for grant in 1...6 {
+            _ = scene.tell(.granted)
+            scene.now = scene.now + .milliseconds(200)
+            _ = scene.tell(.released(token()))
+            _ = scene.tell(.advance)
+            guard grant == Limits.grantsInARow else { continue }
+            if isTaken { _ = scene.tell(.heard(.taken(.seconds(1)), node: 0)) }
+            _ = scene.tell(.due)
+        }
+        #expect((scene.next == scene.now + Limits.handOverGap) == !isTaken)
     }
 
     @Test("held: a shutdown hands nothing over")

@@ -53,7 +53,7 @@ extension Requests {
         precondition(policy.parameters.hasLines, "a request has a rank only if nodes keep lines")
         var line = locks[place].readAttempt(\.line).flatMap { $0 } ?? LineState()
         let request = locks[place].request
-        // Old readings give no first rank. But they are no older than the rank that a request has.
+        // Old readings give no first rank. But they may show that the clocks were set since a request got its rank.
         let awaitsClocks = line.place.rank == .last && !nodes.areClocksFresh(at: batch.now)
         if let arrival = nodes.wallClock(at: locks[place].requestedAt, &batch), !awaitsClocks {
             let rank = Rank(

@@ -314,13 +314,12 @@ extension Contention {
         guard !queue.isEmpty, !context.isShuttingDown else { return .atOnce(takingOverFrom: nil) }
         // The lines decide which process is next.
         guard !moment.parameters.hasLines else { return .atOnce(takingOverFrom: hasRivals ? nil : token) }
-        guard !mustGiveWay(moment.policy) else { return .givingWay }
-        // Not every store says whether others wait, so leave a gap from time to time in any case.
+        // Not every store says whether others wait, and giving way is too brief for a distant one. So leave a gap in any case.
         handsOverSince = min(handsOverSince, moment.now)
-        guard moment.now - handsOverSince >= moment.parameters.fallbackDelay else {
-            return .atOnce(takingOverFrom: token)
+        if moment.now - handsOverSince >= moment.parameters.fallbackDelay {
+            return .asPlanned(Plan(latest: moment.now + Limits.handOverGap, followsWatch: false))
         }
-        return .asPlanned(Plan(latest: moment.now + Limits.handOverGap, followsWatch: false))
+        return mustGiveWay(moment.policy) ? .givingWay : .atOnce(takingOverFrom: token)
     }
 }
 
@@ -328,7 +327,9 @@ extension Contention {
 
 extension Contention {
     private mutating func giveTurn(_ waiter: Waiter, takingOverFrom token: Token?, at moment: borrowing Moment) {
-        if case .waiting(_, let plan) = state, handsOverSince < .distantFuture { endGap(plan, at: moment) }
+        if case .waiting(_, let plan) = state, !plan.followsWatch, handsOverSince < .distantFuture {
+            endGap(plan, at: moment)
+        }
         let seemsFree = isFree(at: moment)
         var approach = Approach(takingOverFrom: token, isContended: token == nil && (waiter.hasTried || isWatched))
         // Only the lines know whether another process comes first: it may have a priority, or not be known to wait.
@@ -495,7 +496,7 @@ extension Contention {
         hasRivals && grantsInARow >= Limits.grantsInARow && !policy.parameters.hasLines
     }
 
-    /// Ends a gap. If a deadline cuts it short, the next one comes as much sooner, so gaps keep their share of the time.
+    /// Ends a gap. If a deadline cuts it short, the next one comes sooner in proportion.
     private mutating func endGap(_ plan: Plan, at moment: borrowing Moment) {
         let missing = min(max(plan.latest - moment.now, .zero), Limits.handOverGap)
         let advance =
@@ -506,7 +507,7 @@ extension Contention {
     /// Lets other processes go first: the front tries when they have had their chance, or have had the resource.
     private mutating func planAfterOthers(_ context: Context, at moment: inout Moment) -> Plan {
         beginWatch(NodeSet(), moment.now, context, at: moment)
-        (grantsInARow, handsOverSince) = (0, .distantFuture)
+        grantsInARow = 0
         let plan = Plan(latest: moment.now + moment.policy.retryDelay(random: moment.random()))
         watch?.value.giveWay(window: context.wakeWindow, at: &moment)
         return plan
@@ -514,6 +515,7 @@ extension Contention {
 
     private mutating func hear(_ message: Channel.Message, _ node: Int, ours: Rank?, at moment: borrowing Moment) {
         guard isWatched else { return }
+        if case .taken = message, case .waiting = state { handsOverSince = .distantFuture }
         // A front without a rank has to ask, to get its place.
         let rank = ours ?? (front == nil || isHeld ? .last : nil)
         watch?.value.hear(message, from: node, ours: rank, at: moment)
