@@ -1,8 +1,8 @@
 # Each target is one command. `make` alone lists the targets.
 SWIFT_FLAGS ?=
 BENCH_FLAGS ?=
-# The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. With TLS, the command needs OpenSSL wherever
-# it runs; the library of another store is loaded when a URL names it. `make redlock TRAITS=` builds without any.
+# The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. The library of each is loaded when a URL
+# needs it. `make redlock TRAITS=` builds without any.
 TRAITS ?= TLS
 comma := ,
 empty :=
@@ -94,7 +94,8 @@ redlock:
 	@# A bench of an earlier build must not be installed with it.
 	@rm -f $(built)-bench
 	@echo "built: $(built), with the traits: $(or $(traits),none)"
-	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p')
+	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p') \
+		$(if $(traits),"and the library of a trait when a URL needs it")
 
 redlock-bench: redlock
 	swift build -c release --static-swift-stdlib --product redlock-bench $(trait_flags)

@@ -123,7 +123,7 @@ let package = Package(
                 "CLinux", "NodeLinks", "Platform", "SeededRandom",
                 .target(name: "COpenSSL", condition: .when(traits: ["TLS"])),
             ],
-            swiftSettings: strict),
+            swiftSettings: strict, linkerSettings: ["ssl", "crypto"].map { .linkedLibrary($0, .when(traits: ["TLS"])) }),
         // What happens between fork and exec, and the words of the command line.
         .target(name: "CProcess"),
         // Child processes and folders, without Foundation.

@@ -1,4 +1,4 @@
-// What Swift sees of OpenSSL 3: its headers, and as functions the macros that Swift cannot import.
+// What Swift sees of OpenSSL 3.
 #ifndef REDLOCK_COPENSSL_SHIM_H
 #define REDLOCK_COPENSSL_SHIM_H
 
@@ -6,70 +6,52 @@
 #error "OpenSSL is missing: install it with `apt-get install libssl-dev`, or build without the package trait TLS"
 #endif
 
+#include <dlfcn.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 
-static inline long redlock_ssl_set_server_name(SSL *ssl, const char *name) {
-    return SSL_set_tlsext_host_name(ssl, name);
-}
+// The library is loaded when a URL asks for TLS. Linking it would cost every process some milliseconds.
+#define REDLOCK_LIBSSL_FUNCTIONS(F) \
+    F(ASN1_STRING_get0_data) F(ASN1_STRING_length) F(ASN1_TIME_to_tm) F(BIO_ctrl_pending) F(BIO_new) F(BIO_read) \
+    F(BIO_s_mem) F(BIO_write) F(ERR_clear_error) F(ERR_get_error) F(ERR_peek_error) F(ERR_reason_error_string) \
+    F(GENERAL_NAMES_free) F(GENERAL_NAME_get0_value) F(OPENSSL_sk_num) F(OPENSSL_sk_value) F(SSL_CIPHER_get_name) \
+    F(SSL_CTX_check_private_key) F(SSL_CTX_ctrl) F(SSL_CTX_free) F(SSL_CTX_load_verify_file) F(SSL_CTX_new) \
+    F(SSL_CTX_set_default_passwd_cb) F(SSL_CTX_set_default_verify_paths) F(SSL_CTX_set_options) \
+    F(SSL_CTX_use_PrivateKey_file) F(SSL_CTX_use_certificate_chain_file) F(SSL_SESSION_free) \
+    F(SSL_SESSION_is_resumable) F(SSL_ctrl) F(SSL_do_handshake) F(SSL_free) F(SSL_get0_param) \
+    F(SSL_get0_peer_certificate) F(SSL_get0_verified_chain) F(SSL_get1_session) F(SSL_get_certificate) \
+    F(SSL_get_current_cipher) F(SSL_get_error) F(SSL_get_ex_data) F(SSL_get_ex_data_X509_STORE_CTX_idx) \
+    F(SSL_get_peer_cert_chain) F(SSL_get_verify_result) F(SSL_get_version) F(SSL_new) F(SSL_read) \
+    F(SSL_session_reused) F(SSL_set1_host) F(SSL_set_bio) F(SSL_set_connect_state) F(SSL_set_ex_data) \
+    F(SSL_set_session) F(SSL_set_shutdown) F(SSL_set_verify) F(SSL_shutdown) F(SSL_write) F(TLS_client_method) \
+    F(X509_NAME_ENTRY_get_data) F(X509_NAME_get_entry) F(X509_NAME_get_index_by_NID) F(X509_NAME_oneline) \
+    F(X509_STORE_CTX_get0_cert) F(X509_STORE_CTX_get_ex_data) F(X509_VERIFY_PARAM_set1_ip_asc) F(X509_free) \
+    F(X509_get0_notAfter) F(X509_get_ext_d2i) F(X509_get_subject_name) F(X509_up_ref) \
+    F(X509_verify_cert_error_string)
 
-static inline long redlock_ssl_ctx_set_minimum_version(SSL_CTX *context) {
-    return SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-}
+#define REDLOCK_POINTER(name) __typeof__(name) *name;
+typedef struct {
+    REDLOCK_LIBSSL_FUNCTIONS(REDLOCK_POINTER)
+} redlock_libssl;
 
-static inline uint64_t redlock_ssl_ctx_set_options(SSL_CTX *context) {
-    return SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+// Returns why the library cannot be loaded, or null. It brings libcrypto along.
+static inline const char *redlock_libssl_load(redlock_libssl *table) {
+#ifdef __APPLE__
+    void *library = dlopen("libssl.3.dylib", RTLD_LAZY | RTLD_LOCAL);
+#else
+    void *library = dlopen("libssl.so.3", RTLD_LAZY | RTLD_LOCAL);
+#endif
+#define REDLOCK_FIND(name) && (table->name = (__typeof__(name) *)dlsym(library, #name))
+    return library REDLOCK_LIBSSL_FUNCTIONS(REDLOCK_FIND) ? NULL : dlerror();
 }
+#undef REDLOCK_POINTER
+#undef REDLOCK_FIND
 
-static inline long redlock_ssl_ctx_set_no_cache(SSL_CTX *context) {
-    return SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-}
-
-static inline int redlock_err_reason(unsigned long code) {
-    return ERR_GET_REASON(code);
-}
-
-// A key with a passphrase is refused: the default callback of OpenSSL asks for it on the terminal.
-static inline int redlock_no_passphrase(char *buffer, int size, int writing, void *context) {
-    (void)buffer, (void)size, (void)writing, (void)context;
-    return -1;
-}
-
-static inline void redlock_ssl_ctx_refuse_passphrases(SSL_CTX *context) {
-    SSL_CTX_set_default_passwd_cb(context, redlock_no_passphrase);
-}
-
-// Keeps the server's certificate when it is refused: OpenSSL lets it go then, and a message names what it is for.
-static inline int redlock_keep_refused_certificate(int is_valid, X509_STORE_CTX *context) {
-    if (!is_valid) {
-        SSL *ssl = X509_STORE_CTX_get_ex_data(context, SSL_get_ex_data_X509_STORE_CTX_idx());
-        X509 *certificate = X509_STORE_CTX_get0_cert(context);
-        if (ssl && certificate && !SSL_get_app_data(ssl) && X509_up_ref(certificate))
-            SSL_set_app_data(ssl, certificate);
-    }
-    return is_valid;
-}
-
-static inline void redlock_ssl_verify_server(SSL *ssl) {
-    SSL_set_verify(ssl, SSL_VERIFY_PEER, redlock_keep_refused_certificate);
-}
-
-// How many kinds of certificates a server of TLS 1.2 has asked for; zero if it wants none.
-static inline size_t redlock_ssl_certificate_types(SSL *ssl) {
-    const unsigned char *types = NULL;
-    return SSL_get0_certificate_types(ssl, &types);
-}
-
-static inline X509 *redlock_ssl_refused_certificate(SSL *ssl) {
-    return SSL_get_app_data(ssl);
-}
-
-static inline void redlock_ssl_free(SSL *ssl) {
-    X509_free(SSL_get_app_data(ssl));
-    SSL_free(ssl);
-}
+// Macros that Swift cannot import.
+static inline uint64_t redlock_ssl_options(void) { return SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION; }
+static inline int redlock_err_reason(unsigned long code) { return ERR_GET_REASON(code); }
 
 #endif

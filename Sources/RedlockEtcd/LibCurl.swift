@@ -1,5 +1,6 @@
 #if Etcd
 internal import CCurl
+internal import Platform
 
 /// libcurl, which is loaded at its first use.
 enum LibCurl {
@@ -11,6 +12,7 @@ enum LibCurl {
     private static func load() -> (functions: redlock_libcurl, failure: String?) {
         var functions = redlock_libcurl()
         let failure = unsafe redlock_libcurl_load(&functions).map { unsafe "\(String(cString: $0)); install libcurl4" }
+        keepOpenSSLAtExit()
         return (functions, failure)
     }
 }

@@ -35,42 +35,44 @@ final class TLSContext {
     let context: OpaquePointer
 
     init(_ settings: TLSSettings, _ files: Files) throws(TLSFailure) {
+        if let failure = LibSSL.failure { throw TLSFailure(.settings, failure) }
         self.files = files
-        ERR_clear_error()
-        guard let context = unsafe SSL_CTX_new(TLS_client_method()) else {
+        libssl.ERR_clear_error()
+        guard let context = unsafe libssl.SSL_CTX_new(libssl.TLS_client_method()) else {
             throw TLSFailure(.other, "OpenSSL has no memory")
         }
         unsafe self.context = context
-        unsafe _ = redlock_ssl_ctx_set_minimum_version(context)
-        unsafe _ = redlock_ssl_ctx_set_options(context)
+        unsafe _ = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
+        unsafe _ = libssl.SSL_CTX_set_options(context, redlock_ssl_options())
         // ``TLSResumption`` keeps the sessions.
-        unsafe _ = redlock_ssl_ctx_set_no_cache(context)
-        unsafe redlock_ssl_ctx_refuse_passphrases(context)
+        unsafe _ = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, Int(SSL_SESS_CACHE_OFF), nil)
+        // Refuse a key with a passphrase. By default, OpenSSL asks for it on the terminal.
+        unsafe libssl.SSL_CTX_set_default_passwd_cb(context) { _, _, _, _ in -1 }
         if let path = settings.authorities {
-            guard unsafe SSL_CTX_load_verify_file(context, path) == 1 else {
+            guard unsafe libssl.SSL_CTX_load_verify_file(context, path) == 1 else {
                 throw Self.failure("cannot read CA certificates from", path)
             }
         } else if !settings.acceptsAnyCertificate {
-            unsafe _ = SSL_CTX_set_default_verify_paths(context)
+            unsafe _ = libssl.SSL_CTX_set_default_verify_paths(context)
         }
         guard settings.certificate != nil || settings.key != nil else { return }
         guard let certificate = settings.certificate, let key = settings.key else {
             throw TLSFailure(.settings, "give both a client certificate and its key, or neither")
         }
-        guard unsafe SSL_CTX_use_certificate_chain_file(context, certificate) == 1 else {
+        guard unsafe libssl.SSL_CTX_use_certificate_chain_file(context, certificate) == 1 else {
             throw Self.failure("cannot read a client certificate from", certificate)
         }
-        guard unsafe SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 else {
+        guard unsafe libssl.SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 else {
             // OpenSSL also fails here if the key is that of another certificate.
             throw Self.failure("cannot read the key of \(certificate.printable), without a passphrase, from", key)
         }
-        guard unsafe SSL_CTX_check_private_key(context) == 1 else {
+        guard unsafe libssl.SSL_CTX_check_private_key(context) == 1 else {
             throw TLSFailure(.settings, "\(key.printable) is not the key of \(certificate.printable)")
         }
     }
 
     deinit {
-        unsafe SSL_CTX_free(context)
+        unsafe libssl.SSL_CTX_free(context)
     }
 
     private static func failure(_ what: String, _ path: String) -> TLSFailure {
@@ -86,8 +88,8 @@ final class TLSResumption {
 
     /// Keeps the session of a connection, if it can be resumed.
     func keep(_ ssl: OpaquePointer) {
-        guard let latest = unsafe SSL_get1_session(ssl) else { return }
-        guard unsafe SSL_SESSION_is_resumable(latest) == 1 else { return unsafe SSL_SESSION_free(latest) }
+        guard let latest = unsafe libssl.SSL_get1_session(ssl) else { return }
+        guard unsafe libssl.SSL_SESSION_is_resumable(latest) == 1 else { return unsafe libssl.SSL_SESSION_free(latest) }
         drop()
         unsafe session = latest
     }
@@ -96,12 +98,12 @@ final class TLSResumption {
     /// eavesdropper link the connections.
     func use(for ssl: OpaquePointer) {
         guard let session = unsafe session else { return }
-        unsafe _ = SSL_set_session(ssl, session)
+        unsafe _ = libssl.SSL_set_session(ssl, session)
         drop()
     }
 
     private func drop() {
-        if let session = unsafe session { unsafe SSL_SESSION_free(session) }
+        if let session = unsafe session { unsafe libssl.SSL_SESSION_free(session) }
         unsafe session = nil
     }
 

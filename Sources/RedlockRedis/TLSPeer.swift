@@ -48,35 +48,35 @@ extension TLSSession {
     var peer: TLSPeer {
         let chain = unsafe TLSCertificate.all(of: ssl)
         return unsafe TLSPeer(
-            version: String(cString: SSL_get_version(ssl)),
-            cipher: String(cString: SSL_CIPHER_get_name(SSL_get_current_cipher(ssl))),
-            names: SSL_get0_peer_certificate(ssl).flatMap { unsafe TLSCertificate.names(of: $0) }, chain: chain)
+            version: String(cString: libssl.SSL_get_version(ssl)!),
+            cipher: String(cString: libssl.SSL_CIPHER_get_name(libssl.SSL_get_current_cipher(ssl))!),
+            names: libssl.SSL_get0_peer_certificate(ssl).flatMap { unsafe TLSCertificate.names(of: $0) }, chain: chain)
     }
 }
 
 extension TLSCertificate {
     /// The server's certificates: those that were checked, or those that the server sent if none were.
     fileprivate static func all(of ssl: OpaquePointer) -> [TLSPeer.Certificate] {
-        let checked = unsafe SSL_get0_verified_chain(ssl)
-        guard let chain = unsafe checked ?? SSL_get_peer_cert_chain(ssl) else { return [] }
-        return unsafe (0..<OPENSSL_sk_num(chain)).compactMap { index in
-            unsafe OPENSSL_sk_value(chain, index).map { unsafe summary(of: OpaquePointer($0)) }
+        let checked = unsafe libssl.SSL_get0_verified_chain(ssl)
+        guard let chain = unsafe checked ?? libssl.SSL_get_peer_cert_chain(ssl) else { return [] }
+        return unsafe (0..<libssl.OPENSSL_sk_num(chain)).compactMap { index in
+            unsafe libssl.OPENSSL_sk_value(chain, index).map { unsafe summary(of: OpaquePointer($0)) }
         }
     }
 
     private static func summary(of certificate: OpaquePointer) -> TLSPeer.Certificate {
         var end = unsafe tm()
-        unsafe _ = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end)
+        unsafe _ = libssl.ASN1_TIME_to_tm(libssl.X509_get0_notAfter(certificate), &end)
         return unsafe TLSPeer.Certificate(subject: subject(of: certificate), end: Int64(timegm(&end)))
     }
 
     private static func subject(of certificate: OpaquePointer) -> String {
-        let subject = unsafe X509_get_subject_name(certificate)
-        let index = unsafe X509_NAME_get_index_by_NID(subject, NID_commonName, -1)
-        if index >= 0, let value = unsafe X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)) {
+        let subject = unsafe libssl.X509_get_subject_name(certificate)
+        let index = unsafe libssl.X509_NAME_get_index_by_NID(subject, NID_commonName, -1)
+        if index >= 0, let value = unsafe libssl.X509_NAME_ENTRY_get_data(libssl.X509_NAME_get_entry(subject, index)) {
             return unsafe text(of: value).excerpt()
         }
-        guard let line = unsafe X509_NAME_oneline(subject, nil, 0) else { return "" }
+        guard let line = unsafe libssl.X509_NAME_oneline(subject, nil, 0) else { return "" }
         defer { unsafe free(line) }
         return unsafe String(cString: line).excerpt()
     }

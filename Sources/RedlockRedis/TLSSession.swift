@@ -23,33 +23,37 @@ final class TLSSession: TransportSecurity {
     init(
         _ context: TLSContext, _ settings: TLSSettings, host: String, _ resumption: TLSResumption
     ) throws(TLSFailure) {
-        ERR_clear_error()
+        libssl.ERR_clear_error()
         self.context = context
         self.resumption = resumption
         name = settings.serverName ?? host
-        guard let ssl = unsafe SSL_new(context.context), let received = unsafe BIO_new(BIO_s_mem()),
-            let output = unsafe BIO_new(BIO_s_mem())
+        guard let ssl = unsafe libssl.SSL_new(context.context),
+            let received = unsafe libssl.BIO_new(libssl.BIO_s_mem()),
+            let output = unsafe libssl.BIO_new(libssl.BIO_s_mem())
         else { throw TLSFailure(.other, "OpenSSL has no memory") }
         unsafe self.ssl = ssl
         unsafe self.received = received
         unsafe self.output = output
-        unsafe SSL_set_bio(ssl, received, output)
-        unsafe SSL_set_connect_state(ssl)
+        unsafe libssl.SSL_set_bio(ssl, received, output)
+        unsafe libssl.SSL_set_connect_state(ssl)
         let isSet: Bool
         // A zero byte would end the C string early.
         if name.printable != name {
             isSet = false
         } else if Self.isIPAddress(name) {
             // Send no server name: the extension is for host names only (RFC 6066).
-            isSet = unsafe X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name) == 1
+            isSet = unsafe libssl.X509_VERIFY_PARAM_set1_ip_asc(libssl.SSL_get0_param(ssl), name) == 1
         } else {
-            isSet = unsafe SSL_set1_host(ssl, name) == 1 && redlock_ssl_set_server_name(ssl, name) == 1
+            var text = Array(name.utf8CString)
+            isSet =
+                unsafe libssl.SSL_set1_host(ssl, name) == 1
+                && libssl.SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, Int(TLSEXT_NAMETYPE_host_name), &text) == 1
         }
         guard isSet else { throw TLSFailure(.settings, "'\(name.printable)' is not a valid server name") }
         if settings.acceptsAnyCertificate {
-            unsafe SSL_set_verify(ssl, SSL_VERIFY_NONE, nil)
+            unsafe libssl.SSL_set_verify(ssl, SSL_VERIFY_NONE, nil)
         } else {
-            unsafe redlock_ssl_verify_server(ssl)
+            unsafe libssl.SSL_set_verify(ssl, SSL_VERIFY_PEER) { unsafe TLSSession.keepRefused($0, $1) }
         }
         unsafe resumption.use(for: ssl)
     }
@@ -58,9 +62,10 @@ final class TLSSession: TransportSecurity {
         if isEstablished {
             unsafe resumption.keep(ssl)
             // Without this, OpenSSL treats the end as an error and discards the session.
-            unsafe SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN)
+            unsafe libssl.SSL_set_shutdown(ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN)
         }
-        unsafe redlock_ssl_free(ssl)
+        unsafe libssl.X509_free(Self.refusedCertificate(of: ssl))
+        unsafe libssl.SSL_free(ssl)
     }
 
     private static func isIPAddress(_ text: String) -> Bool {
@@ -70,19 +75,19 @@ final class TLSSession: TransportSecurity {
     }
 
     /// Whether the handshake resumed an earlier session.
-    var isResumed: Bool { unsafe SSL_session_reused(ssl) == 1 }
+    var isResumed: Bool { unsafe libssl.SSL_session_reused(ssl) == 1 }
 
     // MARK: Bytes
 
     func receive(_ bytes: UnsafeRawBufferPointer) {
         // A memory BIO accepts all bytes unless there is no memory.
-        let count = unsafe BIO_write(received, bytes.baseAddress, Int32(bytes.count))
+        let count = unsafe libssl.BIO_write(received, bytes.baseAddress, Int32(bytes.count))
         precondition(count == bytes.count, "OpenSSL has no memory")
     }
 
     func handshake() throws(TLSFailure) -> Bool {
-        ERR_clear_error()
-        let result = unsafe SSL_do_handshake(ssl)
+        libssl.ERR_clear_error()
+        let result = unsafe libssl.SSL_do_handshake(ssl)
         if result == 1 {
             isEstablished = true
             return true
@@ -93,36 +98,36 @@ final class TLSSession: TransportSecurity {
 
     func write(_ bytes: [UInt8]) throws(TLSFailure) {
         guard !bytes.isEmpty else { return }
-        ERR_clear_error()
-        let result = unsafe bytes.withUnsafeBytes { unsafe SSL_write(ssl, $0.baseAddress, Int32($0.count)) }
+        libssl.ERR_clear_error()
+        let result = unsafe bytes.withUnsafeBytes { unsafe libssl.SSL_write(ssl, $0.baseAddress, Int32($0.count)) }
         guard result != bytes.count else { return }
         try check(result, "TLS cannot send")
         throw TLSFailure(.other, "TLS did not take all bytes")
     }
 
     func read(into buffer: UnsafeMutableRawBufferPointer) throws(TLSFailure) -> Int {
-        ERR_clear_error()
-        let result = unsafe SSL_read(ssl, buffer.baseAddress, Int32(buffer.count))
+        libssl.ERR_clear_error()
+        let result = unsafe libssl.SSL_read(ssl, buffer.baseAddress, Int32(buffer.count))
         if result > 0 { return Int(result) }
         try check(result, "TLS cannot receive")
         return 0
     }
 
     func takeOutput(into bytes: inout [UInt8]) {
-        let pending = unsafe Int(BIO_ctrl_pending(output))
+        let pending = unsafe Int(libssl.BIO_ctrl_pending(output))
         guard pending > 0 else { return }
         let start = bytes.count
         bytes.append(contentsOf: repeatElement(0, count: pending))
         let count = unsafe bytes.withUnsafeMutableBytes {
-            unsafe BIO_read(output, $0.baseAddress! + start, Int32(pending))
+            unsafe libssl.BIO_read(output, $0.baseAddress! + start, Int32(pending))
         }
         bytes.removeLast(pending - max(0, Int(count)))
     }
 
     func close() {
-        ERR_clear_error()
-        if isEstablished { unsafe _ = SSL_shutdown(ssl) }
-        ERR_clear_error()
+        libssl.ERR_clear_error()
+        if isEstablished { unsafe _ = libssl.SSL_shutdown(ssl) }
+        libssl.ERR_clear_error()
     }
 }
 
@@ -131,7 +136,7 @@ final class TLSSession: TransportSecurity {
 extension TLSSession {
     /// Throws the error of a result, unless OpenSSL only needs more bytes.
     private func check(_ result: Int32, _ what: String) throws(TLSFailure) {
-        switch unsafe SSL_get_error(ssl, result) {
+        switch unsafe libssl.SSL_get_error(ssl, result) {
         case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE: return
         case SSL_ERROR_ZERO_RETURN: throw TLSFailure(.closed, "the node closed the connection")
         default: throw failure(what)
@@ -139,8 +144,8 @@ extension TLSSession {
     }
 
     private func failure(_ what: String) -> TLSFailure {
-        let code = ERR_peek_error()
-        let verification = unsafe SSL_get_verify_result(ssl)
+        let code = libssl.ERR_peek_error()
+        let verification = unsafe libssl.SSL_get_verify_result(ssl)
         if redlock_err_reason(code) == SSL_R_CERTIFICATE_VERIFY_FAILED, verification != Int(X509_V_OK) {
             return refusedCertificate(verification)
         }
@@ -153,7 +158,9 @@ extension TLSSession {
 
     /// Whether a server of TLS 1.2 has asked for a certificate, and this client has none.
     private var isAskedForCertificate: Bool {
-        unsafe redlock_ssl_certificate_types(ssl) > 0 && SSL_get_certificate(ssl) == nil
+        var types: UnsafePointer<UInt8>?
+        return unsafe libssl.SSL_ctrl(ssl, SSL_CTRL_GET_CLIENT_CERT_TYPES, 0, &types) > 0
+            && libssl.SSL_get_certificate(ssl) == nil
     }
 
     private static let noCertificate = (
@@ -161,7 +168,7 @@ extension TLSSession {
     )
 
     private func refusedCertificate(_ result: Int) -> TLSFailure {
-        let reason = unsafe String(cString: X509_verify_cert_error_string(result))
+        let reason = unsafe String(cString: libssl.X509_verify_cert_error_string(result)!)
         switch Int32(truncatingIfNeeded: result) {
         case X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH:
             return TLSFailure(
@@ -197,17 +204,33 @@ extension TLSSession {
 
     /// Returns the reason of this thread's oldest OpenSSL error, and clears its error queue.
     static func queuedReason() -> String? {
-        let code = ERR_get_error()
-        defer { ERR_clear_error() }
+        let code = libssl.ERR_get_error()
+        defer { libssl.ERR_clear_error() }
         guard code != 0 else { return nil }
-        if let reason = unsafe ERR_reason_error_string(code) { return unsafe String(cString: reason) }
+        if let reason = libssl.ERR_reason_error_string(code) { return unsafe String(cString: reason) }
         // OpenSSL has no text for errors of the operating system.
         let number = redlock_err_reason(code)
         return describeError(number)
     }
 
+    /// Keeps the server's certificate when it is refused. OpenSSL lets it go then, and a message names what it is for.
+    private static func keepRefused(_ isValid: Int32, _ check: OpaquePointer?) -> Int32 {
+        guard isValid == 0,
+            let ssl = unsafe OpaquePointer(
+                libssl.X509_STORE_CTX_get_ex_data(check, libssl.SSL_get_ex_data_X509_STORE_CTX_idx())),
+            let certificate = unsafe libssl.X509_STORE_CTX_get0_cert(check),
+            unsafe refusedCertificate(of: ssl) == nil, unsafe libssl.X509_up_ref(certificate) == 1
+        else { return isValid }
+        unsafe _ = libssl.SSL_set_ex_data(ssl, 0, UnsafeMutableRawPointer(certificate))
+        return isValid
+    }
+
+    private static func refusedCertificate(of ssl: OpaquePointer) -> OpaquePointer? {
+        unsafe OpaquePointer(libssl.SSL_get_ex_data(ssl, 0))
+    }
+
     private var certificateNames: String {
-        guard let certificate = unsafe redlock_ssl_refused_certificate(ssl) else { return "another name" }
+        guard let certificate = unsafe Self.refusedCertificate(of: ssl) else { return "another name" }
         return unsafe TLSCertificate.names(of: certificate) ?? "no name at all"
     }
 }

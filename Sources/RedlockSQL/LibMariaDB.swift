@@ -1,5 +1,6 @@
 #if MySQL
 internal import CMariaDB
+internal import Platform
 
 /// The client library of MariaDB, which is loaded at its first use.
 enum LibMariaDB {
@@ -13,6 +14,7 @@ enum LibMariaDB {
         let failure = unsafe redlock_libmariadb_load(&functions).map {
             unsafe "\(String(cString: $0)); install libmariadb3"
         }
+        keepOpenSSLAtExit()
         return (functions, failure)
     }
 }

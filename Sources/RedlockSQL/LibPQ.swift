@@ -1,5 +1,6 @@
 #if PostgreSQL
 internal import CPostgreSQL
+internal import Platform
 
 /// The client library of PostgreSQL, which is loaded at its first use.
 enum LibPQ {
@@ -11,6 +12,7 @@ enum LibPQ {
     private static func load() -> (functions: redlock_libpq, failure: String?) {
         var functions = redlock_libpq()
         let failure = unsafe redlock_libpq_load(&functions).map { unsafe "\(String(cString: $0)); install libpq5" }
+        keepOpenSSLAtExit()
         return (functions, failure)
     }
 }

@@ -15,6 +15,16 @@ struct CommandSurroundingsTests {
 
     private static let isRoot = getuid() == 0
 
+    @Test("No library of a package trait is loaded unless a URL needs it")
+    func libraries() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let mapped = try await Programs.run(words(cluster, ["r", "--", "sh", "-c", "cat /proc/$PPID/maps"])).lines
+        let loaded = ["libhiredis", "libssl", "libcrypto", "libpq", "libmariadb", "libcurl"].filter { library in
+            mapped.contains { $0.contains(library) }
+        }
+        #expect(loaded == ["libhiredis"])
+    }
+
     // MARK: - Output
 
     @Test("The lock is kept while nobody reads standard error, and the output arrives when reading resumes")
