@@ -20,9 +20,9 @@
 // The library is loaded when a URL names its store. Linking it would cost every process some milliseconds.
 #define REDLOCK_LIBPQ_FUNCTIONS(F) \
     F(PQbackendPID) F(PQclear) F(PQcmdTuples) F(PQconnectPoll) F(PQconnectStartParams) F(PQconnectdbParams) \
-    F(PQconsumeInput) F(PQenterPipelineMode) F(PQerrorMessage) F(PQexec) F(PQfinish) F(PQflush) F(PQfreemem) \
+    F(PQconsumeInput) F(PQenterPipelineMode) F(PQerrorMessage) F(PQfinish) F(PQflush) F(PQfreemem) \
     F(PQgetResult) F(PQgetisnull) F(PQgetvalue) F(PQisBusy) F(PQnfields) F(PQnotifies) F(PQntuples) \
-    F(PQpipelineSync) F(PQresultErrorField) F(PQresultStatus) F(PQsendPrepare) F(PQsendQueryParams) \
+    F(PQpipelineSync) F(PQresultErrorField) F(PQresultStatus) F(PQsendPrepare) F(PQsendQuery) F(PQsendQueryParams) \
     F(PQsendQueryPrepared) F(PQsetErrorVerbosity) F(PQsetNoticeReceiver) F(PQsetnonblocking) F(PQsocket) \
     F(PQstatus)
 

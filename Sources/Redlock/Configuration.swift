@@ -221,6 +221,8 @@ extension Redlock.Configuration {
     package static let nodeTimeoutLimits: ClosedRange<Duration> = .milliseconds(1) ... .seconds(60)
     package static let shortestMaximumHold = Duration.milliseconds(10)
 
+    var quarantineLength: Nanoseconds { Nanoseconds(quarantine.length ?? ttlLimits.upperBound) }
+
     /// Converts the settings to the numbers of the engine.
     ///
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, which names the first value that breaks a rule.
@@ -238,7 +240,7 @@ extension Redlock.Configuration {
         parameters.lossMargin = lossMargin.map { Nanoseconds($0) }
         parameters.reports = !observers.isEmpty
         parameters.watchesClocks = clockGuard
-        parameters.quarantine = Nanoseconds(quarantine.length ?? ttlLimits.upperBound)
+        parameters.quarantine = quarantineLength
         parameters.trustsDurableNodes = trustsDurableNodes
         parameters.longestTTL = max(parameters.quarantine, Nanoseconds(ttlLimits.upperBound))
 

@@ -17,24 +17,27 @@ package enum StoreLinks {
     ) -> any NodeLinks {
         let links = make(
             to: addresses, loop: loop, identity: configuration.holder.identity,
-            nodeTimeout: Nanoseconds(configuration.nodeTimeout), isOnlooker: configuration.isOnlooker)
+            nodeTimeout: Nanoseconds(configuration.nodeTimeout), quarantine: configuration.quarantineLength,
+            isOnlooker: configuration.isOnlooker)
         let sources = addresses.map(configuration.source)
         return sources.contains { $0 != nil } ? RenewingLinks(links, sources: sources, loop: loop) : links
     }
 
     /// - Parameters:
     ///   - nodeTimeout: For stores that choose among the members of a node; nil to stay with one.
+    ///   - quarantine: How long the client bars a server that may have lost locks.
     ///   - isOnlooker: Whether the client takes no locks. Its greetings write nothing.
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, nodeTimeout: Nanoseconds? = nil,
-        isOnlooker: Bool = false
+        quarantine: Nanoseconds = .zero, isOnlooker: Bool = false
     ) -> any NodeLinks {
         func links(of store: Store) -> any NodeLinks {
             switch store {
             #if PostgreSQL || MySQL
             case .postgreSQL, .mariaDB:
                 return SQLLinks(
-                    to: addresses, loop: loop, identity: identity, claimant: isOnlooker ? .onlooker : .client)
+                    to: addresses, loop: loop, identity: identity, claimant: isOnlooker ? .onlooker : .client,
+                    quarantine: quarantine)
             #endif
             #if Etcd
             case .etcd:

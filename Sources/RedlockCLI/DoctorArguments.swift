@@ -62,7 +62,9 @@ struct DoctorArguments: Sendable {
         do {
             examination = try Examination(
                 urls, tls: tls.settings, key: key.bytes, resources: resources.map(\.bytes), timeout: expected.timeout,
-                makeLinks: { StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isOnlooker: true) })
+                makeLinks: { [ttl = expected.longestTTL] in
+                    StoreLinks.make(to: $0, loop: $1, identity: .anonymous, quarantine: ttl, isOnlooker: true)
+                })
         } catch {
             throw UsageError("\(error)")
         }

@@ -80,10 +80,10 @@ extension NumberRemoval {
     /// Removes numbers from a node of another store than Redis. It blocks.
     fileprivate func runOnStore(at address: NodeAddress, progress: (Report) -> Void) -> Report {
         var report = Report()
-        report.floor = cutoff
         #if Etcd
         if address.store == .etcd {
             func showProgress(_ found: EtcdNumbers.Report) {
+                report.floor = found.floor
                 report.numbers = Int64(found.numbers)
                 report.deleted = Int64(found.deleted)
                 report.failure = found.failure
@@ -98,9 +98,9 @@ extension NumberRemoval {
         #endif
         #if PostgreSQL || MySQL
         do throws(SQLTable.Failure) {
-            try SQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix: prefix, isDry: isDry) {
-                report.deleted += Int64($0)
-                report.numbers = report.deleted
+            try SQLNumbers.forget(upTo: cutoff, age: age, at: address, prefix: prefix, isDry: isDry) {
+                (report.floor, report.numbers, report.deleted) = ($0.floor, $0.numbers, $0.deleted)
+                progress(report)
             }
         } catch {
             report.failure = error.description

@@ -75,7 +75,7 @@ struct EtcdGreeting {
     private func write(_ identity: EtcdIdentity, insteadOf revision: Int64, writesLeft: Int) {
         let (place, read) = (EtcdKeys.identity, EtcdRequest.range(EtcdKeys.identity))
         let put = EtcdRequest.transaction(
-            if: [EtcdRequest.revision(of: place, is: revision)], [EtcdRequest.put(place, identity.value)])
+            if: [EtcdRequest.revision(of: place, is: .equal, revision)], [EtcdRequest.put(place, identity.value)])
         ask("/v3/kv/txn", put) { _, _ in
             ask("/v3/kv/txn", EtcdRequest.transaction([read])) { begin(with: $0, date: $1, writesLeft: writesLeft) }
         }

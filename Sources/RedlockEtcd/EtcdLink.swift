@@ -52,6 +52,7 @@ final class EtcdLink {
     private var queue: [EtcdScript] = []
     /// The last leases, by the ttl of their keys in seconds.
     private var leases: [Int64: Lease] = [:]
+    private var revision: Int64 = 0
     private var members: [String] = []
     private var membersDue = Int64.max
 
@@ -125,7 +126,7 @@ extension EtcdLink {
                     EtcdFailure(text: "its identity was written anew, or the watch of it ended", kind: .unreachable))
             }
             phase = .idle
-            members = outcome.members
+            (members, revision) = (outcome.members, outcome.revision)
             if !members.isEmpty { membersDue = time.nanoseconds + Self.membersInterval }
             handler(.connected(outcome.greeting))
         } ended: { [self] in
@@ -160,7 +161,8 @@ extension EtcdLink {
         }
         let requests = open.map { index in
             let script = batch.scripts[index]
-            return script.request!(script.seconds.flatMap { leases[$0]?.id } ?? 0)
+            return script.request!(
+                EtcdScript.Context(lease: script.seconds.flatMap { leases[$0]?.id } ?? 0, revision: revision))
         }
         transact(requests) { [self] result, date in
             switch result {
@@ -178,8 +180,9 @@ extension EtcdLink {
     private func transact(
         _ requests: [JSON], _ done: @escaping (Result<[JSON], EtcdFailure>, _ date: Int64) -> Void
     ) {
-        session?.ask("/v3/kv/txn", EtcdRequest.transaction(requests.map(EtcdRequest.nested))) { answer in
+        session?.ask("/v3/kv/txn", EtcdRequest.transaction(requests.map(EtcdRequest.nested))) { [self] answer in
             let results = answer.flatMap { value, _ in
+                revision = max(revision, value["header"]?.integer("revision") ?? 0)
                 let results = value.responses.map(\.transaction)
                 return results.count == requests.count
                     ? .success(results)

@@ -7,6 +7,8 @@ package import RedlockCore
 /// Deletes old fencing numbers of an etcd cluster. It blocks.
 package enum EtcdNumbers {
     package struct Report: Hashable, Sendable {
+        /// The cluster's floor; in a dry run, the floor that it would get.
+        package var floor: Int64 = 0
         package var numbers = 0
         package var deleted = 0
         /// Why it stopped early; nil if all numbers were checked.
@@ -34,12 +36,16 @@ package enum EtcdNumbers {
             let conversation = try Conversation(with: address)
             defer { conversation.end() }
             guard let now = try conversation.open() else { throw EtcdFailure(text: "its answers have no date") }
-            let bound = EtcdScript.text(of: min(cutoff, now * 1_000_000 - age.count / 1_000))
+            let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
+            let bound = EtcdScript.text(of: horizon)
             if !isDry {
                 let isHigher = EtcdRequest.value(of: EtcdKeys.floor, is: .greater, bound)
                 let raise = EtcdRequest.transaction(if: [isHigher], [], else: [EtcdRequest.put(EtcdKeys.floor, bound)])
                 _ = try conversation.ask("/v3/kv/txn", raise)
             }
+            let read = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.floor)]))
+            let floor = read.value.responses.first?.pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
+            report.floor = max(floor ?? 0, horizon)
             var start = EtcdKeys.number(prefix)
             let end = EtcdKeys.end(of: start)
             while true {
@@ -64,7 +70,8 @@ package enum EtcdNumbers {
         let deletions = pairs.map { pair in
             EtcdRequest.nested(
                 EtcdRequest.transaction(
-                    if: [EtcdRequest.revision(of: pair.key, is: pair.revision)], [EtcdRequest.delete(pair.key)]))
+                    if: [EtcdRequest.revision(of: pair.key, is: .equal, pair.revision)], [EtcdRequest.delete(pair.key)])
+            )
         }
         let answer = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction(deletions)).value
         return answer.responses.count(where: \.transaction.succeeded)

@@ -26,11 +26,11 @@ enum EtcdRequest {
     }
 
     /// Compares the revision at which the key was last changed, which is zero if the key is missing.
-    static func revision(of key: [UInt8], is revision: Int64) -> JSON {
-        compare(key, .equal, "MOD", "mod_revision", .string(String(revision)))
+    static func revision(of key: [UInt8], is comparison: Comparison, _ revision: Int64) -> JSON {
+        compare(key, comparison, "MOD", "mod_revision", .string(String(revision)))
     }
 
-    static func isMissing(_ key: [UInt8]) -> JSON { revision(of: key, is: 0) }
+    static func isMissing(_ key: [UInt8]) -> JSON { revision(of: key, is: .equal, 0) }
 
     private static func compare(
         _ key: [UInt8], _ comparison: Comparison, _ target: String, _ member: String, _ value: JSON

@@ -12,12 +12,20 @@ struct EtcdScript: Sendable {
         case instead(EtcdScript)
     }
 
+    /// What the link knows when it sends a transaction.
+    struct Context {
+        /// The lease for ``seconds``.
+        var lease: Int64
+        /// The highest revision that the cluster has reported.
+        var revision: Int64
+    }
+
     /// The resource. etcd refuses a transaction that may change a key twice.
     var key: [UInt8] = []
     /// The ttl in seconds of the lease that the transaction needs; nil if it needs none.
     var seconds: Int64?
     /// Makes the transaction; nil if there is nothing to ask.
-    var request: (@Sendable (_ lease: Int64) -> JSON)?
+    var request: (@Sendable (Context) -> JSON)?
     /// Reads the result of the transaction, and the server's clock in seconds since 1970.
     var outcome: @Sendable (_ result: JSON, _ date: Int64) -> Outcome
     /// Nil if this is done in place of a command.
@@ -56,7 +64,8 @@ extension EtcdScript {
     }
 
     private init(of command: Command, _ label: String) {
-        let identity: @Sendable (Int64) -> JSON = { _ in EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])
+        let identity: @Sendable (Context) -> JSON = { _ in
+            EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])
         }
         switch (command.operation, Capabilities.etcd.refusal(of: command)) {
         // The request shows that the node answers.
@@ -103,9 +112,9 @@ extension EtcdScript {
                 $0.succeeded ? .released(subscribers: command.notice == .nothing ? 0 : nil) : .missing
             }
         case .release(let remains):
-            self.init(key, seconds: Self.seconds(remains.milliseconds)) { lease in
+            self.init(key, seconds: Self.seconds(remains.milliseconds)) { context in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(place, by: token), [EtcdRequest.put(place, nil, lease: lease)],
+                    if: Self.isHeld(place, by: token), [EtcdRequest.put(place, nil, lease: context.lease)],
                     else: [EtcdRequest.range(place)])
             } answer: {
                 $0.succeeded ? .granted : $0.responses.first?.pair == nil ? .missing : .refused()
@@ -120,7 +129,7 @@ extension EtcdScript {
     }
 
     private init(
-        _ key: [UInt8], seconds: Int64? = nil, request: @escaping @Sendable (_ lease: Int64) -> JSON,
+        _ key: [UInt8], seconds: Int64? = nil, request: @escaping @Sendable (Context) -> JSON,
         answer: @escaping @Sendable (JSON) -> Answer
     ) {
         self.init(key: key, seconds: seconds, request: request) { result, _ in .answer(answer(result)) }
@@ -145,9 +154,9 @@ extension EtcdScript {
     private init(taking key: [UInt8], _ value: [UInt8], seconds: Int64, _ take: Verb.Take) {
         let place = EtcdKeys.lock(key)
         let raise = take.number.map { [Self.raise(key, to: $0)] } ?? []
-        self.init(key: key, seconds: seconds) { lease in
+        self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: lease)] + raise,
+                if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: context.lease)] + raise,
                 else: [EtcdRequest.range(place)])
         } outcome: { result, _ in
             let responses = result.responses
@@ -161,25 +170,30 @@ extension EtcdScript {
     }
 
     /// Raises the expiry of the key to this time from now if it holds the token, and never lowers it.
+    ///
+    /// A lease runs from its grant. So a request that arrives late must not replace the lease of a later one.
     private init(extending key: [UInt8], _ token: Token, seconds: Int64) {
         let place = EtcdKeys.lock(key)
-        self.init(key: key, seconds: seconds) { lease in
+        self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: Self.isHeld(place, by: token) + [Self.isNotLonger(place, than: seconds)],
-                [EtcdRequest.put(place, nil, lease: lease)], else: [EtcdRequest.range(place)])
+                if: Self.isHeld(place, by: token) + [
+                    Self.isNotLonger(place, than: seconds),
+                    EtcdRequest.revision(of: place, is: .less, context.revision + 1),
+                ],
+                [EtcdRequest.put(place, nil, lease: context.lease)], else: [EtcdRequest.range(place)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair else { return .answer(.missing) }
-            guard Self.isLonger(pair, token, than: seconds) else { return .answer(.refused()) }
-            return .instead(EtcdScript(extending: key, token, seconds: EtcdLease.seconds(of: pair.lease)))
+            guard pair.token == token else { return .answer(.refused()) }
+            return .instead(EtcdScript(extending: key, token, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 
     private init(repairing key: [UInt8], _ token: Token, _ value: [UInt8], seconds: Int64) {
         let place = EtcdKeys.lock(key)
-        self.init(key: key, seconds: seconds) { lease in
+        self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: lease)],
+                if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: context.lease)],
                 else: [EtcdRequest.range(place)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
@@ -191,10 +205,6 @@ extension EtcdScript {
     /// Whether the present lease of a key has this ttl or a shorter one. Then a new lease ends later.
     private static func isNotLonger(_ place: [UInt8], than seconds: Int64) -> JSON {
         EtcdRequest.lease(of: place, is: .less, EtcdLease.firstID(seconds: seconds + 1))
-    }
-
-    private static func isLonger(_ pair: EtcdPair, _ token: Token, than seconds: Int64) -> Bool {
-        pair.token == token && EtcdLease.seconds(of: pair.lease) > seconds
     }
 
     private static func remaining(of pair: EtcdPair?, _ answer: @escaping @Sendable (Nanoseconds) -> Answer) -> Outcome

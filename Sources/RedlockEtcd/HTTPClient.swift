@@ -248,7 +248,11 @@ extension HTTPClient {
                 unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_SSL_VERIFYPEER, 0)
                 unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_SSL_VERIFYHOST, 0)
             }
-            if let file = tls.authorities { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAINFO, file) }
+            if let file = tls.authorities {
+                unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAINFO, file)
+                // Otherwise the system's authorities would count too.
+                unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAPATH, nil)
+            }
             if let file = tls.certificate { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_SSLCERT, file) }
             if let file = tls.key { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_SSLKEY, file) }
         }

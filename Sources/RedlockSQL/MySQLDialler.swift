@@ -17,13 +17,14 @@ internal import Platform
     /// Connects, and blocks for that long.
     ///
     /// - Parameter name: Names the connection on the server.
-    static func connect(to address: NodeAddress, name: String) throws(MySQLMessage) -> MySQLHandle {
+    static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(MySQLMessage) -> MySQLHandle
+    {
         if let failure = LibMariaDB.failure { throw MySQLMessage(code: 2_000, text: failure) }
         guard case .tcp(let host, let port) = address.endpoint, isReady, let pointer = libmariadb.mysql_init(nil) else {
             throw MySQLMessage(code: 2_008, text: "out of memory")
         }
         let handle = unsafe MySQLHandle(pointer)
-        handle.setOptions(for: address, name: name)
+        handle.setOptions(for: address, name: name, blocks: blocks)
         let connection = unsafe libmariadb.mysql_real_connect(
             pointer, host, address.user, address.password, address.databaseName, UInt32(port), nil,
             UInt(CLIENT_MULTI_STATEMENTS))
@@ -40,7 +41,7 @@ internal import Platform
         return handle
     }
 
-    private func setOptions(for address: NodeAddress, name: String) {
+    private func setOptions(for address: NodeAddress, name: String, blocks: Bool) {
         func set<Value>(_ option: mysql_option, _ value: Value) {
             unsafe withUnsafePointer(to: value) { _ = unsafe libmariadb.mysql_options(pointer, option, $0) }
         }
@@ -50,6 +51,8 @@ internal import Platform
         // Otherwise the name `localhost` would mean a Unix socket.
         set(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP.rawValue)
         set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.patience))
+        // A link has its own deadlines.
+        if blocks { set(MYSQL_OPT_READ_TIMEOUT, UInt32(SQLTable.patience)) }
         set(MYSQL_OPT_LOCAL_INFILE, 0 as UInt32)
         // Later versions of the library have other defaults.
         set(MYSQL_OPT_SSL_ENFORCE, (address.tls == nil ? 0 : 1) as Int8)

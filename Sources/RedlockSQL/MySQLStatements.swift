@@ -60,19 +60,16 @@ enum MySQLStatements {
         INSERT INTO redlock (resource, token, expires) VALUES ('', '\(SQLServer.tableVersion)', '1970-01-01');
         """
 
-    /// Sets the time up to which numbers are old. It is one time for all statements, so no deleted number is above the floor.
-    static func horizon(upTo cutoff: Int64, age: Nanoseconds) -> String {
-        "SET @horizon = LEAST(\(cutoff), \(microseconds("UTC_TIMESTAMP(6)")) - \(age.count / 1_000))"
-    }
+    static let clock = "SELECT \(microseconds("UTC_TIMESTAMP(6)"))"
 
-    static let raiseFloor = "UPDATE redlock SET number = GREATEST(number, @horizon) WHERE resource = ''"
-
-    /// The condition for a row whose number may be forgotten.
-    static func hasOldNumber(prefix: [UInt8]) -> String {
-        """
-        resource <> '' AND number BETWEEN 1 AND @horizon AND expires < UTC_TIMESTAMP(6)
-        AND LEFT(resource, \(prefix.count)) = \(literal(prefix))
-        """
+    /// See ``BlockingTable/forgetNumbers(upTo:prefix:after:isDry:)``.
+    static func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool) -> [String] {
+        let isNumber = "number > 0 AND LEFT(resource, \(prefix.count)) = \(literal(prefix))"
+        let isOld = "\(isNumber) AND number <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
+        let count =
+            "SELECT count(*), SUM(\(isOld)) INTO @numbers, @old FROM redlock WHERE \(page(after: place)) AND \(isNumber)"
+        return [findPage(after: place), count] + (isDry ? [] : [deletePage(after: place, where: isOld)])
+            + ["SELECT @numbers, \(isDry ? "CAST(@old AS SIGNED)" : "ROW_COUNT()"), HEX(@last)"]
     }
 
     /// The texts for a statement. Its result has the columns of all rows, and the number of all rows that were changed.
@@ -116,7 +113,7 @@ enum MySQLStatements {
         case .number(let key):
             ["SELECT number FROM redlock WHERE resource = \(literal(key)) AND number > 0"]
         case .clock:
-            ["SELECT \(microseconds("UTC_TIMESTAMP(6)"))"]
+            [clock]
         case .facts:
             facts(dialect)
         case .record:
@@ -133,7 +130,11 @@ enum MySQLStatements {
             ]
         case .clean(let place):
             // An expired key stays for some seconds, because a waiter often takes it.
-            deletePage(after: place, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND")
+            [
+                findPage(after: place),
+                deletePage(after: place, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
+                "SELECT HEX(@last)",
+            ]
         case .announceTaken, .announce, .subscribers, .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
@@ -251,26 +252,30 @@ enum MySQLStatements {
         return [text] + (isMariaDB ? [] : counts) + shown
     }
 
-    /// Deletes the rows of one page that meet a condition, and reads the last key of the page. Both places are keys, as hexadecimal
-    /// digits.
+    /// Sets `@last` to the last key of the page after a key, which is given as hexadecimal digits.
+    private static func findPage(after place: String) -> String {
+        // The subquery of a SET would lock the rows that it reads, and cause deadlocks with clients that take them.
+        """
+        SELECT MAX(resource) INTO @last FROM
+        (SELECT resource FROM redlock WHERE \(follows(place)) ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
+        """
+    }
+
+    private static func follows(_ place: String) -> String {
+        "resource > x'\(place.filter { $0.isASCII && $0.isHexDigit })'"
+    }
+
+    private static func page(after place: String) -> String { "\(follows(place)) AND resource <= @last" }
+
+    /// Deletes the rows of the page that meet a condition.
     ///
     /// A row that another transaction has locked is left alone. A plain DELETE would wait for any such row of the page.
-    static func deletePage(after place: String, where condition: String) -> [String] {
-        let place = place.filter { $0.isASCII && $0.isHexDigit }
-        return [
-            // The subquery of a SET would lock the rows that it reads, and cause deadlocks with clients that take them.
-            """
-            SELECT MAX(resource) INTO @last FROM
-            (SELECT resource FROM redlock WHERE resource > x'\(place)' ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
-            """,
-            """
-            DELETE line FROM (SELECT resource FROM redlock FORCE INDEX (PRIMARY)
-            WHERE resource > x'\(place)' AND resource <= @last AND \(condition)
-            LIMIT \(Cleaning.pageRows) FOR UPDATE SKIP LOCKED) AS ended
-            STRAIGHT_JOIN redlock AS line FORCE INDEX (PRIMARY) ON line.resource = ended.resource
-            """,
-            "SELECT HEX(@last)",
-        ]
+    private static func deletePage(after place: String, where condition: String) -> String {
+        """
+        DELETE line FROM (SELECT resource FROM redlock FORCE INDEX (PRIMARY) WHERE \(page(after: place)) AND \(condition)
+        LIMIT \(Cleaning.pageRows) FOR UPDATE SKIP LOCKED) AS ended
+        STRAIGHT_JOIN redlock AS line FORCE INDEX (PRIMARY) ON line.resource = ended.resource
+        """
     }
 }
 #endif

@@ -256,25 +256,24 @@ enum PostgreSQLStatements: String, CaseIterable {
         SELECT encode(resource, 'hex'), set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
         """
 
-    /// Raises the floor and deletes the numbers of one page up to it. Reads how many, and the last key of the page. Both places are
-    /// keys, as hexadecimal digits.
-    static func forgetNumbers(
-        upTo cutoff: Int64, age: Nanoseconds, prefix: [UInt8], after place: String, isDry: Bool
-    ) -> String {
-        // The time of `now()` is the same in the whole statement, so no deleted number is above the floor.
-        let horizon = "least(\(cutoff), (extract(epoch FROM now()) * 1000000)::bigint - \(age.count / 1_000))"
-        let old = """
-            resource <> '' AND number BETWEEN 1 AND \(horizon) AND expires < clock_timestamp()
+    /// See ``BlockingTable/forgetNumbers(upTo:prefix:after:isDry:)``.
+    static func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool) -> String {
+        let page = "resource > decode('\(place.filter(\.isHexDigit))', 'hex')"
+        let numbers = """
+            FROM redlock WHERE \(page) AND resource <= (TABLE last) AND number > 0
             AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
             """
-        let (page, last) = ("resource > decode('\(place.filter(\.isHexDigit))', 'hex')", "(SELECT resource FROM last)")
-        let rows = "FROM redlock WHERE \(page) AND resource <= \(last) AND \(old)"
-        let floor = "floor AS (UPDATE redlock SET number = \(horizon) WHERE resource = '' AND number < \(horizon)),"
+        let old = "SELECT resource \(numbers) AND number <= \(horizon) AND expires < clock_timestamp()"
+        // The floor is read again, because a pooler may have chosen another server since it was raised.
+        let deletion = """
+            DELETE FROM redlock WHERE resource = ANY (ARRAY (
+            \(old) AND number <= (SELECT number FROM redlock WHERE resource = '') FOR UPDATE SKIP LOCKED)) RETURNING 1
+            """
         return """
             WITH last AS (SELECT resource FROM (SELECT resource FROM redlock WHERE \(page)
             ORDER BY resource LIMIT \(Cleaning.pageRows)) page ORDER BY resource DESC LIMIT 1),
-            \(isDry ? "old AS (SELECT \(rows))" : "\(floor) old AS (DELETE \(rows) RETURNING 1)")
-            SELECT count(*), encode(\(last), 'hex') FROM old
+            old AS (\(isDry ? old : deletion))
+            SELECT (SELECT count(*) \(numbers)), count(*), encode((TABLE last), 'hex') FROM old
             """
     }
 

@@ -81,15 +81,17 @@ extension SQLFacts {
         case claim(Claim)
     }
 
-    func verdict(for claimant: Claimant) -> Verdict {
-        let verdict = verdictOfWriter(claimant)
+    /// - Parameter quarantine: How long clients bar a server; zero if this one cannot know. Only the claim of a new run depends
+    ///   on it.
+    func verdict(for claimant: Claimant, quarantine: Nanoseconds = .zero) -> Verdict {
+        let verdict = verdictOfWriter(claimant, quarantine)
         guard claimant == .onlooker, case .claim(let claim) = verdict else { return verdict }
         var facts = facts(claim)
         if claim.since == now || claim.start == now { facts.remarks.append(.unmet) }
         return .greeting(.server(facts))
     }
 
-    private func verdictOfWriter(_ claimant: Claimant) -> Verdict {
+    private func verdictOfWriter(_ claimant: Claimant, _ quarantine: Nanoseconds) -> Verdict {
         if let reason = unfitness { return .greeting(.unfit(reason)) }
         guard !isReplica else { return .greeting(.server(facts(since: startedAt))) }
         var own = ownClaim
@@ -110,12 +112,17 @@ extension SQLFacts {
         // After the clock was set back, every new client would wait until it has caught up.
         let isAhead = found.isTakeover && found.since > now || found.start > max(now, startedAt)
         if isAhead { (found.since, found.start) = (min(found.since, now), min(found.start, now)) }
-        guard found.run != own.run else { return isAhead ? .claim(found) : .greeting(.server(facts(found))) }
+        // An administrator does not know the quarantine, and leaves a restart to the clients.
+        guard found.run != own.run, claimant != .administrator else {
+            return isAhead ? .claim(found) : .greeting(.server(facts(found)))
+        }
         (own.since, own.isTakeover) = (found.since, found.isTakeover)
-        // A restart does not end the doubt. Only a grant does, which no client asks for while it bars the server.
-        own.hasMoved = found.machine != own.machine || found.hasMoved && writtenAt <= found.inherited
+        // A restart does not end a bar. The data looks recent then, because holders extend and repair on a barred server too.
+        let wasBarred = found.isDoubted || Self.time(from: found.inherited, to: found.start) > quarantine
+        let isStillBarred = wasBarred && (quarantine == .zero || Self.time(from: found.start, to: now) < quarantine)
+        own.isDoubted = found.machine != own.machine || isStillBarred || found.isDoubted && writtenAt <= found.inherited
         // Then this may be a copy that ran beside the original. Its uptime would say nothing about when the original stopped.
-        if wasRecovered || own.hasMoved || startedAt < writtenAt { own.start = now }
+        if wasRecovered || own.isDoubted || startedAt < writtenAt { own.start = now }
         return .claim(own)
     }
 
@@ -148,7 +155,7 @@ extension SQLFacts {
         let gap = max(Self.time(from: claim.inherited, to: claim.start), Self.time(from: writtenAt, to: startedAt))
         facts.provenance = Provenance(
             name: "\(claim.server) \(claim.since)", position: writtenAt, positionAtStart: claim.inherited,
-            gap: claim.hasMoved ? .forever : gap,
+            gap: claim.isDoubted ? .forever : gap,
             sinceTakeover: claim.isTakeover ? Self.time(from: claim.since, to: now) : nil)
         facts.cluster = cluster
         facts.remarks = remarks

@@ -26,6 +26,7 @@ final class SQLLink {
     private var phase = Phase.connecting
     private var queue: [SQLScript] = []
     private let claimant: Claimant
+    private let quarantine: Nanoseconds
     /// The server that was greeted.
     private var server: SQLResult?
     /// What ``SQLStatement/record`` reads of the table that was greeted.
@@ -36,12 +37,14 @@ final class SQLLink {
 
     /// - Parameter connect: Makes the connection, which passes its events to this function.
     init(
-        loop: EventLoop, claimant: Claimant = .client, by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
+        loop: EventLoop, claimant: Claimant = .client, quarantine: Nanoseconds = .zero,
+        by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
         handler: @escaping (LinkEvent) -> Void
     ) {
         self.handler = handler
         time = loop.time
         self.claimant = claimant
+        self.quarantine = quarantine
         let relay = Relay()
         connection = connect { relay.link?.handle($0) }
         relay.link = self
@@ -173,7 +176,7 @@ final class SQLLink {
 
     private func greeted(_ facts: SQLFacts?, claimsLeft: Int) {
         // A maker writes its claim whatever it finds, so it reads that claim back as a client does.
-        switch facts?.verdict(for: claimsLeft == Self.claims ? claimant : .client) {
+        switch facts?.verdict(for: claimsLeft == Self.claims ? claimant : .client, quarantine: quarantine) {
         case .greeting(.unfit(let reason)):
             end(reason, .turnedAway)
         case .greeting(let greeting):

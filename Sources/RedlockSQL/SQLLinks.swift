@@ -19,15 +19,19 @@ package final class SQLLinks: NodeLinks {
     private let loop: EventLoop
     private let label: String
     private let claimant: Claimant
+    private let quarantine: Nanoseconds
     private var nodes: [Node]
 
-    /// - Parameter addresses: Those of other stores are never used.
+    /// - Parameters:
+    ///   - addresses: Those of other stores are never used.
+    ///   - quarantine: How long the client bars a server that may have lost locks.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
-        claimant: Claimant = .client
+        claimant: Claimant = .client, quarantine: Nanoseconds = .zero
     ) {
         self.loop = loop
         self.claimant = claimant
+        self.quarantine = quarantine
         label = identity.label
         nodes = addresses.map {
             Node(
@@ -39,7 +43,9 @@ package final class SQLLinks: NodeLinks {
     // MARK: Opening and closing
 
     private func link(to server: SQLServer, _ handler: @escaping (LinkEvent) -> Void) -> SQLLink {
-        SQLLink(loop: loop, claimant: claimant, by: { server.connection(loop, $0) }, handler: handler)
+        SQLLink(
+            loop: loop, claimant: claimant, quarantine: quarantine, by: { server.connection(loop, $0) },
+            handler: handler)
     }
 
     package func use(_ credentials: Secret, at node: Int) {

@@ -1,5 +1,5 @@
 package import NodeLinks
-package import RedlockCore
+internal import RedlockCore
 
 /// The table that holds the locks of a SQL node. A person makes it once, by `redlock init` or by hand.
 package enum SQLTable {
@@ -9,11 +9,13 @@ package enum SQLTable {
         case found
     }
 
-    /// Why the table could not be made.
+    /// Why the table could not be made or changed.
     package struct Failure: Error, Hashable, Sendable, CustomStringConvertible {
         package var description: String
 
         package init(_ description: String) { self.description = description }
+
+        static let silence = Failure("it did not answer within \(patience) s")
     }
 
     /// The statements that make the table; nil for a store that needs none.
@@ -24,10 +26,9 @@ package enum SQLTable {
         return store == .postgreSQL ? PostgreSQLStatements.table : nil
     }
 
-    /// Makes the table unless it is there, and claims it for this server. Blocks for as long as the server takes, or ``patience``
-    /// to connect.
+    /// Makes the table unless it is there, and claims it for this server. Blocks for ``patience`` at most at each step.
     package static func make(at address: NodeAddress) throws(Failure) -> Outcome {
-        let outcome = try create(at: address)
+        let outcome = try open(address).make()
         try claim(at: address, as: outcome == .made ? .maker : .administrator)
         return outcome
     }
@@ -45,45 +46,39 @@ package enum SQLTable {
         case .connected(.server(let facts)) where facts.isReplica: throw Failure("it is a replica; name the primary")
         case .connected: return
         case .closed(let reason, _): throw Failure(reason)
-        default: throw Failure("it did not answer within \(patience) s")
+        default: throw .silence
         }
     }
 
-    private static func create(at address: NodeAddress) throws(Failure) -> Outcome {
+    /// Connects, and blocks for ``patience`` at most.
+    static func open(_ address: NodeAddress) throws(Failure) -> any BlockingTable {
         #if PostgreSQL
-        if address.store == .postgreSQL { return try PostgreSQLTable.make(at: address) }
+        if address.store == .postgreSQL { return try PostgreSQLTable(at: address) }
         #endif
         #if MySQL
-        if address.store == .mariaDB { return try MySQLTable.make(at: address) }
+        if address.store == .mariaDB { return try MySQLTable(at: address) }
         #endif
         throw Failure("\(address.store.name) needs no table")
     }
 
-    /// Raises the floor of the fencing numbers, and deletes the numbers up to it, in steps. Blocks.
-    ///
-    /// - Parameters:
-    ///   - cutoff: In microseconds since 1970.
-    ///   - age: The least distance between the cutoff and the server's own clock.
-    ///   - prefix: Only numbers of locks whose keys begin so.
-    ///   - isDry: Whether nothing is changed, and the numbers are only counted.
-    ///   - count: Gets the numbers of each step.
-    package static func forgetNumbers(
-        upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, prefix: [UInt8], isDry: Bool,
-        count: (Int) -> Void
-    ) throws(Failure) {
-        #if PostgreSQL
-        if address.store == .postgreSQL {
-            return try PostgreSQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix, isDry, count)
-        }
-        #endif
-        #if MySQL
-        if address.store == .mariaDB {
-            return try MySQLTable.forgetNumbers(upTo: cutoff, age: age, at: address, prefix, isDry, count)
-        }
-        #endif
-        throw Failure("\(address.store.name) has no table")
-    }
-
     /// In seconds.
     static let patience = 10
+}
+
+/// The table, over a connection that blocks. A statement waits for a lock for a second, and for the server for
+/// ``SQLTable/patience``. After a failure the connection is of no use.
+protocol BlockingTable {
+    /// The text of ``SQLStatement/clock``.
+    var clock: String { get }
+
+    func make() throws(SQLTable.Failure) -> SQLTable.Outcome
+
+    @discardableResult
+    func run(_ statement: String) throws(SQLTable.Failure) -> SQLResult
+
+    /// Deletes the old numbers of one page. Reads how many numbers it has, how many are deleted, and its last key. Both places are
+    /// keys, as hexadecimal digits.
+    func forgetNumbers(
+        upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool
+    ) throws(SQLTable.Failure) -> SQLResult
 }

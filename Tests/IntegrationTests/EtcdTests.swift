@@ -4,6 +4,7 @@ import JSONText
 import LocalCluster
 import Platform
 import Redlock
+import RedlockCore
 import TestSupport
 import Testing
 
@@ -47,6 +48,22 @@ struct EtcdTests {
         let range = EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])
         let present = try server.ask("/v3/kv/txn", range).responses.first?.pair.flatMap { EtcdIdentity($0.value) }
         #expect(present != nil && present?.name != "backup")
+    }
+
+    @Test("An extension that arrives after a later one leaves the key with the later lease")
+    func lateExtension() async throws {
+        let server = try await EtcdServer.start()
+        func request(_ verb: Verb, leaseOf seconds: Int64) throws -> JSON {
+            let id = EtcdLease.firstID(seconds: 30) + seconds
+            try server.ask("/v3/lease/grant", .record(["ID": .string("\(id)"), "TTL": .string("\(seconds)")]))
+            let script = EtcdScript(Command(.verb(verb), key: [UInt8]("r".utf8), token: Token(number: 1)))
+            return script.request!(EtcdScript.Context(lease: id, revision: try server.transactionCount() ?? 0))
+        }
+        try server.ask("/v3/kv/txn", try request(.take(milliseconds: 30_000), leaseOf: 100))
+        let late = try request(.extend(milliseconds: 30_000), leaseOf: 200)
+        try server.ask("/v3/kv/txn", try request(.extend(milliseconds: 30_000), leaseOf: 900))
+        try server.ask("/v3/kv/txn", late)
+        #expect(server.lifetime(of: "r") > .seconds(200))
     }
 
     @Test("A lease that an administrator revoked is replaced, and its lock is reported lost")

@@ -136,9 +136,9 @@ struct StoreNumberTests {
             #expect(outcome.status == .exited(0), "\(outcome.lines)")
             return outcome.lines.joined()
         }
-        #expect(try await run("--dry-run").contains("2 would be deleted"))
+        #expect(try await run("--dry-run").contains("3 numbers, 2 would be deleted"))
         #expect(server.fencingNumber(of: "lock:a") == old)
-        #expect(try await run().contains("2 deleted"))
+        #expect(try await run().contains("3 numbers, 2 deleted"))
         let left = ["lock:a", "lock:b", "other", "lock:new"].map { server.fencingNumber(of: $0) }
         #expect(left == [nil, nil, old, new])
 
@@ -150,6 +150,7 @@ struct StoreNumberTests {
 
         // As if this client's clock were years behind the floor.
         server.setFloor(to: new)
+        #expect(try await run("--dry-run").contains("floor \(new)"))
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
         let lease = try await redlock.acquire("lock:a", ttl: .seconds(60))

@@ -81,6 +81,9 @@ struct SQLIdentityTests {
         try await server.restart()
         #expect(try await Redlock.firstAnswer(of: server.url, longestTTL: .seconds(500)).contains("was started"))
         #expect(try await Redlock.firstAnswer(of: server.url, longestTTL: .seconds(900)) == "granted")
+        // That grant has renewed the record, as a repair would have done.
+        try await server.restart()
+        #expect(try await Redlock.firstAnswer(of: server.url, longestTTL: .seconds(500)).contains("was started"))
     }
 
     #if MySQL
@@ -155,6 +158,8 @@ struct SQLIdentityTests {
         let replica = try await primary.standby()
         try replica.administrate("SET GLOBAL read_only = 0")
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
+        let forgetting = [Programs.redlock, "forget-numbers", "--older-than", "1h", "--node", replica.url]
+        #expect(try await Programs.run(forgetting).lines.joined().contains("it is a replica"))
         if product == .mySQL {
             try replica.administrate("REVOKE SELECT ON performance_schema.replication_applier_status FROM client@'%'")
             #expect(try await Redlock.firstAnswer(of: replica.url).contains("does not show whether it is a replica"))

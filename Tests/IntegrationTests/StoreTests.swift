@@ -176,7 +176,7 @@ struct SQLNodeTests {
             settings: store(postgreSQL: ["-c", "max_prepared_transactions=1"], mariaDB: []))
         let rows = (0..<1_200).map { "('old \($0)', '', '1970-01-01', \($0 % 2))" }.joined(separator: ",")
         try server.administrate("INSERT INTO redlock (resource, token, expires, number) VALUES \(rows)")
-        let change = "UPDATE redlock SET token = 'x' WHERE resource = 'old 0'"
+        let change = "UPDATE redlock SET token = 'x' WHERE resource IN ('old 0', 'old 1')"
         try server.administrate(
             store(
                 postgreSQL: "BEGIN; \(change); PREPARE TRANSACTION 'open'",
@@ -184,12 +184,12 @@ struct SQLNodeTests {
         let forgotten = try await Programs.run([
             Programs.redlock, "forget-numbers", "--older-than", "30d", "--node", server.url,
         ])
-        #expect(forgotten.lines.joined().contains("600"), "\(forgotten.lines)")
+        #expect(forgotten.lines.joined().contains(" 600 numbers, 599 deleted"), "\(forgotten.lines)")
         let redlock = try Redlock.patient([server.url])
         try await eventually("the other rows are gone") {
             _ = await redlock.answer()
             return await onOwnThread {
-                (try? server.administrate("SELECT count(*) FROM redlock WHERE resource BETWEEN 'old' AND 'ole'")) == "1"
+                (try? server.administrate("SELECT count(*) FROM redlock WHERE resource BETWEEN 'old' AND 'ole'")) == "2"
             }
         }
         await redlock.shutdown()

@@ -20,7 +20,7 @@ struct ClaimTests {
     private static func greet(as claimant: Claimant = .client, _ change: (inout SQLFacts) -> Void) throws -> NodeFacts {
         var facts = original
         change(&facts)
-        if case .claim(let claim) = facts.verdict(for: claimant) { facts.line = claim.text }
+        if case .claim(let claim) = facts.verdict(for: claimant, quarantine: .seconds(60)) { facts.line = claim.text }
         facts.now = time(3_005)
         guard case .greeting(.server(let result)) = facts.verdict(for: .client) else {
             throw SQLTable.Failure("\(facts.verdict(for: .client))")
@@ -103,6 +103,24 @@ struct ClaimTests {
             if hasGranted { $0.writtenAt = Self.time(2_800) }
         }
         #expect(after.provenance?.gap == (hasGranted ? .seconds(100) : .forever))
+    }
+
+    @Test(
+        "A restart does not end the bar of a moved or old table, although holders have written to it",
+        arguments: [false, true], [(2_559, true), (2_560, false)])
+    func restartInBar(hasMoved: Bool, restart: (second: Int64, isBarred: Bool)) throws {
+        var facts = Self.original
+        if hasMoved { (facts.machine, facts.writtenAt) = ("other host", Self.time(2_499)) }
+        (facts.startedAt, facts.now) = (Self.time(2_500), Self.time(2_500))
+        guard case .claim(let first) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
+        (facts.line, facts.writtenAt) = (first.text, Self.time(2_550))
+        (facts.startedAt, facts.now) = (Self.time(restart.second), Self.time(restart.second))
+        guard case .greeting = facts.verdict(for: .administrator),
+            case .claim(let second) = facts.verdict(for: .client, quarantine: .seconds(60))
+        else { throw SQLTable.Failure("the claim is not the client's") }
+        #expect(second.isDoubted == restart.isBarred)
+        guard case .claim(let third) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
+        #expect(third.isDoubted, "a client without a quarantine does not end that of the others")
     }
 
     @Test("A takeover ends although the clock was set back after it")

@@ -1,0 +1,45 @@
+package import NodeLinks
+package import RedlockCore
+
+/// Deletes old fencing numbers of a SQL node. It blocks.
+package enum SQLNumbers {
+    package struct Report: Hashable, Sendable {
+        /// The table's floor; in a dry run, the floor that it would get.
+        package var floor: Int64
+        package var numbers: Int64 = 0
+        package var deleted: Int64 = 0
+    }
+
+    /// Raises the floor to the cutoff, and deletes the numbers up to it. Each page is a transaction, because a row that is being
+    /// deleted cannot be taken. A row that another transaction has locked stays.
+    ///
+    /// - Parameters:
+    ///   - cutoff: In microseconds since 1970.
+    ///   - age: The least distance between the cutoff and the server's own clock.
+    ///   - prefix: Only numbers of locks whose keys begin so.
+    ///   - isDry: Whether nothing is changed, and the numbers are only counted.
+    ///   - progress: Called after each page.
+    package static func forget(
+        upTo cutoff: Int64, age: Nanoseconds, at address: NodeAddress, prefix: [UInt8], isDry: Bool,
+        progress: (Report) -> Void
+    ) throws(SQLTable.Failure) {
+        // A write to a replica would break its replication.
+        try SQLTable.claim(at: address, as: .onlooker)
+        let table = try SQLTable.open(address)
+        let line = try table.run("SELECT (\(table.clock)), number FROM redlock WHERE resource = ''")
+        guard let now = line[0], let floor = line[1] else { throw SQLTable.Failure("the table lacks its first line") }
+        let horizon = min(cutoff, now - age.count / 1_000)
+        if !isDry {
+            try table.run("UPDATE redlock SET number = \(horizon) WHERE resource = '' AND number < \(horizon)")
+        }
+        var report = Report(floor: max(floor, horizon))
+        var place: String? = ""
+        while let last = place {
+            let page = try table.forgetNumbers(upTo: horizon, prefix: prefix, after: last, isDry: isDry)
+            report.numbers += page[0] ?? 0
+            report.deleted += page[1] ?? 0
+            place = page.row.last.flatMap { $0 }
+            progress(report)
+        }
+    }
+}
