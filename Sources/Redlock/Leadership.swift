@@ -38,8 +38,8 @@ extension Redlock {
     ///   - ttl: How long nobody leads after the leader's machine dies: within ``Configuration/ttlLimits``. Default
     ///     10 s.
     ///   - priority: 0 to 100; default 0. Candidates lead by priority, and then in the order in which they came. A leader steps
-    ///     down when a candidate with a higher priority waits: `body` is cancelled, as at a loss, and the lock is kept until it has ended. More than 0 needs Redis or
-    ///     Valkey nodes.
+    ///     down when a candidate with a higher priority waits: `body` is cancelled, as at a loss, and the lock is kept until it has ended.
+    ///     It does so only twice for a request that does not get the lock then. More than 0 needs Redis or Valkey nodes.
     ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero to 366 days;
     ///     default 1 s. A random time of up to half of it is added.
     ///   - candidacy: Ends the wait for the next term when it is withdrawn, and lets a term that runs go on. Default: one that
@@ -98,7 +98,8 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: What the leader does, as the name of a lock.
     ///   - wait: How long the leader may take to end its work. Default 30 s.
-    /// - Throws: ``RedlockError`` with the code `heldByAnother` if the lock was not released in time. Only a leader steps down.
+    /// - Throws: ``RedlockError`` with the code `heldByAnother` if this call did not get the lock in time. Only a leader steps
+    ///   down. If this call's links are slow, the leader may have stepped down all the same, at most twice.
     ///   Other codes are those of ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``.
     public func handOver(_ resource: some ResourceConvertible, waitingUpTo wait: Duration = .seconds(30))
         async throws(RedlockError)

@@ -79,6 +79,12 @@ package enum Limits {
     /// Grants in a row of one process on one resource while others wait, on stores without lines. After that, it lets the others go first.
     package static let grantsInARow = 4
 
+    /// How often leaders of one process step down for the same request. One lost message must not cost it its priority.
+    static let stepDownsPerRequest = 2
+
+    /// How many of its last step-downs a process remembers for that.
+    static let rememberedStepDowns = 1_024
+
     /// The pause of a process that has handed a lock on for a fallback delay, on stores without lines. A waiter that polls meets it.
     package static let handOverGap = Nanoseconds.milliseconds(150)
 

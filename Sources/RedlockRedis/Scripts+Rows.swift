@@ -1,6 +1,9 @@
 internal import RedlockCore
 
 extension Script {
+    /// More rows of dead holders are freed in the background, if the user may. `DEL` blocks a node for 2 µs a row.
+    private static let rowsDeletedAtOnce = 256
+
     /// Acquires, extends, repairs or releases the lock of a reader or a permit. KEYS: the name, and its `ends` and `holders`
     /// (``Command/SideKey``). ARGV: see ``line``. Its cost does not grow with the number of holders.
     ///
@@ -30,9 +33,12 @@ extension Script {
         redis.call('zrem',ends,token) \
         redis.call('hdel',holders,token) end \
         local function endOf(index) return tonumber(redis.call('zrange',ends,index,index,'WITHSCORES')[2]) end \
+        local function unlinkMany() \
+        if redis.call('zcard',ends)>\(rowsDeletedAtOnce) then redis.pcall('unlink',ends,holders) end end \
         local function save() \
-        local left=(endOf(-1) or 0)-now \
-        if left<0 then redis.call('del',key,ends,holders) held,isRows,free=false,false,none return end \
+        local last=endOf(-1) \
+        local left=(last or 0)-now \
+        if left<0 then if last then unlinkMany() end redis.call('del',key,ends,holders) held,isRows,free=false,false,none return end \
         left=math.max(left,1) \
         redis.call('set',key,heading..free,'PX',left) \
         redis.call('pexpire',ends,left) \
@@ -59,7 +65,7 @@ extension Script {
         return (other or isOther) and {other and \(Reply.line)+2*ahead(key)+(held and 0 or lasting(key)) or 0,left} or {left,free} end \
         elseif not mine and (isOther or isTaken or verb=='extend') then return (isOther or isTaken) and -1 or 0 end \
         if mine then redis.call('pexpire',key,math.max(endOf(-1)-now,1)) else \
-        if not isRows then redis.call('zcard',ends) redis.call('hlen',holders) redis.call('del',ends,holders) \
+        if not isRows then redis.call('hlen',holders) unlinkMany() redis.call('del',ends,holders) \
         elseif not permit and redis.call('zcount',ends,now,'+inf')>=\(Limits.readers) \
         then return {err='ERR the resource has \(Limits.readers) readers, which is the limit'} end \
         redis.call('hset',holders,me,(permit or 'r')..label) \
@@ -74,5 +80,5 @@ extension Script {
         tell(key,string.format('%.0f',math.max(endOf(permit and 0 or -1)-now,1))) end \
         return redis.status_reply('OK')
         """
-    package static let rowsDigest = "ee0e0473e76e941cc83a0cf1e320c1f2628a17dc"
+    package static let rowsDigest = "de3cc4379a13ebf59b56ab1950e951783c6f73dc"
 }

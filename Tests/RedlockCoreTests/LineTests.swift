@@ -238,6 +238,17 @@ struct LineTests {
         }
     }
 
+    @Test("A request takes no place while failures that come after its refusals leave no quorum")
+    func lateOutage() {
+        play { script in
+            script.acquire(wait: .seconds(600))
+            script.refuse(0)
+            script.reply(1..<3, .error("OOM"))
+            #expect(stand(script) { _ in .refused(milliseconds: 1) }?.stay == 0)
+            #expect(stand(script) { _ in .refused(milliseconds: 1) }?.stay ?? 0 > 0, "the nodes are well again")
+        }
+    }
+
     @Test("Clocks that are not watched are read for a rank, at most once a second")
     func unwatchedClocks() {
         RedlockCoreTests.play(nodes: 1, { ($0.lines, $0.retryDelay) = (NodeSet(0), .milliseconds(10)) }) { script in
@@ -277,6 +288,33 @@ struct LineTests {
                 script.reply(node, .key(report))
             }
             #expect(script.steppingDown == [lock])
+        }
+    }
+
+    @Test("Leaders step down twice for the same request, and again when they have forgotten it")
+    func uselessChallenge() {
+        play(nodes: 1) { script in
+            func stepsDown(for seconds: Int64...) -> Bool {
+                let lock = script.acquire(wait: .seconds(600), stepsDown: true)
+                while !script.isGranted(lock) {
+                    script.advance(by: .milliseconds(1))
+                    script.serve(0)
+                }
+                script.listening(0)
+                script.serve(0)
+                var report = KeyReport()
+                report.line = seconds.map { LineEntry(rank: Rank(priority: 1, arrival: .seconds($0)), want: .whole) }
+                script.tell(0, .wanted(report.line[0].rank))
+                script.reply(0, .key(report))
+                script.release(lock)
+                script.serve(0)
+                return script.steppingDown.contains(lock)
+            }
+            #expect((0..<3).map { _ in stepsDown(for: 1) } == [true, true, false])
+            #expect(stepsDown(for: 1, 2), "it hides no other request")
+            for other in 3..<Int64(Limits.rememberedStepDowns) { _ = stepsDown(for: other) }
+            #expect(!stepsDown(for: 1))
+            #expect(stepsDown(for: 2) && stepsDown(for: 1))
         }
     }
 
@@ -424,6 +462,18 @@ struct LineTests {
             for node in 0..<3 { script.setClock(node, by: .seconds(-10)) }
             for _ in 0..<10 where !script.leaves(0, old) { _ = refuse() }
             #expect(refuse()?.rank != old && (0..<3).allSatisfy { script.leaves($0, old) })
+        }
+    }
+
+    @Test("A request with a priority keeps its rank when clocks are set")
+    func keptRank() throws {
+        try play { script in
+            func refuse() -> Rank? { stand(script) { _ in .refused(milliseconds: 60_000) }?.rank }
+            script.acquire(wait: .seconds(600), priority: 1)
+            let first = try #require(refuse())
+            for node in 0..<3 { script.setClock(node, by: .seconds(-10)) }
+            let later = (0..<10).map { _ in refuse() }
+            #expect(first.priority == 1 && Set(later) == [first])
         }
     }
 

@@ -129,7 +129,7 @@ extension Script {
     func acquire(
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
         extendsItself: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
-        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false
+        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false, priority: UInt8 = 0
     ) -> LockID {
         let lock = engine.newLock()!
         accounts[lock] = Account()
@@ -138,7 +138,7 @@ extension Script {
             deadline: now + wait, maximumAttempts: attempts, extendsItself: extendsItself, maximumHold: maximumHold,
             minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
-        request.stepsDown = stepsDown
+        (request.stepsDown, request.priority) = (stepsDown, priority)
         handle(.acquire(lock, request))
         return lock
     }

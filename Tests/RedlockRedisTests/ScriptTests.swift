@@ -26,6 +26,18 @@ import Testing
         }
     }
 
+    @Test("Many rows of dead readers are freed in the background", arguments: [(200, false), (300, true)])
+    func deadReaders(count: Int, isUnlinked: Bool) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        let head = ["EVAL", Script.rows, "3", "r", "e", "h", String(repeating: "a", count: 40), ""]
+        node.command(head + ["acquire", "60000", "r", "0"])
+        node.command(["ZADD", "e"] + (0..<count).flatMap { ["1", "dead \($0)"] })
+        node.command(head + ["release", "0", "r", "0"])
+        #expect(node.command("DBSIZE") == .integer(0))
+        #expect("\(node.command("INFO", "commandstats") as Any)".contains("cmdstat_unlink") == isUnlinked)
+    }
+
     @Test(
         "A script is one line of ASCII",
         arguments: [

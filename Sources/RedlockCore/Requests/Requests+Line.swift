@@ -10,6 +10,8 @@ struct LineState: Sendable {
     var renewsAt = Instant.distantFuture
     /// Whether it may stand in a line. After an outage it must not: it would keep out clients that do reach a quorum.
     var mayStand = true
+    /// The nodes whose last vote failed. Votes that come after a refusal may show an outage too.
+    var failing = NodeSet()
     /// From when on it passes a lasting reservation; nil until one has kept it from a free key.
     var passesAt: Instant?
     /// Whether the last attempt met a lasting reservation.
@@ -62,7 +64,9 @@ extension Requests {
                 random: batch.moment.random())
             // After a clock was set back, the old rank would be behind all later requests.
             let error = abs((rank.arrival - line.place.rank.arrival).count)
-            if error > Limits.rankError.count {
+            // Leaders know a request with a priority by its rank.
+            let keepsRank = line.place.rank.priority > 0
+            if error > Limits.rankError.count, !keepsRank {
                 if !line.nodes.isEmpty { line.renewsAt = batch.now }
                 leaveLines(place, &nodes, &batch)
                 (line.place.rank, line.nodes) = (rank, NodeSet())
@@ -73,9 +77,12 @@ extension Requests {
         line.ranksAt = awaitsClocks ? batch.now + soon : .distantFuture
         let left = request.deadline - batch.now
         let isLast = request.maximumAttempts.map { locks[place].attemptNumber + 1 >= $0 } ?? false
+        if let tally = locks[place].readAttempt(\.tally) {
+            line.failing = line.failing.subtracting(tally.locked.union(tally.refused)).union(tally.failed)
+        }
         let stands =
             line.mayStand && line.place.rank != .last && left > Limits.shortestWatchedWait && !isLast
-            && policy.quorum.isMet(by: nodes.all.filter { nodes.isUsable($0, at: batch.now) })
+            && policy.quorum.isMet(by: nodes.all.subtracting(line.failing).filter { nodes.isUsable($0, at: batch.now) })
         let grace = policy.rules.grace(nodeTimeout: policy.parameters.nodeTimeout)
         let stay =
             stands ? policy.rules.stay(fallback: policy.parameters.fallbackDelay, grace: grace, left: left) : .zero

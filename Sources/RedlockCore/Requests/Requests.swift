@@ -13,6 +13,8 @@ struct Requests: Sendable {
     var pauses = Pauses()
     var clientClocks = ClientClocks()
     var surveys = Surveys()
+    /// The requests for which leaders here have stepped down, once for each time.
+    var steppedDownFor: [Rank] = []
     /// The last release of a permit. A worker that asks again finds that permit free at its first try.
     var releasedPermit: (key: [UInt8], mode: Mode)?
 

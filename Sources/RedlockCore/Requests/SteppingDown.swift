@@ -23,7 +23,8 @@ extension Requests {
     /// Records that a node has a waiter with a higher priority. The leader steps down if a quorum reports one within half of
     /// the fallback delay, because only then can the waiter get the lock.
     mutating func countChallenge(_ answer: Answer?, of node: Int, _ lock: LockID, _ batch: inout Batch) {
-        guard let place = locks.place(of: lock), case .key(let report) = answer, let first = report.line.first,
+        guard let place = locks.place(of: lock), case .key(let report) = answer,
+            let first = report.line.first(where: { !hasHadItsChances($0.rank) }),
             isOutranked(place, byPriority: first.rank.priority)
         else { return }
         // To step down does not free a node that has another client's key.
@@ -34,7 +35,14 @@ extension Requests {
         challenge.nodes.insert(node)
         challenge.isAnswered = policy.quorum.isMet(by: challenge.nodes)
         locks[place].changeAttempt { $0.remarks.challenge = challenge }
-        if challenge.isAnswered { batch.answer(.stepsDown(lock)) }
+        guard challenge.isAnswered else { return }
+        steppedDownFor = steppedDownFor.suffix(Limits.rememberedStepDowns - 1) + [first.rank]
+        batch.answer(.stepsDown(lock))
+    }
+
+    /// A request that still waits after leaders have stepped down for it cannot win, for a reason that no node shows.
+    private func hasHadItsChances(_ rank: Rank) -> Bool {
+        steppedDownFor.count { $0 == rank } >= Limits.stepDownsPerRequest
     }
 
     private func isOutranked(_ place: Int, byPriority priority: UInt8) -> Bool {
