@@ -13,9 +13,9 @@ COPY . /redlock
 # Installs what is missing for the build.
 RUN make -C /redlock redlock && install -D --strip /redlock/.build-traits/release/redlock /image/usr/local/bin/redlock
 WORKDIR /image
-# The command loads libssl at its first use, so ldd does not list it.
-RUN ssl=$(echo /usr/lib/*/libssl.so.3) && cp --parents --dereference /bin/busybox /etc/ssl/certs/ca-certificates.crt $ssl \
-        $(ldd usr/local/bin/redlock /bin/busybox $ssl | grep --only-matching '/lib[^ ]*\.so[^ ]*' | sort --unique) . \
+# The command loads libssl at its first use, so ldd does not find it by itself.
+RUN cp --parents --dereference /bin/busybox /etc/ssl/certs/ca-certificates.crt \
+        $(ldd usr/local/bin/redlock /bin/busybox /lib/*/libssl.so.3 | grep --only-matching '/lib[^ ]*\.so[^ :]*' | sort --unique) . \
     && mkdir -p usr/bin usr/lib/ssl usr/share && mkdir --mode=1777 tmp \
     && cp --archive /usr/share/zoneinfo usr/share && rm -rf usr/share/zoneinfo/right \
     && ln -s /etc/ssl/certs/ca-certificates.crt usr/lib/ssl/cert.pem && ln -s /bin/busybox usr/bin/env \
