@@ -10,7 +10,7 @@ package struct Provenance: Hashable, Sendable {
     /// The position that the present run of the server began with.
     package var positionAtStart: Int64
     /// The time from the last write that the present run began with, to its start. The server was idle or down then, or it
-    /// has lost the writes of that time. `forever` if the data has come from another machine.
+    /// has lost the writes of that time. `forever` if the data has come from another machine, or from a run that was barred.
     package var gap: Nanoseconds
     /// How long ago a client first saw this server with the data of another one; nil if the data was made here.
     package var sinceTakeover: Nanoseconds?
