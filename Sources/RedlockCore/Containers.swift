@@ -16,6 +16,8 @@ struct OnHeap<Value> {
 }
 
 extension OnHeap: Sendable where Value: Sendable {}
+extension OnHeap: Equatable where Value: Equatable {}
+extension OnHeap: Hashable where Value: Hashable {}
 
 /// A large optional value that is nil in most owners, of which there may be very many. It takes one word there.
 @propertyWrapper

@@ -159,7 +159,7 @@ extension Engine {
                     requests.checkChallenge(to: front, by: nil, on: NodeSet(node), &nodes, &batch)
                 }
             case .heard(let message, let name):
-                for id in waiting.audience(of: message, about: name) {
+                for id in waiting.audience(of: message, about: name, &batch) {
                     let rank = waiting.front(of: id).flatMap { requests.rank(of: $0) }
                     waiting.apply(.heard(message, node: node, ours: rank), to: id, &batch)
                     requests.takeTurns(&nodes, &waiting, &batch)

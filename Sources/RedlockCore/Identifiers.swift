@@ -1,7 +1,8 @@
 /// Names one lock request for as long as its engine serves it. Never reused.
 package struct LockID: Hashable, Sendable {
+    /// Counts the requests of its place.
+    package let generation: UInt64
     package let place: Int32
-    let generation: UInt64
 }
 
 /// Names one call of extend.

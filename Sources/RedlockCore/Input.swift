@@ -2,11 +2,11 @@
 package enum Input: Sendable {
     /// Dial the nodes.
     case start
-    /// Like the other large cases it is on the heap, because each answer of a node is an input too, and is copied.
-    indirect case acquire(LockID, AcquireRequest)
+    case acquire(LockID, AcquireRequest)
     /// Make the lease valid for this ttl from now.
     case extend(LockID, ExtensionID, ttl: Nanoseconds)
-    /// Make a lease of keys that are on the nodes already, by extending them.
+    /// Make a lease of keys that are on the nodes already, by extending them. Like the other large cases it is on the heap,
+    /// because each answer of a node is an input too, and is copied.
     indirect case adopt(LockID, AcquireRequest, Adoption)
     /// Forget a lease, and leave its keys to whoever adopts it.
     case detach(LockID)

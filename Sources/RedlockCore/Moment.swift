@@ -34,6 +34,8 @@ final class Policy: Sendable {
     let quorum: Quorum
     let extensionQuorum: Quorum
     let acceptanceQuorum: Quorum
+    /// What all leases at rest share. It is not global, because threads would contend for its count of references.
+    let rest = OnHeap(Hold.Activity())
 
     init(_ parameters: Parameters, defect: Defect? = nil) {
         rules = Rules(defect)

@@ -1,25 +1,25 @@
 /// A request for a lock.
 package struct AcquireRequest: Hashable, Sendable {
+    /// What most requests of a process have in common. Copies of a request share it.
+    private struct Options: Hashable, Sendable {
+        var maximumAttempts: Int?
+        var maximumHold: Nanoseconds?
+        var minimumHold: Nanoseconds?
+        var wallClock: WallClockReading?
+    }
+
     package var key: [UInt8]
     package var ttl: Nanoseconds
     /// No attempt starts after this instant. An attempt that has started is finished.
     package var deadline: Instant
-    /// The most attempts; nil if only the deadline limits them.
-    package var maximumAttempts: Int?
+    private var options: OnHeap<Options>
+    package var mode: Mode
     /// Whether the lease extends itself, every third of its ttl, until it is released.
     package var extendsItself: Bool
-    /// The longest that the lease may be held, from the start of the attempt that won it; nil for no limit.
-    package var maximumHold: Nanoseconds?
-    /// For how long nobody else gets the lock, from the start of the attempt that won it; nil for no minimum. A release
-    /// leaves the rest of this time on the nodes.
-    package var minimumHold: Nanoseconds?
-    package var mode: Mode
     /// In a line it goes before all requests with a lower priority.
     package var priority: UInt8 = 0
     /// Whether its holder is asked to release when a request with a higher priority waits.
     package var stepsDown = false
-    /// If a fencing token is wanted, the reading from which its proposals are made; otherwise nil.
-    package var wallClock: WallClockReading?
 
     package init(
         key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, extendsItself: Bool = false,
@@ -27,14 +27,39 @@ package struct AcquireRequest: Hashable, Sendable {
         wallClock: WallClockReading? = nil
     ) {
         self.key = key
-        self.minimumHold = minimumHold
         self.mode = mode
         self.ttl = ttl
         self.deadline = deadline
-        self.maximumAttempts = maximumAttempts
         self.extendsItself = extendsItself
-        self.maximumHold = maximumHold
-        self.wallClock = wallClock
+        options = OnHeap(
+            Options(
+                maximumAttempts: maximumAttempts, maximumHold: maximumHold, minimumHold: minimumHold,
+                wallClock: wallClock))
+    }
+
+    /// The most attempts; nil if only the deadline limits them.
+    package var maximumAttempts: Int? {
+        get { options.value.maximumAttempts }
+        set { options.value.maximumAttempts = newValue }
+    }
+
+    /// The longest that the lease may be held, from the start of the attempt that won it; nil for no limit.
+    package var maximumHold: Nanoseconds? {
+        get { options.value.maximumHold }
+        set { options.value.maximumHold = newValue }
+    }
+
+    /// For how long nobody else gets the lock, from the start of the attempt that won it; nil for no minimum. A release
+    /// leaves the rest of this time on the nodes.
+    package var minimumHold: Nanoseconds? {
+        get { options.value.minimumHold }
+        set { options.value.minimumHold = newValue }
+    }
+
+    /// If a fencing token is wanted, the reading from which its proposals are made; otherwise nil.
+    package var wallClock: WallClockReading? {
+        get { options.value.wallClock }
+        set { options.value.wallClock = newValue }
     }
 }
 

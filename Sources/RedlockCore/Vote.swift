@@ -54,6 +54,8 @@ package enum Vote: Hashable, Sendable {
 /// Most votes are kept as a set of nodes for each kind. An array of votes for each attempt would cost more than counting
 /// them.
 package struct Tally: Sendable {
+    /// The votes of ``failed`` and ``tooLow``, which say more than their kind, by node. Empty before the first one.
+    private var details: [Vote] = []
     private let nodes: NodeSet
     package private(set) var granted = NodeSet()
     /// Nodes that refused: the key is held by another, or missing.
@@ -63,8 +65,6 @@ package struct Tally: Sendable {
     package private(set) var tooLow = NodeSet()
     private var missing = NodeSet()
     private var notAsked = NodeSet()
-    /// The votes of ``failed`` and ``tooLow``, which say more than their kind, by node. Empty before the first one.
-    private var details: [Vote] = []
 
     package init(nodes: Int) {
         self.nodes = NodeSet(first: nodes)
@@ -117,6 +117,16 @@ package struct Tally: Sendable {
 
     /// Whether every node has answered, failed or timed out.
     var isComplete: Bool { pending.isEmpty }
+
+    /// Whether every node has granted.
+    var isUnanimous: Bool { granted == nodes }
+
+    /// A tally in which each of the same nodes has granted.
+    var unanimous: Tally {
+        var tally = Tally(nodes: nodes.count)
+        tally.granted = nodes
+        return tally
+    }
 
     /// Nodes that have our key, whatever they say about its number.
     var locked: NodeSet { granted.union(tooLow) }

@@ -30,7 +30,7 @@ import Testing
             for _ in 1...2 { _ = $0.hold.beginExtension(ttl: .seconds(1), callers: [], at: $0.batch.moment) }
         }
         all["an extension that waits for room has no votes"] = {
-            $0.hold.extending = $0.round($0.hold.attempt.tally)
+            $0.hold.activity.extending = $0.round($0.hold.attempt.tally)
             _ = $0.hold.admitExtension(at: $0.batch.now)
         }
         all["a request waits for room for one thing"] = {
@@ -75,7 +75,7 @@ import Testing
         all["a request is answered before it is forgotten"] = { $0.machine.forget() }
         all["the start of an attempt never moves forward"] = { $0.machine.attemptMayBeOlder(by: .seconds(-1)) }
         all["a request has the latest name of its place"] = {
-            $0.requests.locks.begin(LockID(place: 1, generation: 7), $0.machine)
+            $0.requests.locks.begin(LockID(generation: 7, place: 1), $0.machine)
         }
         all["a name in use is not given back"] = { $0.requests.locks.giveBack($0.used) }
         all["a request ends once"] = { $0.requests.locks.end(1) }
@@ -177,8 +177,8 @@ private final class Parts {
     let request = AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture)
     let key = ResourceKey(bytes: [1])
     let connection = ConnectionID(number: 1)
-    let used = LockID(place: 0, generation: 0)
-    let free = LockID(place: 1, generation: 0)
+    let used = LockID(generation: 0, place: 0)
+    let free = LockID(generation: 0, place: 1)
     var attempt = Attempt(number: 1, token: Token(number: 1), start: Instant(nanoseconds: 0), tally: Tally(nodes: 1))
     var machine = LockMachine.none
     var ended = LockMachine.none

@@ -227,9 +227,9 @@ import Testing
             let lock = script.acquire()
             script.reply(0..<2, .granted)
             script.advance(by: .milliseconds(100))
-            #expect(script.machine(of: lock).hold?.value.guarding.nextRepair ?? .distantFuture < .distantFuture)
+            #expect(script.machine(of: lock).hold?.value.activity.nextRepair ?? .distantFuture < .distantFuture)
             script.reply(2, .granted)
-            #expect(script.machine(of: lock).hold?.value.guarding.nextRepair == .distantFuture)
+            #expect(script.machine(of: lock).hold?.value.activity.nextRepair == .distantFuture)
         }
     }
 

@@ -8,9 +8,23 @@ import Testing
     /// Fixed bounds, so that nobody adds a field without thought.
     @Test("What is kept for each held lease does not grow")
     func sizes() {
-        #expect(MemoryLayout<LockMachine>.stride <= 144)
-        #expect(MemoryLayout<Hold>.stride <= 384)
+        #expect(MemoryLayout<LockMachine>.stride <= 72)
+        #expect(MemoryLayout<Hold>.stride <= 184)
         #expect(MemoryLayout<Contention>.stride <= 160)
+    }
+
+    @Test("A lease that all nodes have granted or extended keeps no activity")
+    func rest() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            #expect(script.machine(of: lock).readHold(\.isAtRest) == true)
+            _ = script.extend(lock)
+            for node in 0..<3 {
+                #expect(script.machine(of: lock).readHold(\.isAtRest) == false)
+                script.reply(node, .granted)
+            }
+            #expect(script.machine(of: lock).readHold(\.isAtRest) == true)
+        }
     }
 
     @Test("Requests for one resource share the bytes of its name")

@@ -23,7 +23,7 @@ struct NodeSession: Sendable {
         let command: Command
         let purpose: Purpose
 
-        init(_ command: Command, _ purpose: Purpose) {
+        init(_ command: consuming Command, _ purpose: Purpose) {
             self.command = command
             self.purpose = purpose
         }
@@ -44,7 +44,7 @@ struct NodeSession: Sendable {
 
         /// A command that is sent now, and times out after the node timeout.
         init(
-            _ command: Command, _ purpose: Purpose = .none, _ broadcast: BroadcastID? = nil,
+            _ command: consuming Command, _ purpose: Purpose = .none, _ broadcast: BroadcastID? = nil,
             at moment: borrowing Moment
         ) {
             order = Order(command, purpose)

@@ -1,22 +1,33 @@
 /// One try of a request at all nodes, with a token of its own.
+///
+/// The properties are in the order that leaves no gaps, because each lease keeps its attempt.
 struct Attempt: Sendable {
-    /// Counted from 1.
-    var number: UInt32
-    /// If several names are asked for, the position of the first that a node reported as taken. Here it needs no more space.
-    var takenName: UInt8?
-    var token: Token
     var start: Instant
-    var tally: Tally
     /// When nodes were last asked: first the arbiter, then the others.
-    var askedAt = Instant(nanoseconds: 0)
-    /// The nodes that the SET was sent to, or will be sent to.
-    var asked = NodeSet()
-    /// Nodes that are asked after the arbiter, unless it refuses.
-    var heldBack = NodeSet()
+    var askedAt: Instant
     /// Nil for a lock without fencing.
     @Boxed var fencing: Fencing?
     /// Nil until a node says more than its vote. It is one reference, because each makes every copy of an attempt slower.
     var storedRemarks: OnHeap<Remarks>?
+    var tally: Tally
+    /// The nodes that the SET was sent to, or will be sent to.
+    var asked = NodeSet()
+    var token: Token
+    /// Counted from 1.
+    var number: UInt32
+    /// Nodes that are asked after the arbiter, unless it refuses.
+    var heldBack: NodeSet
+    /// If several names are asked for, the position of the first that a node reported as taken.
+    var takenName: UInt8?
+
+    init(
+        number: UInt32, token: Token, start: Instant, tally: Tally, heldBack: NodeSet = NodeSet(),
+        fencing: Fencing? = nil
+    ) {
+        (self.number, self.token, self.start, askedAt) = (number, token, start, start)
+        (self.tally, self.heldBack) = (tally, heldBack)
+        _fencing = Boxed(wrappedValue: fencing)
+    }
 
     /// Data that few attempts have: the details of refusals, the place in the lines, and the lease that is adopted.
     struct Remarks: Sendable {

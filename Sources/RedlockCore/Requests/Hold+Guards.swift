@@ -6,36 +6,29 @@ extension Hold {
         /// The keys of the last round that a quorum granted. Their nodes are the guards: they granted, extended, or were
         /// repaired. Validity ends before the keys do.
         var keys: Keys
-        /// The number of that round; 0 is the attempt.
-        var round: UInt32 = 0
-        /// The keys of guards of the previous round that have not answered in this round yet.
-        var unheard: Keys?
-        /// The votes of that round; nil for the attempt, which keeps its own.
-        var tally: Tally?
-        /// The last extension failed. Nothing is repaired until one is won.
-        var isFailing = false
-        /// When the nodes that are not guards are tried next, and how often they were tried since the round.
-        var nextRepair = Instant.distantFuture
-        var repairs = 0
         /// Nodes that were given the key again, but whose votes do not count. They are not guards.
         var uncounted = NodeSet()
+        /// The number of that round; 0 is the attempt.
+        var round: UInt32 = 0
         /// Every node that a repair was sent to.
         var repaired = NodeSet()
+        /// The last extension failed. Nothing is repaired until one is won.
+        var isFailing = false
+        /// How often the nodes that are not guards were tried since the round.
+        var repairs: UInt8 = 0
         /// The risk that was last reported to the holder.
         var risk: Risk?
-        /// Since when it is known that there is no spare node; the distant future if there is one.
-        var bareSince = Instant.distantFuture
 
         var nodes: NodeSet { keys.nodes }
     }
 
     /// Keys that nodes are known to have.
-    struct Keys: Sendable {
-        var nodes: NodeSet
+    struct Keys: Equatable, Sendable {
         var until: Instant
         var ttl: Nanoseconds
         /// When the round that set or extended them was won. These nodes had answered by then.
         var wonAt: Instant
+        var nodes: NodeSet
 
         /// How long they must still last on a clock that keeps to the drift; nil if they may be over.
         func left(at moment: borrowing Moment) -> Nanoseconds? {
@@ -69,7 +62,7 @@ extension Hold {
             guarding.uncounted.remove(node)
         case .pending, .notAsked, .failed: break
         }
-        if round == guarding.round { guarding.unheard?.nodes.remove(node) }
+        if !isAtRest, round == guarding.round { activity.unheard?.nodes.remove(node) }
         planRepair(at: &moment)
     }
 
@@ -77,7 +70,7 @@ extension Hold {
     /// extended is one more guard.
     mutating func countLateExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) {
         keepLateVote(vote, of: node, round: round)
-        if round == guarding.round { guarding.tally?.record(vote, of: node) }
+        if round == guarding.round { activity.guardVotes?.record(vote, of: node) }
         updateGuard(vote, of: node, round: round, at: &moment)
     }
 
@@ -90,21 +83,26 @@ extension Hold {
         if keysUntil >= guarding.keys.until {
             var unheard = guarding.keys
             unheard.nodes = unheard.nodes.subtracting(round.tally.locked).subtracting(round.tally.refused)
-            guarding.unheard = unheard
-            guarding.keys = Keys(
-                nodes: round.tally.granted, until: keysUntil, ttl: round.ttl, wonAt: moment.now)
+            activity.unheard = unheard
+            guarding.keys = Keys(until: keysUntil, ttl: round.ttl, wonAt: moment.now, nodes: round.tally.granted)
             guarding.round = round.number
-            guarding.tally = round.tally
+            activity.guardVotes = round.tally
         }
         guarding.isFailing = false
         guarding.repairs = 0
-        guarding.nextRepair = .distantFuture
+        activity.nextRepair = .distantFuture
         planRepair(at: &moment)
+    }
+
+    /// The votes of the last round that was won. Those of an extension are kept until they are unanimous.
+    private var guardVotes: Tally {
+        guarding.round == 0 ? attempt.tally : activity.guardVotes ?? attempt.tally.unanimous
     }
 
     /// Whether the result of every node is known in the round that was won, and no extension is under way.
     private var isGuardKnown: Bool {
-        extending == nil && (guarding.tally?.isComplete ?? attempt.tally.isComplete)
+        // The short way saves a copy of the votes.
+        isAtRest ? guarding.round > 0 || attempt.tally.isComplete : activity.extending == nil && guardVotes.isComplete
     }
 }
 
@@ -114,31 +112,31 @@ extension Hold {
     /// When ``beginRepair(isHeld:at:)`` must be called.
     func repairDeadline(isHeld: Bool, _ policy: Policy) -> Instant {
         let mayRepair = policy.rules.mayRepair(
-            isHeld: isHeld, isExtending: extending != nil, hasFailed: guarding.isFailing)
-        return mayRepair ? guarding.nextRepair : .distantFuture
+            isHeld: isHeld, isExtending: activity.extending != nil, hasFailed: guarding.isFailing)
+        return mayRepair ? activity.nextRepair : .distantFuture
     }
 
     /// Plans a repair as soon as it is known which nodes are not guards, unless one is planned already.
     mutating func planRepair(at moment: inout Moment) {
         if guarding.nodes.count == moment.parameters.nodes {
-            guarding.nextRepair = .distantFuture
-        } else if guarding.nextRepair == .distantFuture, guarding.repairs < Limits.repairsPerRound,
+            if !isAtRest { activity.nextRepair = .distantFuture }
+        } else if activity.nextRepair == .distantFuture, guarding.repairs < Limits.repairsPerRound,
             isGuardKnown
         {
-            let delay = moment.rules.repairDelay(ttl: terms.ttl, repairs: guarding.repairs, random: moment.random())
+            let delay = moment.rules.repairDelay(ttl: ttl, repairs: Int(guarding.repairs), random: moment.random())
             // By then the previous repair is answered, or has timed out.
             let pause = guarding.repairs == 0 ? delay : max(delay, moment.parameters.nodeTimeout)
-            guarding.nextRepair = moment.now + pause
+            activity.nextRepair = moment.now + pause
         }
     }
 
     /// Begins a repair of the nodes that are not guards, with keys that end when the others do.
     mutating func beginRepair(isHeld: Bool, at moment: inout Moment) -> Repair? {
         guard repairDeadline(isHeld: isHeld, moment.policy) <= moment.now else { return nil }
-        guarding.nextRepair = .distantFuture
+        activity.nextRepair = .distantFuture
         guarding.repairs += 1
         planRepair(at: &moment)
-        let milliseconds = moment.rules.repairMilliseconds(left: guarding.keys.until - moment.now, ttl: terms.ttl)
+        let milliseconds = moment.rules.repairMilliseconds(left: guarding.keys.until - moment.now, ttl: ttl)
         guard milliseconds > 0 else { return nil }
         let nodes = NodeSet(first: moment.parameters.nodes).subtracting(guarding.nodes)
             .subtracting(guarding.uncounted)
@@ -177,7 +175,7 @@ extension Hold {
             if let reported, reported >= risk { return nil }
             guarding.risk = risk
             var report = RiskReport(risk: risk, validUntil: validUntil, votes: riskVotes(risk))
-            report.clockGain = doubt?.gain
+            report.clockGain = activity.doubt?.gain
             return .atRisk(report)
         }
         guard reported != nil else { return nil }
@@ -190,7 +188,7 @@ extension Hold {
     func riskDeadline(_ policy: Policy) -> Instant {
         let isNews = policy.rules.isNews(.notExtended, reported: guarding.risk)
         let deadline = wantsExtension && isNews ? riskInstant : .distantFuture
-        guard guarding.bareSince < .distantFuture, guarding.risk == nil, isGuardKnown else {
+        guard activity.bareSince < .distantFuture, guarding.risk == nil, isGuardKnown else {
             return deadline
         }
         return min(deadline, repairEnd(policy))
@@ -198,21 +196,21 @@ extension Hold {
 
     /// The deadline for repairs.
     private func repairEnd(_ policy: Policy) -> Instant {
-        guarding.bareSince
-            + policy.rules.repairTime(ttl: terms.ttl, nodeTimeout: policy.parameters.nodeTimeout)
+        activity.bareSince
+            + policy.rules.repairTime(ttl: ttl, nodeTimeout: policy.parameters.nodeTimeout)
     }
 
     /// Notes whether there is a spare node. While votes are missing this is unknown, and the state does not change.
     private mutating func updateBareSince(at moment: borrowing Moment) {
         if moment.policy.quorum.hasSpare(among: guarding.nodes) {
-            guarding.bareSince = .distantFuture
-        } else if guarding.bareSince == .distantFuture, isGuardKnown {
-            guarding.bareSince = moment.now
+            if !isAtRest { activity.bareSince = .distantFuture }
+        } else if activity.bareSince == .distantFuture, isGuardKnown {
+            activity.bareSince = moment.now
         }
     }
 
     private mutating func risk(at moment: borrowing Moment) -> Risk? {
-        if doubt != nil { return .clockGained }
+        if activity.doubt != nil { return .clockGained }
         if guarding.isFailing || (wantsExtension && moment.now >= riskInstant) { return .notExtended }
         guard !moment.policy.quorum.hasSpare(among: guarding.nodes) else { return nil }
         // A reported risk ends only when there is a spare node again.
@@ -221,17 +219,17 @@ extension Hold {
     }
 
     /// It extends itself, and has not reached the maximum hold.
-    private var wantsExtension: Bool { terms.extendsItself && validUntil < end }
+    private var wantsExtension: Bool { extendsItself && validUntil < end }
 
     /// When only half of the ttl is left. A lease that extends itself begins to do so after a third of the ttl, so it
     /// is late by then.
-    private var riskInstant: Instant { validUntil - terms.ttl / 2 }
+    private var riskInstant: Instant { validUntil - ttl / 2 }
 
     private func riskVotes(_ risk: Risk) -> [Vote] {
         switch risk {
         case .clockGained: lastVotes
-        case .notExtended: guarding.isFailing ? lastVotes : extending?.tally.votes ?? lastVotes
-        case .noSpareNode: (guarding.tally ?? attempt.tally).votes
+        case .notExtended: guarding.isFailing ? lastVotes : activity.extending?.tally.votes ?? lastVotes
+        case .noSpareNode: guardVotes.votes
         }
     }
 }
@@ -242,15 +240,15 @@ extension Hold {
     /// Begins an extension because a node says that its key is gone; nil if the node does not guard the lease, or if an
     /// extension is under way.
     mutating func check(_ node: Int, at moment: borrowing Moment) -> ExtendStep? {
-        guard extending == nil, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
+        guard activity.extending == nil, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
         // Never lower a key's expiry.
         let left = guarding.keys.until - moment.now
-        return beginExtension(ttl: terms.extendsItself ? max(left, terms.ttl) : left, callers: [], at: moment)
+        return beginExtension(ttl: extendsItself ? max(left, ttl) : left, callers: [], at: moment)
     }
 
     /// The extension under way, if the node granted it.
     func extensionGranted(by node: Int) -> UInt32? {
-        guard let round = extending, round.tally.granted.contains(node) else { return nil }
+        guard let round = activity.extending, round.tally.granted.contains(node) else { return nil }
         return round.number
     }
 
@@ -261,7 +259,7 @@ extension Hold {
         guarding.keys.nodes.remove(node)
         var votes = lastVotes
         votes[node] = vote
-        laterVotes = votes
+        activity.laterVotes = votes
         return !policy.quorum.isMet(by: guarding.nodes)
     }
 }

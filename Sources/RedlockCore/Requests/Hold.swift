@@ -1,52 +1,39 @@
 /// A lease, from its grant until its release is over.
+///
+/// The properties are in the order that leaves no gaps, because there can be very many leases.
 struct Hold: Sendable {
-    /// What a lease needs of its request. Its machine has the rest.
-    struct Terms: Sendable {
-        let ttl: Nanoseconds
-        let extendsItself: Bool
-    }
-
-    let terms: Terms
-    let wonAt: Instant
     /// The attempt that won it.
     var attempt: Attempt
+    /// The number of extension rounds so far.
+    var rounds: UInt32 = 0
+    let ttl: Nanoseconds
+    let wonAt: Instant
     var validUntil: Instant
     /// The end of the maximum hold. Validity never goes beyond it.
     let end: Instant
     var nextExtension: Instant
     /// When the last round that a quorum granted began.
     var grantedRoundStart: Instant
-    /// When the nodes were asked for ``Hold/lastVotes``.
-    var votesAskedAt: Instant
-    /// The votes when the lease was last in question, if that was after the attempt; see ``Hold/lastVotes``.
-    var laterVotes: [Vote]?
-    /// The round of ``Hold/lastVotes``; 0 is the attempt.
-    var lastRound: UInt32 = 0
+    /// Use ``Hold/activity``.
+    var storedActivity: OnHeap<Activity>
     var guarding: Guard
-    var keyAnswers = KeyAnswers()
-    /// Set until an extension that began later is decided.
-    var doubt: Doubt?
-    @Boxed var extending: ExtensionRound?
-    @Boxed var queued: QueuedExtension?
-    /// The number of extension rounds so far.
-    var rounds: UInt32 = 0
+    /// Whether its activity is ``Policy/rest``.
+    var isAtRest = true
+    let extendsItself: Bool
     /// See ``Input/beginWork(_:)``.
     var hasWorked = false
-    /// What its release leaves; nil for nothing, and before the release.
-    var leaving: OnHeap<Leaving>?
 
     init(_ attempt: Attempt, _ request: AcquireRequest, wonAt: Instant, _ policy: Policy) {
         precondition(attempt.isWon(policy), "a lease needs a quorum")
-        terms = Terms(ttl: request.ttl, extendsItself: request.extendsItself)
+        (ttl, extendsItself) = (request.ttl, request.extendsItself)
         self.wonAt = wonAt
         self.attempt = attempt
         validUntil = request.validUntil(start: attempt.start, wonAt: wonAt, policy)
         end = request.end(from: attempt.start)
         nextExtension = .distantFuture
         grantedRoundStart = attempt.start
-        votesAskedAt = attempt.askedAt
-        guarding = Guard(
-            keys: Keys(nodes: attempt.owners, until: attempt.start + request.ttl, ttl: request.ttl, wonAt: wonAt))
+        storedActivity = policy.rest
+        guarding = Guard(keys: Keys(until: attempt.start + ttl, ttl: ttl, wonAt: wonAt, nodes: attempt.owners))
         nextExtension = regularExtension(after: attempt.start)
     }
 
@@ -71,15 +58,15 @@ extension Hold {
 extension Hold {
     func loss(_ reason: Loss.Reason) -> Loss {
         var loss = Loss(reason: reason, validUntil: validUntil, votes: lastVotes)
-        loss.clockGain = doubt?.gain
+        loss.clockGain = activity.doubt?.gain
         return loss
     }
 
     /// When the lease is lost if it is not extended: ahead of the end of validity, so that the holder can stop before
     /// it. Never ahead by more than half of the ttl, which leaves room for extensions, or half of the maximum hold.
     func lossInstant(_ policy: Policy) -> Instant {
-        let longest = min(terms.ttl, end - attempt.start) / 2
-        return validUntil - min(policy.parameters.lossMargin ?? terms.ttl / 10, longest)
+        let longest = min(ttl, end - attempt.start) / 2
+        return validUntil - min(policy.parameters.lossMargin ?? ttl / 10, longest)
     }
 
     func lossReason(at now: Instant) -> Loss.Reason {
@@ -98,7 +85,10 @@ extension Hold {
 
     /// The votes when the lease was last in question: those of the last extension that failed, or else of the attempt.
     /// They include answers that came after the decision, so that a later loss names them.
-    var lastVotes: [Vote] { laterVotes ?? attempt.tally.votes }
+    var lastVotes: [Vote] { activity.laterVotes ?? attempt.tally.votes }
+
+    /// When the nodes were asked for ``lastVotes``.
+    var votesAskedAt: Instant { activity.lastRoundStart ?? attempt.askedAt }
 
     /// Counts a vote on the attempt after it was won: a grant makes the node one more guard of the lease.
     mutating func countLateVote(_ vote: Vote, of node: Int, at moment: inout Moment) {
@@ -109,11 +99,11 @@ extension Hold {
 
     /// Records an answer that came after the decision. It is only evidence for later reports to the holder.
     mutating func keepLateVote(_ vote: Vote, of node: Int, round: UInt32) {
-        if round == lastRound { laterVotes?[node] = vote }
+        if !isAtRest, round == activity.lastRound { activity.laterVotes?[node] = vote }
     }
 }
 
-struct ExtensionRound: Sendable {
+struct ExtensionRound: Equatable, Sendable {
     var number: UInt32
     var start: Instant
     var ttl: Nanoseconds
@@ -122,7 +112,7 @@ struct ExtensionRound: Sendable {
 }
 
 /// Extensions that were asked for while another is under way. They share the next round.
-struct QueuedExtension: Sendable {
+struct QueuedExtension: Equatable, Sendable {
     var ttl: Nanoseconds
     var callers: [ExtensionID]
 }
@@ -152,18 +142,18 @@ extension Hold {
         guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else {
             return .refused(refusal(.expired))
         }
-        guard extending == nil else {
-            queued = QueuedExtension(
-                ttl: max(queued?.ttl ?? ttl, ttl), callers: (queued?.callers ?? []) + [caller])
+        guard activity.extending == nil else {
+            activity.queued = QueuedExtension(
+                ttl: max(activity.queued?.ttl ?? ttl, ttl), callers: (activity.queued?.callers ?? []) + [caller])
             return .wait
         }
         return beginExtension(ttl: ttl, callers: [caller], at: moment)
     }
 
     mutating func beginExtension(ttl: Nanoseconds, callers: [ExtensionID], at moment: borrowing Moment) -> ExtendStep {
-        precondition(extending == nil, "one extension is under way at a time")
+        precondition(activity.extending == nil, "one extension is under way at a time")
         rounds += 1
-        extending = ExtensionRound(
+        activity.extending = ExtensionRound(
             number: rounds, start: moment.now, ttl: ttl, tally: Tally(nodes: moment.parameters.nodes), callers: callers)
         return .broadcast(round: rounds, ttl: ttl)
     }
@@ -173,16 +163,16 @@ extension Hold {
     /// The lease's own regular extension begins anew: nothing was sent yet, so this start still precedes every command. Any
     /// other keeps its start, because its ttl was meant from then.
     mutating func admitExtension(at now: Instant) -> ExtensionRound? {
-        guard let round = extending else { return nil }
+        guard let round = activity.extending else { return nil }
         precondition(round.tally.locked.isEmpty, "an extension that waits for room has no votes")
-        if terms.extendsItself, round.ttl == terms.ttl, round.callers.isEmpty { extending?.start = now }
-        return extending
+        if extendsItself, round.ttl == ttl, round.callers.isEmpty { activity.extending?.start = now }
+        return activity.extending
     }
 
     /// Records all failed votes before the first is counted, as for an attempt, so that a refusal lists them all.
     mutating func recordFailures(_ failed: [(node: Int, failure: Vote.Failure)]) {
-        precondition(extending != nil, "failures belong to an extension")
-        for (node, failure) in failed { extending?.tally.record(.failed(failure), of: node) }
+        precondition(activity.extending != nil, "failures belong to an extension")
+        for (node, failure) in failed { activity.extending?.tally.record(.failed(failure), of: node) }
     }
 
     /// Counts a vote of an extension. The extension is won only before the lease's validity ends: a lapsed lease is
@@ -191,16 +181,16 @@ extension Hold {
         -> ExtensionOutcome?
     {
         precondition(round <= rounds, "a vote follows its extension")
-        guard extending?.number == round else {
+        guard activity.extending?.number == round else {
             countLateExtension(vote, of: node, round: round, at: &moment)
             return nil
         }
-        extending?.tally.record(vote, of: node)
-        guard let current = extending else { return nil }
+        activity.extending?.tally.record(vote, of: node)
+        guard let current = activity.extending else { return nil }
         updateGuard(vote, of: node, round: round, at: &moment)
 
         if moment.policy.extensionQuorum.isMet(by: current.tally.granted) {
-            extending = nil
+            activity.extending = nil
             guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else {
                 return failExtension(.expired, of: current, at: &moment)
             }
@@ -210,14 +200,14 @@ extension Hold {
             // A ttl shorter than what is left shortens nothing. The nodes do the same.
             validUntil = min(max(validUntil, reached), end)
             grantedRoundStart = current.start
-            doubt = nil
+            activity.doubt = nil
             nextExtension = regularExtension(after: current.start)
             guarded(by: current, at: &moment)
             return .extended(validUntil: validUntil, current.tally, callers: current.callers)
         }
         // In one list is enough: another client may know only that one.
         if moment.policy.quorum.isMetInOneList(by: current.tally.refused) {
-            extending = nil
+            activity.extending = nil
             keepVotes(of: current)
             return .lost(loss(.taken), callers: current.callers)
         }
@@ -226,13 +216,13 @@ extension Hold {
         let mayBeTaken =
             !undecided.isEmpty && moment.policy.quorum.isMetInOneList(by: current.tally.refused.union(undecided))
         if !mayBeTaken, moment.policy.extensionQuorum.isOutOfReach(without: current.tally.declined) {
-            extending = nil
-            if let doubt {
+            activity.extending = nil
+            if let doubt = activity.doubt {
                 if doubt.isOver {
                     keepVotes(of: current)
                     return .lost(loss(.clockGained), callers: current.callers)
                 }
-                self.doubt = nil
+                activity.doubt = nil
             }
             return failExtension(.notExtended, of: current, at: &moment)
         }
@@ -245,38 +235,38 @@ extension Hold {
         keepVotes(of: round)
         guarding.isFailing = true
         // Sooner than a regular extension, and random. Many tries fit between a third of the ttl and its end.
-        let pause = terms.ttl / 20
+        let pause = ttl / 20
         nextExtension =
-            terms.extendsItself
+            extendsItself
             ? moment.now + pause + Nanoseconds(Int64(moment.random() % UInt64(pause.count + 1))) : .distantFuture
         return .failed(ExtensionRefusal(reason: reason, votes: round.tally.votes), callers: round.callers)
     }
 
     private mutating func keepVotes(of round: ExtensionRound) {
-        laterVotes = round.tally.votes
-        lastRound = round.number
-        votesAskedAt = round.start
+        activity.laterVotes = round.tally.votes
+        activity.lastRound = round.number
+        activity.lastRoundStart = round.start
     }
 
     /// The votes on commands that were sent at this instant or later; pending if there were none.
     func votes(on instant: Instant) -> [Vote] {
-        if let round = extending, round.start >= instant { return round.tally.votes }
+        if let round = activity.extending, round.start >= instant { return round.tally.votes }
         let votes = lastVotes
         return votesAskedAt >= instant ? votes : [Vote](repeating: .pending, count: votes.count)
     }
 
     /// Begins the extension that was asked for while another was under way, if there is one.
     mutating func beginQueuedExtension(at moment: borrowing Moment) -> ExtendStep? {
-        guard extending == nil, let queued else { return nil }
-        self.queued = nil
+        guard activity.extending == nil, let queued = activity.queued else { return nil }
+        activity.queued = nil
         return beginExtension(ttl: queued.ttl, callers: queued.callers, at: moment)
     }
 
     /// Takes the callers of extensions that will not be decided any more.
     mutating func takeExtensionCallers() -> [ExtensionID] {
-        let callers = (extending?.callers ?? []) + (queued?.callers ?? [])
-        extending = nil
-        queued = nil
+        let callers = (activity.extending?.callers ?? []) + (activity.queued?.callers ?? [])
+        activity.extending = nil
+        activity.queued = nil
         return callers
     }
 
@@ -285,16 +275,16 @@ extension Hold {
     }
 
     /// When the lease extends itself next; never while an extension is under way.
-    var extensionDeadline: Instant { extending == nil ? nextExtension : .distantFuture }
+    var extensionDeadline: Instant { activity.extending == nil ? nextExtension : .distantFuture }
 
     mutating func spreadFirstExtension(group: Int, _ rules: Rules) {
         guard nextExtension < .distantFuture else { return }
-        nextExtension = rules.firstExtension(regular: nextExtension, ttl: terms.ttl, group: group)
+        nextExtension = rules.firstExtension(regular: nextExtension, ttl: ttl, group: group)
     }
 
     /// A third of the ttl after the last round began; never once validity reaches the maximum hold.
     func regularExtension(after start: Instant) -> Instant {
-        terms.extendsItself && validUntil < end ? start + terms.ttl / 3 : .distantFuture
+        extendsItself && validUntil < end ? start + ttl / 3 : .distantFuture
     }
 }
 
@@ -302,7 +292,7 @@ extension Hold {
 
 extension Hold {
     /// Time that the boot clock may have missed since a quorum last granted.
-    struct Doubt: Sendable {
+    struct Doubt: Equatable, Sendable {
         var gain: Nanoseconds
         /// If that time has passed, validity is over.
         var isOver: Bool
@@ -313,18 +303,18 @@ extension Hold {
     mutating func doubt(gain: Nanoseconds, at moment: borrowing Moment) -> ExtendStep? {
         precondition(gain > .zero, "doubt never makes a lease longer")
         guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else { return nil }
-        let known = doubt
+        let known = activity.doubt
         let isOver = known?.isOver == true || validUntil - moment.now <= gain
-        doubt = Doubt(gain: (known?.gain ?? .zero) + gain, isOver: isOver)
+        activity.doubt = Doubt(gain: (known?.gain ?? .zero) + gain, isOver: isOver)
         if !isOver { validUntil = validUntil - gain }
-        let wanted = max(extending?.ttl ?? .zero, queued?.ttl ?? .zero)
+        let wanted = max(activity.extending?.ttl ?? .zero, activity.queued?.ttl ?? .zero)
         // No key's expiry is lowered, so that winning this round never shortens the lease.
-        let ttl = max(guarding.keys.until - moment.now, wanted, terms.extendsItself ? terms.ttl : .zero)
-        return beginExtension(ttl: ttl, callers: takeExtensionCallers(), at: moment)
+        let time = max(guarding.keys.until - moment.now, wanted, extendsItself ? ttl : .zero)
+        return beginExtension(ttl: time, callers: takeExtensionCallers(), at: moment)
     }
 
     /// Until when the holder may rely on a lease in doubt.
     func validUntilInDoubt(at now: Instant) -> Instant {
-        doubt?.isOver == true ? now : validUntil
+        activity.doubt?.isOver == true ? now : validUntil
     }
 }

@@ -37,7 +37,7 @@ extension Requests {
     func keySign(ofRelease vote: Vote, _ node: Int, _ place: Int, _ nodes: borrowing Nodes, at moment: borrowing Moment)
         -> KeySign?
     {
-        if case .granted = vote, locks[place].readHold(\.keyAnswers.gone.isEmpty) != false { return nil }
+        if case .granted = vote, locks[place].readHold(\.activity.keyAnswers.gone.isEmpty) != false { return nil }
         return keySign(vote, of: node, place, nodes, at: moment)
     }
 
@@ -110,7 +110,8 @@ extension Requests {
         }
         let gone = locks[place].changeHold { $0.countKeySign(sign, on: node, round: round) } ?? NodeSet()
         for node in gone {
-            barForLostKey(on: node, early: locks[place].hold?.value.keyAnswers.early ?? .zero, &nodes, &waiting, &batch)
+            barForLostKey(
+                on: node, early: locks[place].hold?.value.activity.keyAnswers.early ?? .zero, &nodes, &waiting, &batch)
         }
     }
 
@@ -127,7 +128,7 @@ extension Requests {
 
 extension Hold {
     /// Which nodes have our key, and which lost it before its time, according to their answers in one round.
-    struct KeyAnswers: Sendable {
+    struct KeyAnswers: Equatable, Sendable {
         /// The release counts as a round of its own, and so does each attempt of a successor.
         static let release = UInt32.max
         static func successor(attempt: UInt32) -> UInt32 { 1 << 31 | attempt }
@@ -143,7 +144,7 @@ extension Hold {
     /// that of the round before if the node has not answered in the last one yet. Nil if no key is known.
     func keys(on node: Int) -> Keys? {
         if guarding.nodes.contains(node) { return guarding.keys }
-        guard let unheard = guarding.unheard, unheard.nodes.contains(node) else { return nil }
+        guard let unheard = activity.unheard, unheard.nodes.contains(node) else { return nil }
         return unheard
     }
 
@@ -156,16 +157,16 @@ extension Hold {
     mutating func countKeySign(
         _ sign: KeySign, on node: Int, round: UInt32, deleted: NodeSet? = nil
     ) -> NodeSet {
-        if keyAnswers.round != round { keyAnswers = KeyAnswers(round: round) }
+        if activity.keyAnswers.round != round { activity.keyAnswers = KeyAnswers(round: round) }
         switch sign {
-        case .present: keyAnswers.present.insert(node)
+        case .present: activity.keyAnswers.present.insert(node)
         case .gone(let early):
-            keyAnswers.gone.insert(node)
-            keyAnswers.early = early
+            activity.keyAnswers.gone.insert(node)
+            activity.keyAnswers.early = early
         }
-        if let deleted { keyAnswers.present = deleted }
-        guard !keyAnswers.present.isEmpty else { return NodeSet() }
-        defer { keyAnswers.gone = NodeSet() }
-        return keyAnswers.gone
+        if let deleted { activity.keyAnswers.present = deleted }
+        guard !activity.keyAnswers.present.isEmpty else { return NodeSet() }
+        defer { activity.keyAnswers.gone = NodeSet() }
+        return activity.keyAnswers.gone
     }
 }

@@ -17,7 +17,7 @@ struct Leaving: Hashable, Sendable {
         _ hold: Hold, minimumHold: Nanoseconds? = nil, isValid: Bool, remembered: Nanoseconds?,
         at moment: borrowing Moment
     ) {
-        let ttl = hold.terms.ttl
+        let ttl = hold.ttl
         if let remembered {
             (isMarker, expiry) = (true, moment.now + moment.rules.markerTime(remembered, ttl: ttl))
         } else if let minimum = minimumHold, moment.rules.keepsMinimumHold(hasWorked: hold.hasWorked) {

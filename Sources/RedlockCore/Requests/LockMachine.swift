@@ -96,7 +96,10 @@ struct LockMachine: Sendable {
         case .queued, .acquiring, .waiting:
             return FollowUp(wantsLock: true, deadline: deadline(moment.policy))
         case .held:
-            let news = changeHeld { $0.updateRisk(at: moment) }
+            let news = changeHeld { hold in
+                defer { hold.settle(moment.policy) }
+                return hold.updateRisk(at: moment)
+            }
             return FollowUp(wantsLock: true, isHeld: true, deadline: deadline(moment.policy), news: news)
         case .lost, .releasing:
             return FollowUp(deadline: deadline(moment.policy))
@@ -123,7 +126,7 @@ struct LockMachine: Sendable {
             let end = releasesAtEnd ? hold.value.validUntil : .distantFuture
             return min(end, changeHold { $0.repairDeadline(isHeld: false, policy) } ?? .distantFuture)
         case .releasing(let hold, let releases):
-            return releases.isLeaving ? hold.value.leaving?.value.nextTry ?? .distantFuture : .distantFuture
+            return releases.isLeaving ? hold.value.activity.leaving?.nextTry ?? .distantFuture : .distantFuture
         case .ended:
             return .distantFuture
         }
@@ -339,7 +342,6 @@ extension LockMachine {
             token: moment.rules.token(previous: readAttempt(\.token), fresh: fresh),
             start: moment.now,
             tally: Tally(nodes: moment.parameters.nodes),
-            askedAt: moment.now,
             heldBack: heldBack,
             fencing: number.map { Fencing(proposing: $0) })
         for node in heldBack { attempt.tally.record(.notAsked, of: node) }
@@ -503,7 +505,7 @@ extension LockMachine {
                 return lose(hold.value.lossReason(at: moment.now)).map { .lost($0) }
             }
             if hold.value.extensionDeadline <= moment.now {
-                return changeHeld { $0.beginExtension(ttl: $0.terms.ttl, callers: [], at: moment) }.map {
+                return changeHeld { $0.beginExtension(ttl: $0.ttl, callers: [], at: moment) }.map {
                     .extend($0)
                 }
             }
@@ -587,7 +589,7 @@ extension LockMachine {
         switch state {
         case .held(let hold), .lost(let hold, _):
             state = .releasing(hold, ReleaseVotes(isLeaving: leaving != nil))
-            if let leaving { changeHold { $0.leaving = OnHeap(leaving) } }
+            if let leaving { changeHold { $0.activity.leaving = leaving } }
             return true
         case .releasing, .ended:
             return false
@@ -618,7 +620,7 @@ extension LockMachine {
                 hold.value.countKeySign($0, on: node, round: Hold.KeyAnswers.release, deleted: releases.deleted)
             }
             ?? NodeSet()
-        var outcome = ReleaseOutcome(gone: gone, early: hold.value.keyAnswers.early)
+        var outcome = ReleaseOutcome(gone: gone, early: hold.value.activity.keyAnswers.early)
         guard releases.isOver(policy) else {
             state = .releasing(hold, releases)
             return outcome
@@ -634,7 +636,7 @@ extension LockMachine {
     /// Repeats a release that leaves something, or gives it up. Nodes that refused are asked again too, because the key of a
     /// contender's attempt is there only for a moment.
     private mutating func continueRelease(at moment: borrowing Moment) -> TimerStep? {
-        guard case .releasing(var hold, let releases) = state, let leaving = hold.value.leaving?.value else {
+        guard case .releasing(var hold, let releases) = state, let leaving = hold.value.activity.leaving else {
             return nil
         }
         guard moment.now < leaving.deadline else {
@@ -643,7 +645,7 @@ extension LockMachine {
             let isNeeded = leaving.isMarker || moment.now < leaving.expiry
             return .endRelease(ReleaseOutcome(wonAt: hold.value.wonAt, marked: isNeeded ? releases.deleted : nil))
         }
-        hold.value.leaving?.value.planTry(ttl: request.ttl, at: moment)
+        hold.value.activity.leaving?.planTry(ttl: request.ttl, at: moment)
         state = .releasing(hold, releases)
         return .leaveAgain(leaving, releases.failed.union(releases.confirmed).subtracting(releases.deleted))
     }

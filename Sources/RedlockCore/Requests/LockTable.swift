@@ -71,7 +71,7 @@ struct LockTable: Sendable {
     }
 
     func lock(in place: Int) -> LockID {
-        LockID(place: Int32(place), generation: places[place].generation)
+        LockID(generation: places[place].generation, place: Int32(place))
     }
 }
 

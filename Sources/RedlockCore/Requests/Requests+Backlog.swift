@@ -39,7 +39,7 @@ extension Requests {
     func needsRoom(_ place: Int) -> Bool {
         if backlog.hasAttempt(place) { return locks[place].isUndecided }
         return backlog.hasExtension(place) && locks[place].isHeld
-            && locks[place].readHold { $0.extending != nil } == true
+            && locks[place].readHold { $0.activity.extending != nil } == true
     }
 
     private mutating func reportOverload(_ batch: inout Batch) {

@@ -94,7 +94,7 @@ extension Requests {
 
     /// Answers the callers of extensions that will not be decided any more.
     mutating func endExtensions(_ reason: ExtensionRefusal.Reason, _ place: Int, _ batch: inout Batch) {
-        guard locks[place].readHold({ $0.extending != nil || $0.queued != nil }) == true,
+        guard locks[place].readHold(\.isAtRest) == false,
             let callers = locks[place].changeHold({ $0.takeExtensionCallers() }), !callers.isEmpty,
             let refusal = locks[place].hold?.value.refusal(reason)
         else { return }
@@ -125,7 +125,7 @@ extension Requests {
     ) {
         guard let place = locks.place(of: lock) else { return }
         if policy.rules.repairsCountAsExtensions, !backlog.hasExtension(place),
-            let extending = locks[place].hold?.value.extending
+            let extending = locks[place].hold?.value.activity.extending
         {
             return countExtension(vote, of: node, lock, round: extending.number, &nodes, &waiting, &batch)
         }

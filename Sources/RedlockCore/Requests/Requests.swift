@@ -124,7 +124,7 @@ extension Requests {
         case .extend(let lock, let round):
             guard case .held(let hold) = machine(lock)?.state else { return false }
             // Also if that round was won without the node, which may then become one more guard.
-            return hold.value.extending?.number == round || hold.value.guarding.round == round
+            return hold.value.activity.extending?.number == round || hold.value.guarding.round == round
         case .repair:
             return false
         case .release, .survey, .challenge, .none:

@@ -2,7 +2,7 @@
 /// and when it retries after other processes had the resource.
 ///
 /// A value: it decides, and ``Waiting`` acts. Every input returns steps, which are carried out in order. There is
-/// one contention for every resource that a request here holds or wants. If other processes wanted it too, the
+/// one contention for every resource that a request here holds or wants, unless that request is alone. If other processes wanted it too, the
 /// contention stays for a while after.
 struct Contention: Sendable {
     /// The front is the one request of this process that may ask the nodes, or that holds the lock. All others are

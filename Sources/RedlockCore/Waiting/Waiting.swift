@@ -17,32 +17,70 @@ struct Waiting: Sendable {
         case giveUp(Refusal?, front: Int?)
     }
 
-    private struct Member: Sendable {
-        var contention: ContentionID?
-        /// Nil unless it is queued.
-        var queueIndex: WaiterQueue.Index?
+    private enum Member: Sendable {
+        /// It wants no resource, or adopts a lease.
+        case none
+        /// It is the only request for a resource that was new to this process, and is in its first attempt or has won that. Most
+        /// requests are such. Its contention is made when anything else happens.
+        case alone(ResourceKey, deadline: Instant, isHeld: Bool)
+        /// The index is nil unless it is queued.
+        case contending(ContentionID, WaiterQueue.Index?)
+
+        var queueIndex: WaiterQueue.Index? {
+            get { if case .contending(_, let index) = self { index } else { nil } }
+            set { if case .contending(let id, _) = self { self = .contending(id, newValue) } }
+        }
     }
 
     private var contentions = ContentionTable()
     /// By the place of the request.
     private var members: [Member] = []
+    /// The places of the requests that are alone. For look-up only, because the order of a dictionary differs between runs.
+    private var loners: [ResourceKey: Int32] = [:]
     /// How long an attempt usually takes from its start to its decision.
     private var roundTrip = Nanoseconds.milliseconds(1)
     /// The steps that follow from the last input, the next one last, and the index of their contention.
     private var steps: [Contention.Step] = []
     private var stepping = 0
 
-    /// The number of contentions: all, those with a watch, and those with rivals.
+    /// The number of resources that are wanted or remembered: all, those with a watch, and those with rivals.
     var counts: (all: Int, watched: Int, rivalled: Int) {
-        (contentions.count, contentions.watched.count, contentions.rivalled)
+        (contentions.count + loners.count, contentions.watched.count, contentions.rivalled)
     }
 
     var isWatching: Bool { !contentions.watched.isEmpty }
     var knowsRivals: Bool { contentions.rivalled > 0 }
     var hasTurns: Bool { !steps.isEmpty }
 
+    /// The index of a request's contention; nil if it has none, or is alone.
     private func index(of place: Int) -> Int? {
-        place < members.count ? contentions.index(of: members[place].contention) : nil
+        guard place < members.count, case .contending(let id, _) = members[place] else { return nil }
+        return contentions.index(of: id)
+    }
+
+    /// The index of a resource's contention. If a request is alone with the resource, the contention is made now.
+    private mutating func index(of key: ResourceKey, _ batch: inout Batch) -> Int? {
+        guard let place = loners[key] else { return contentions.index(of: key) }
+        return makeContention(for: Int(place), &batch)
+    }
+
+    /// Makes the contention of a request that is alone, as it would be if it had existed from the start. Returns its index; nil
+    /// if the request is not alone.
+    private mutating func makeContention(for place: Int, _ batch: inout Batch) -> Int? {
+        guard place < members.count, case .alone(let key, let deadline, let isHeld) = members[place] else { return nil }
+        loners[key] = nil
+        let id = contentions.add(Contention(key: key, tryingFor: place, deadline: deadline))
+        members[place] = .contending(id, nil)
+        if isHeld { apply(.granted, at: id.index, &batch) }
+        return id.index
+    }
+
+    /// Takes out a request that is alone; false if it is not.
+    private mutating func removeLoner(_ place: Int) -> Bool {
+        guard place < members.count, case .alone(let key, _, _) = members[place] else { return false }
+        loners[key] = nil
+        members[place] = .none
+        return true
     }
 
     private mutating func apply(_ input: Input, at index: Int, _ batch: inout Batch) {
@@ -119,28 +157,34 @@ extension Waiting {
     ///
     /// Returns nil if the resource is new to this process, as it is for most requests. The request then tries at once, and gets no turn.
     mutating func join(_ place: Int, _ key: ResourceKey, deadline: Instant, _ batch: inout Batch) -> [UInt8]? {
-        while members.count <= place { members.append(Member()) }
-        precondition(members[place].contention == nil, "a request joins once")
-        guard let index = contentions.index(of: key) else {
-            members[place].contention = contentions.add(Contention(key: key, tryingFor: place, deadline: deadline))
+        while members.count <= place { members.append(.none) }
+        guard case .none = members[place] else { preconditionFailure("a request joins once") }
+        guard let index = index(of: key, &batch) else {
+            members[place] = .alone(key, deadline: deadline, isHeld: false)
+            loners[key] = Int32(place)
             return nil
         }
-        members[place].contention = contentions.id(of: index)
+        members[place] = .contending(contentions.id(of: index), nil)
         apply(.joined(place: place, deadline: deadline), at: index, &batch)
         return contentions[index].key.bytes
     }
 
     /// Applies an input to the contention of a request. A request that adopts a lease has none.
     mutating func apply(_ input: Input, for place: Int, _ batch: inout Batch) {
-        if let index = index(of: place) { apply(input, at: index, &batch) }
+        if case .granted = input, place < members.count, case .alone(let key, let deadline, _) = members[place] {
+            members[place] = .alone(key, deadline: deadline, isHeld: true)
+        } else if let index = index(of: place) ?? makeContention(for: place, &batch) {
+            apply(input, at: index, &batch)
+        }
     }
 
     /// Takes out a request that does not want the lock any more, or has lost it.
     mutating func leave(_ place: Int, hasEnded: Bool, _ batch: inout Batch) {
+        if removeLoner(place) { return }
         if let index = index(of: place), members[place].queueIndex != nil || contentions.front(at: index) == place {
             apply(.left(place: place, members[place].queueIndex.take()), at: index, &batch)
         }
-        if hasEnded, place < members.count { members[place] = Member() }
+        if hasEnded, place < members.count { members[place] = .none }
     }
 
     /// Ends the wait of a queued request.
@@ -151,6 +195,7 @@ extension Waiting {
     /// Vacates the front of a holder that releases. True if no other process needs to know of the release, because
     /// the next request of this process takes over. That is never so with lines: they may have another request first.
     mutating func release(_ place: Int, _ token: Token, announcer: Int?, _ batch: inout Batch) -> Bool {
+        if removeLoner(place) { return false }
         // A lost lease has left the front already, and its successor may hold the lock.
         guard let index = index(of: place), contentions.front(at: index) == place else { return false }
         apply(.released(token), at: index, &batch)
@@ -169,6 +214,7 @@ extension Waiting {
         if let index = index(of: place) { contentions[index].addAhead(&refusal, members[place].queueIndex) }
     }
 
+    /// False for a request that is alone.
     func isFront(_ place: Int) -> Bool { index(of: place).flatMap { contentions.front(at: $0) } == place }
 
     /// The front of a request's contention, if a request behind it has no time left and waits for its outcome.
@@ -184,8 +230,9 @@ extension Waiting {
 
 extension Waiting {
     /// The contentions that a message about this name concerns.
-    func audience(of message: Channel.Message, about name: ResourceKey) -> [ContentionID] {
-        let own = contentions.index(of: name).map { [$0] } ?? []
+    mutating func audience(of message: Channel.Message, about name: ResourceKey, _ batch: inout Batch) -> [ContentionID]
+    {
+        let own = index(of: name, &batch).map { [$0] } ?? []
         // A request for several names follows a call at each of them, to keep that name reserved.
         let isCall = if case .turn = message { true } else { false }
         let lists = contentions.lists(with: name).filter { isCall || contentions[$0].isKeptOut(by: name) }
@@ -221,7 +268,9 @@ extension Waiting {
             return
         }
         let key = ResourceKey(bytes: release.key, isList: release.mode == .several)
-        if let index = contentions.index(of: key) {
+        // Otherwise there are no rivals, and a request that is alone can stay so.
+        let mayHaveRivals = subscribers > 0 || isWatching
+        if let index = mayHaveRivals ? index(of: key, &batch) : contentions.index(of: key) {
             let isOurs = contentions[index].watch?.value.asked.contains(node) == true
             apply(.rivals(contentions.hasRivals(index, subscribers, isOurs: isOurs)), at: index, &batch)
         } else if subscribers > 0 {
@@ -238,6 +287,10 @@ extension Waiting {
 extension Waiting {
     /// Where a request stands in its contention; nil if it is neither in front nor queued.
     func standing(of place: Int) -> Standing? {
+        if place < members.count, case .alone(let key, _, let isHeld) = members[place] {
+            guard loners[key] == Int32(place), contentions.index(of: key) == nil else { return nil }
+            return isHeld ? .held : .acquiring
+        }
         guard let index = index(of: place) else { return nil }
         if let queued = members[place].queueIndex {
             return contentions[index].queue[queued].place == place ? .queued : nil
@@ -251,5 +304,9 @@ extension Waiting {
         }
     }
 
-    var census: Census { contentions.census }
+    var census: Census {
+        var census = contentions.census
+        census.contenders += loners.count
+        return census
+    }
 }
