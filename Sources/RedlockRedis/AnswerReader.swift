@@ -88,13 +88,12 @@ struct AnswerReader {
 
     /// Asks for the plain script of each command that the run has not done. If there is an error, that script reports it.
     private mutating func readRun(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
-        guard let replies = Run.replies(in: reply, count: count) else {
-            shortcuts.takesRuns = false
-            return answers += repeatElement(.failed(.unknownScript, NodeError(reply).text), count: count)
-        }
-        for reply in replies {
+        let isSplit = Run.split(reply, count: count) { reply in
             answers.append(reply.map { Answer($0, to: verb) } ?? .failed(.unknownScript, "the resource has a line"))
         }
+        guard !isSplit else { return }
+        shortcuts.takesRuns = false
+        answers += repeatElement(.failed(.unknownScript, NodeError(reply).text), count: count)
     }
 
     /// Asks for the script if a release fails. The user may lack the right to the delete command, or a proxy may not know

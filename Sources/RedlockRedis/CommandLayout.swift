@@ -58,9 +58,7 @@ final class CommandLayout {
 
     /// Replaces the contents of the buffer with a command of this form.
     func write(_ command: Command, to buffer: inout [UInt8]) {
-        var length = command.key.count
-        var digits = 1
-        while length >= 10 { (length, digits) = (length / 10, digits + 1) }
+        let digits = command.key.count.decimalDigits
         let keyPlace = head.count + digits + 2
         let tailPlace = keyPlace + command.key.count
         // One change of the size, because each append checks the buffer anew.
@@ -68,27 +66,50 @@ final class CommandLayout {
         if missing > 0 { buffer += repeatElement(0, count: missing) } else { buffer.removeLast(-missing) }
         unsafe buffer.withUnsafeMutableBytes { bytes in
             unsafe bytes.copy(head, to: 0)
-            var length = command.key.count
-            for place in (head.count..<head.count + digits).reversed() {
-                unsafe bytes[place] = 0x30 + UInt8(length % 10)
-                length /= 10
-            }
-            unsafe bytes[keyPlace - 2] = 0x0d
-            unsafe bytes[keyPlace - 1] = 0x0a
+            _ = unsafe bytes.storeLine(command.key.count, digits: digits, at: head.count)
             unsafe bytes.copy(command.key, to: keyPlace)
             unsafe bytes.copy(tail, to: tailPlace)
-            var place = tailPlace + tokenPlace
-            command.token.forEachEightDigits { digits in
-                unsafe bytes.storeBytes(of: digits.bigEndian, toByteOffset: place, as: UInt64.self)
-                place += 8
-            }
+            unsafe bytes.store(command.token, at: tailPlace + tokenPlace)
         }
     }
 }
 
+extension Int {
+    /// For a number that is not negative.
+    var decimalDigits: Int {
+        var (rest, digits) = (self, 1)
+        while rest >= 10 { (rest, digits) = (rest / 10, digits + 1) }
+        return digits
+    }
+}
+
 extension UnsafeMutableRawBufferPointer {
-    fileprivate func copy(_ source: [UInt8], to place: Int) {
+    func copy(_ source: [UInt8], to place: Int) {
         unsafe source.withUnsafeBytes { unsafe Self(rebasing: self[place...]).copyMemory(from: $0) }
+    }
+
+    func store(_ token: Token, at place: Int) {
+        var place = place
+        token.forEachEightDigits { digits in
+            unsafe storeBytes(of: digits.bigEndian, toByteOffset: place, as: UInt64.self)
+            place += 8
+        }
+    }
+
+    /// Stores a number and the end of its line. Returns the place after them.
+    func storeLine(_ number: Int, digits: Int, at place: Int) -> Int {
+        var rest = number
+        for place in (place..<place + digits).reversed() {
+            unsafe self[place] = 0x30 + UInt8(rest % 10)
+            rest /= 10
+        }
+        unsafe storeLineEnd(at: place + digits)
+        return place + digits + 2
+    }
+
+    func storeLineEnd(at place: Int) {
+        unsafe self[place] = 0x0d
+        unsafe self[place + 1] = 0x0a
     }
 }
 

@@ -59,24 +59,24 @@ struct Outbox {
     }
 
     @inline(__always)
-    private mutating func addAlone(_ command: Command, for targets: NodeSet) {
+    private mutating func addAlone(_ command: borrowing Command, for targets: NodeSet) {
         if !targets.isEmpty { add(formatter.format(command), command.operation, for: targets) }
     }
 
     /// Adds a command to the runs of the streams that have only these nodes. Returns the other nodes. So the first command of a
     /// turn is written at once, and a single caller pays nothing for runs.
-    private mutating func addToRuns(_ command: Command, _ form: Run.Form, _ targets: NodeSet) -> NodeSet {
+    private mutating func addToRuns(_ command: borrowing Command, _ form: Run.Form, _ targets: NodeSet) -> NodeSet {
         var others = targets
         for index in streams.indices where streams[index].nodes.subtracting(targets).isEmpty {
             if !streams[index].run.takes(form) { streams[index].endRun(&formatter) }
-            streams[index].run.append(command, form)
+            streams[index].run.append(copy command, form)
             others = others.subtracting(streams[index].nodes)
         }
         return others
     }
 
     /// Adds a release for the nodes that need no script for it. Returns the others.
-    private mutating func addDeletes(for release: Command, _ targets: NodeSet) -> NodeSet {
+    private mutating func addDeletes(for release: borrowing Command, _ targets: NodeSet) -> NodeSet {
         guard DeleteCommand.canReplace(release) else { return targets }
         let (delifeq, delex) = (targets.intersection(deleting.delifeq), targets.intersection(deleting.delex))
         if !delifeq.isEmpty { add(formatter.format(release, as: .delifeq), release.operation, for: delifeq) }

@@ -14,7 +14,7 @@ package struct Run {
         fileprivate let looksForLine: Bool
 
         /// Nil if the command is never part of a run. A command that is sent again is not, because its run may have failed.
-        package init?(_ command: Command) {
+        package init?(_ command: borrowing Command) {
             guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
             switch command.operation {
             case .verb(.extend(let time)):
@@ -34,7 +34,7 @@ package struct Run {
         commands.isEmpty || form == self.form && commands.count < Self.lengths.upperBound
     }
 
-    mutating func append(_ command: Command, _ form: Form) {
+    mutating func append(_ command: consuming Command, _ form: Form) {
         self.form = form
         commands.append(command)
     }
@@ -47,46 +47,39 @@ package struct Run {
         let release = form.looksForLine ? Script.releaseRunWithoutLines : Script.releaseRun
         let script = form.milliseconds == nil ? release : Script.extendRun
         let argument = form.milliseconds.map { String($0) } ?? form.notice.argument ?? ""
-        buffer.appendLine("*", 5 + commands.count)
+        buffer += "*\(5 + commands.count)\r\n".utf8
         for word in ["EVAL", script, String(commands.count)] { buffer.append(word: [UInt8](word.utf8)) }
         for index in commands.indices { buffer.append(word: commands[index].key) }
-        buffer.appendLine("$", commands.count * Token.digits)
-        for index in commands.indices {
-            commands[index].token.forEachEightDigits { digits in
-                unsafe withUnsafeBytes(of: digits.bigEndian) { unsafe buffer.append(contentsOf: $0) }
-            }
+        unsafe buffer.appendWord(length: commands.count * Token.digits) { bytes in
+            for index in commands.indices { unsafe bytes.store(commands[index].token, at: index * Token.digits) }
         }
-        buffer.endLine()
         buffer.append(word: [UInt8](argument.utf8))
     }
 
-    /// The replies to each of so many commands; nil for one that was not done. Nil if the whole script has failed.
-    static func replies(in reply: Reply, count: Int) -> [Reply?]? {
-        guard case .text(let text) = reply, text.utf8.count == count else { return nil }
-        return text.utf8.map { $0 == Script.notDone ? nil : .integer(Int64($0) - Script.zero) }
+    /// Passes the reply to each of so many commands; nil for one that was not done. False if the whole script has failed.
+    @inline(__always)
+    static func split(_ reply: Reply, count: Int, _ body: (Reply?) -> Void) -> Bool {
+        guard case .text(let text) = reply, text.utf8.count == count else { return false }
+        for code in text.utf8 { body(code == Script.notDone ? nil : .integer(Int64(code) - Script.zero)) }
+        return true
     }
 }
 
 extension [UInt8] {
     fileprivate mutating func append(word: [UInt8]) {
-        appendLine("$", word.count)
-        append(copying: word)
-        endLine()
+        unsafe appendWord(length: word.count) { unsafe $0.copy(word, to: 0) }
     }
 
-    fileprivate mutating func appendLine(_ mark: Unicode.Scalar, _ number: Int) {
-        append(UInt8(ascii: mark))
-        var power = 1
-        while power * 10 <= number { power *= 10 }
-        while power > 0 {
-            append(0x30 + UInt8(number / power % 10))
-            power /= 10
+    /// Appends a word whose bytes `fill` writes. The size changes once, because each append checks the buffer anew.
+    @inline(__always)
+    fileprivate mutating func appendWord(length: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+        let (start, digits) = (count, length.decimalDigits)
+        self += repeatElement(0, count: 1 + digits + 2 + length + 2)
+        unsafe withUnsafeMutableBytes { bytes in
+            unsafe bytes[start] = UInt8(ascii: "$")
+            let first = unsafe bytes.storeLine(length, digits: digits, at: start + 1)
+            unsafe fill(UnsafeMutableRawBufferPointer(rebasing: bytes[first..<first + length]))
+            unsafe bytes.storeLineEnd(at: first + length)
         }
-        endLine()
-    }
-
-    fileprivate mutating func endLine() {
-        append(0x0d)
-        append(0x0a)
     }
 }
