@@ -9,8 +9,9 @@ internal import NodeLinks
 final class EtcdLink {
     /// Commands of one transaction. etcd takes 128 operations.
     static let commandsPerBatch = 100
-    /// How often a part of a batch is repeated that needs another lease.
-    private static let repetitions = 3
+    /// How often a part of a batch is repeated that needs another lease, or whose key was extended meanwhile: always, and at most.
+    /// Of the processes that extend one ticket at once, one succeeds each time. But all other commands of the link wait meanwhile.
+    private static let repetitions = 3...100
     /// How often a link that is in use reads the list of members, in nanoseconds. The identity must follow that list, or members
     /// that are replaced one by one would look like a new cluster.
     private static let membersInterval: Int64 = 60_000_000_000
@@ -26,9 +27,12 @@ final class EtcdLink {
     private struct Batch {
         var scripts: [EtcdScript]
         var answers: [Answer?]
-        var repetitionsLeft = repetitions
+        var repetitions = 0
+        /// When it began, in nanoseconds.
+        let start: Int64
 
-        init(_ scripts: some Collection<EtcdScript>) {
+        init(_ scripts: some Collection<EtcdScript>, at start: Int64) {
+            self.start = start
             self.scripts = Array(scripts)
             answers = Array(repeating: nil, count: scripts.count)
         }
@@ -53,6 +57,8 @@ final class EtcdLink {
     /// The last leases, by the ttl of their keys in seconds.
     private var leases: [Int64: Lease] = [:]
     private var revision: Int64 = 0
+    /// For how long a batch is repeated more than the least number of times: half of the time that its votes have.
+    private var patience = Nanoseconds.zero
     private var members: [String] = []
     private var membersDue = Int64.max
 
@@ -87,7 +93,7 @@ final class EtcdLink {
             let next = EtcdScript.withoutReleased(queue.prefix(Self.commandsPerBatch))
             var keys: Set<[UInt8]> = []
             // A release follows its acquire in the next transaction.
-            let batch = Batch(next.prefix { $0.key.isEmpty || keys.insert($0.key).inserted })
+            let batch = Batch(next.prefix { $0.key.isEmpty || keys.insert($0.key).inserted }, at: time.nanoseconds)
             queue.removeFirst(batch.scripts.count)
             phase = .busy
             run(batch)
@@ -101,6 +107,7 @@ extension EtcdLink {
     /// - Parameter timeLimit: How long a request may take if there is another member to go to.
     func open(timeLimit: Nanoseconds?, isOnlooker: Bool) {
         if let failure = LibCurl.failure { return end(EtcdFailure(text: failure)) }
+        patience = (timeLimit ?? .zero) / 2
         search.begin { [self] result in
             switch result {
             case .failure(let failure): end(failure)
@@ -152,10 +159,18 @@ extension EtcdLink {
         for index in batch.open where batch.scripts[index].request == nil {
             if case .answer(let answer) = batch.scripts[index].outcome(.null, 0) { batch.answers[index] = answer }
         }
-        let open = batch.open
-        guard !open.isEmpty else { return finish(batch) }
+        guard !batch.open.isEmpty else { return finish(batch) }
         let now = time.nanoseconds
         leases = leases.filter { now - $0.value.since < EtcdLease.sharing * 1_000_000_000 }
+        send(batch)
+    }
+
+    /// Grants the leases that the batch lacks, and sends its transaction.
+    ///
+    /// No lease becomes too old meanwhile, however long that takes. A key only has to last its ttl from the call of ``run(_:)``: its
+    /// command is older than that, and so is ``revision``.
+    private func send(_ batch: Batch) {
+        let open = batch.open
         if let seconds = open.lazy.compactMap({ batch.scripts[$0].seconds }).first(where: { self.leases[$0] == nil }) {
             return grant(seconds, for: batch)
         }
@@ -167,14 +182,20 @@ extension EtcdLink {
         transact(requests) { [self] result, date in
             switch result {
             case .success(let results): take(results, date, for: open, batch)
-            case .failure(let failure) where failure.isLeaseMissing && batch.repetitionsLeft > 0:
+            case .failure(let failure) where failure.isLeaseMissing && mayRepeat(batch):
                 // Somebody revoked the lease. Nothing was done.
                 leases = [:]
-                batch.repetitionsLeft -= 1
+                var batch = batch
+                batch.repetitions += 1
                 run(batch)
             case .failure(let failure): fail(batch, open, failure)
             }
         }
+    }
+
+    private func mayRepeat(_ batch: Batch) -> Bool {
+        batch.repetitions < Self.repetitions.lowerBound
+            || batch.repetitions < Self.repetitions.upperBound && time.nanoseconds - batch.start < patience.count
     }
 
     private func transact(
@@ -205,7 +226,7 @@ extension EtcdLink {
                     return end(EtcdFailure(text: "it grants no lease of \(ttl) s"))
                 }
                 leases[seconds] = lease
-                run(batch)
+                send(batch)
             case .failure(let failure): fail(batch, batch.open.filter { batch.scripts[$0].seconds == seconds }, failure)
             }
         }
@@ -226,7 +247,7 @@ extension EtcdLink {
             switch batch.scripts[index].outcome(result, date) {
             case .answer(let answer): batch.answers[index] = answer
             case .ask(let lease, let answer): questions.append((index, lease, answer))
-            case .instead(let script) where batch.repetitionsLeft > 0: batch.scripts[index] = script
+            case .instead(let script) where mayRepeat(batch): batch.scripts[index] = script
             case .instead: batch.answers[index] = .failed(.other, "the key changes too often")
             }
         }
@@ -242,7 +263,7 @@ extension EtcdLink {
         var batch = batch
         guard let (index, lease, answer) = questions.first else {
             guard !batch.open.isEmpty else { return finish(batch) }
-            batch.repetitionsLeft -= 1
+            batch.repetitions += 1
             return run(batch)
         }
         if let seconds = known[lease] {

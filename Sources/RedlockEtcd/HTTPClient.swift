@@ -1,11 +1,15 @@
 #if Etcd
 internal import CCurl
 internal import NodeLinks
+internal import PrintableText
 internal import RedlockCore
 
 /// POST requests by libcurl, in turns of the event loop. Connections are kept and used again. Redirects are not followed, and no proxy
 /// is used.
 @safe final class HTTPClient {
+    /// For how many seconds the authorities are kept. Their file may change, but a large one takes 40 ms of a turn to read.
+    fileprivate static let authoritySeconds = 2
+
     /// A server, and how requests to it are made.
     struct Server {
         /// `http://host:port`.
@@ -213,6 +217,8 @@ extension HTTPClient {
         private var lists: [UnsafeMutablePointer<curl_slist>] = unsafe []
         private var body: [UInt8] = []
         private var isTooLong = false
+        /// libcurl writes the cause of a failure here. The text of its error code does not say what is wrong with a certificate.
+        private let cause = UnsafeMutablePointer<CChar>.allocate(capacity: Int(CURL_ERROR_SIZE))
         /// Lines of an endless response that are not delivered yet.
         var lines: [[UInt8]] = []
         /// Takes each line of an endless response.
@@ -226,10 +232,13 @@ extension HTTPClient {
             unsafe self.easy = unsafe easy
             self.line = line
             self.completion = completion
+            unsafe cause.initialize(to: 0)
+            unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_ERRORBUFFER, cause)
         }
 
         deinit {
             unsafe libcurl.curl_easy_cleanup(easy)
+            unsafe cause.deallocate()
             unsafe lists.forEach { unsafe libcurl.curl_slist_free_all($0) }
         }
 
@@ -253,6 +262,7 @@ extension HTTPClient {
                 // Otherwise the system's authorities would count too.
                 unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAPATH, nil)
             }
+            unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_CA_CACHE_TIMEOUT, HTTPClient.authoritySeconds)
             if let file = tls.certificate { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_SSLCERT, file) }
             if let file = tls.key { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_SSLKEY, file) }
         }
@@ -277,7 +287,8 @@ extension HTTPClient {
                 return .failure(Failure(reason: "its answer is longer than \(HTTPClient.bodyBytes >> 10) KiB"))
             }
             guard result == CURLE_OK else {
-                let reason = unsafe String(cString: libcurl.curl_easy_strerror(result)!)
+                let cause = unsafe String(cString: cause).printable
+                let reason = cause.contains("SSL") ? cause : unsafe String(cString: libcurl.curl_easy_strerror(result)!)
                 return .failure(
                     Failure(reason: reason, isRefused: unsafe redlock_curl_was_refused(libcurl, easy, result) != 0))
             }

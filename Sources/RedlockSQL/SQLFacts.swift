@@ -118,8 +118,11 @@ extension SQLFacts {
         }
         (own.since, own.isTakeover) = (found.since, found.isTakeover)
         // A restart does not end a bar. The data looks recent then, because holders extend and repair on a barred server too.
-        let wasBarred = found.isDoubted || Self.time(from: found.inherited, to: found.start) > quarantine
-        let isStillBarred = wasBarred && (quarantine == .zero || Self.time(from: found.start, to: now) < quarantine)
+        let (gap, age) = (Self.time(from: found.inherited, to: found.start), Self.time(from: found.start, to: now))
+        // A client without a quarantine asks whether any quarantine of the others could still last.
+        let isStillBarred =
+            quarantine == .zero
+            ? found.isDoubted || age < gap : (found.isDoubted || gap > quarantine) && age < quarantine
         own.isDoubted = found.machine != own.machine || isStillBarred || found.isDoubted && writtenAt <= found.inherited
         // Then this may be a copy that ran beside the original. Its uptime would say nothing about when the original stopped.
         if wasRecovered || own.isDoubted || startedAt < writtenAt { own.start = now }

@@ -176,6 +176,41 @@ struct EtcdTests {
         }
     }
 
+    @Test("The authorities are read again, and the vote says what is wrong with a certificate")
+    func changedAuthority() async throws {
+        let folder = try TemporaryFolder()
+        let certificates = try LocalCertificates(in: folder.path)
+        let pair = try certificates.make("server", for: "IP:127.0.0.1")
+        try ServerProcess.handOver(folder.path)
+        let server = try await EtcdServer.start(settings: ["--cert-file=\(pair.certificate)", "--key-file=\(pair.key)"])
+        let otherFolder = try TemporaryFolder()
+        let file = try LocalCertificates(in: otherFolder.path).authority
+        let redlock = try Redlock.patient(["\(server.url)?ca=\(file)"])
+        #expect(await Self.refusal(of: redlock).contains("SSL certificate problem"))
+        #expect(unsafe rename(certificates.authority, file) == 0)
+        try await eventually("it is trusted") { await Self.refusal(of: redlock) == "it was granted" }
+        withExtendedLifetime(otherFolder) {}
+        await redlock.shutdown()
+    }
+
+    @Test("Many clients can extend one ticket at once")
+    func sharedTicket() async throws {
+        let server = try await EtcdServer.start()
+        let clients = try (0..<16).map { _ in try Redlock.patient([server.url]) }
+        let ticket = try await clients[0].acquire("resource", ttl: Self.ttl).detach()
+        try await withThrowingTaskGroup { group in
+            for client in clients {
+                group.addTask {
+                    let lease = try await client.adopt(ticket)
+                    for _ in 0..<2 { try await lease.extend() }
+                    _ = try await lease.detach()
+                }
+            }
+            try await group.waitForAll()
+        }
+        for client in clients { await client.shutdown() }
+    }
+
     @Test(
         "A server that is not etcd gives no locks, and the vote says why",
         arguments: [

@@ -123,6 +123,19 @@ struct ClaimTests {
         #expect(third.isDoubted, "a client without a quarantine does not end that of the others")
     }
 
+    @Test(
+        "A client without a quarantine begins no bar that no other client would",
+        arguments: [(2_999, true), (3_000, false)])
+    func restartWithoutQuarantine(second: Int64, isBarred: Bool) throws {
+        var facts = Self.original
+        (facts.startedAt, facts.now) = (Self.time(2_500), Self.time(2_500))
+        guard case .claim(let first) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
+        (facts.line, facts.writtenAt) = (first.text, Self.time(second - 1))
+        (facts.startedAt, facts.now) = (Self.time(second), Self.time(second))
+        guard case .claim(let next) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
+        #expect(next.isDoubted == isBarred)
+    }
+
     @Test("A takeover ends although the clock was set back after it")
     func clockSetBack() throws {
         var facts = Self.original
