@@ -23,7 +23,7 @@ extension Driver {
             var event = Redlock.Event(kind: kind)
             event.resource = client.resource
             event.request = client.number
-            event.lease = client.token.map { Lease.id(of: $0) }
+            event.lease = client.lease.map { Lease.id(of: $0.token) }
             event.votes = self.votes(votes, after: pause)
             event.pause = pause.map { Duration($0) }
             return event

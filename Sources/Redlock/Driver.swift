@@ -5,14 +5,14 @@ internal import RedlockCore
 
 /// The production shell: it passes inputs to the engine and carries out the engine's directives.
 ///
-/// Everything except ``post(_:here:)``, ``clock`` and ``candidates`` runs in turns of the event loop. That makes the
+/// Everything except ``post(_:here:)``, ``callerContinues()``, ``clock`` and ``candidates`` runs in turns of the event loop. That makes the
 /// class `Sendable`.
 final class Driver: @unchecked Sendable {
     /// A request from another thread.
     enum Message: Sendable {
-        case acquire(LockRequest, AcquireRequest)
+        case acquire(LockRequest, Resource, AcquireRequest)
         case cancel(LockRequest)
-        indirect case adopt(LockRequest, AcquireRequest, Adoption)
+        indirect case adopt(LockRequest, Resource, AcquireRequest, Adoption)
         case detach(LockID, Answering<Bool>)
         case extend(LockID, Resource, Nanoseconds, Answering<Result<Instant, RedlockError>>)
         case release(LockID)
@@ -32,6 +32,9 @@ final class Driver: @unchecked Sendable {
         case afterEarlier(Suspension)
         case shutdown(Suspension?)
 
+        var isAcquire: Bool { if case .acquire = self { true } else { false } }
+        var isRelease: Bool { if case .release = self { true } else { false } }
+
         /// Whether the message reads or changes the engine by itself, so that the engine must first handle the inputs
         /// of all earlier messages.
         var needsEngineUpToDate: Bool {
@@ -40,12 +43,6 @@ final class Driver: @unchecked Sendable {
             default: false
             }
         }
-    }
-
-    private struct Inbox {
-        var messages: [Message] = []
-        /// The loop has no thread any more. After this, only the posting thread drains the inbox.
-        var isClosed = false
     }
 
     private struct Extension {
@@ -68,6 +65,8 @@ final class Driver: @unchecked Sendable {
     private let links: any NodeLinks
     private var core: DriverCore
     private(set) var clients = Clients()
+    /// The callers of acquires and releases that the current batch has answered. They are resumed at its end.
+    private var answered: [Suspension] = []
     private var extensions: [ExtensionID: Extension] = [:]
     private var extensionCount: UInt64 = 0
     private var surveys: [SurveyID: Answering<[Survey.Answers]>] = [:]
@@ -121,18 +120,21 @@ final class Driver: @unchecked Sendable {
     ///   `deinit` or a cancellation handler: its caller may hold a lock, and a turn calls the observers, which may
     ///   take the same lock.
     func post(_ message: Message, here: Bool = true) {
-        let isTaken = inbox.withLock { inbox in
-            // A message kept here would keep this driver alive, because a request holds its coordinator.
-            guard here || !inbox.isClosed else { return false }
-            inbox.messages.append(message)
-            return true
+        let needsTurn = inbox.withLock { inbox in
+            // Nobody would take the message.
+            (here || !inbox.isClosed) && inbox.add(message)
         }
-        guard isTaken else { return }
+        guard needsTurn else { return }
         if here {
             loop.requestTurn { takeTurn() }
         } else {
             loop.requestTurnOnAnotherThread()
         }
+    }
+
+    /// Call it when the caller of an acquire or a release has its answer; see ``Inbox``.
+    func callerContinues() {
+        if inbox.withLock({ $0.countCaller() }) { loop.requestTurnOnAnotherThread() }
     }
 }
 
@@ -140,26 +142,27 @@ final class Driver: @unchecked Sendable {
 
 extension Driver {
     private func takeTurn() {
-        let messages = inbox.withLock { inbox in
-            defer { inbox.messages = [] }
-            return inbox.messages
-        }
+        let (first, last) = inbox.withLock { $0.take(at: clock.now()) }
+        add(first)
+        add(last)
+        handleAdded()
+        endTurn()
+    }
+
+    private func add(_ messages: [Message]) {
         for message in messages {
             if message.needsEngineUpToDate { handleAdded() }
             if let input = input(for: message) { core.add(input) }
         }
-        handleAdded()
-        endTurn()
     }
 
     /// Returns the engine's input for a message; nil if it has none.
     private func input(for message: Message) -> Input? {
         switch message {
-        case .acquire(let request, let details):
-            return acquire(request, details)
-        case .adopt(let request, let details, let adoption):
-            guard case .acquire(let lock, _)? = acquire(request, details) else { return nil }
-            return .adopt(lock, details, adoption)
+        case .acquire(let request, let resource, let details):
+            return begin(request, of: resource).map { .acquire($0, details) }
+        case .adopt(let request, let resource, let details, let adoption):
+            return begin(request, of: resource).map { .adopt($0, details, adoption) }
         case .detach(let lock, let caller):
             guard detaching[lock] == nil else {
                 caller.answer(false)
@@ -221,22 +224,22 @@ extension Driver {
         return health
     }
 
-    private func acquire(_ request: LockRequest, _ details: AcquireRequest) -> Input? {
-        guard !isRetired else {
-            request.finish(.failure(.retired(request.resource)))
-            return nil
-        }
-        switch request.begin(as: { core.engine.newLock() }) {
+    /// Returns the request's name in the engine; nil if it is refused at once.
+    private func begin(_ request: LockRequest, of resource: Resource) -> LockID? {
+        let failure: RedlockError
+        switch isRetired ? nil : request.begin(as: { core.engine.newLock() }) {
         case .begun(let lock):
-            clients.insert(request, as: lock)
-            return .acquire(lock, details)
+            clients.insert(request, of: resource, as: lock)
+            return lock
         case .cancelled:
-            request.finish(
-                .failure(error(Refusal(reason: .cancelled, attempts: 0, votes: []), request.resource)))
+            failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), resource)
         case .tooMany:
             let message = "\(Limits.locks) locks are held or waited for already"
-            request.finish(.failure(RedlockError(.unavailable, message, resource: request.resource)))
+            failure = RedlockError(.unavailable, message, resource: resource)
+        case nil:
+            failure = .retired(resource)
         }
+        request.finish(.failure(failure))?.resume()
         return nil
     }
 
@@ -267,6 +270,14 @@ extension Driver {
         repeat {
             for index in directives.indices { carryOut(directives[index]) }
         } while core.goOn(clock, into: &directives)
+        if !answered.isEmpty { resumeAnswered() }
+    }
+
+    private func resumeAnswered() {
+        // The time for gathering would never end by itself.
+        if !clock.isManual { inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) } }
+        for caller in answered { caller.resume() }
+        answered.empty()
     }
 
     /// Sends the gathered bytes, and sets the timer.
@@ -281,6 +292,7 @@ extension Driver {
         if deadline < .distantFuture { loop.wake(at: progress.wakeTime(for: deadline).nanoseconds) }
         if let deadline = links.deadline { loop.wake(at: deadline) }
         if let end = pauses.nextEnd { loop.wake(at: end.nanoseconds) }
+        if let deadline = inbox.withLock({ $0.deadline }) { loop.wake(at: deadline.nanoseconds) }
         loop.setBusy(openVotes > nodes.count * Self.broadcastsAtOnce)
     }
 }
@@ -342,13 +354,15 @@ extension Driver {
     private func answer(_ answer: CallerAnswer) {
         switch answer {
         case .granted(let lock, let grant):
-            guard let request = clients.takeRequest(of: lock), let token = core.token(of: lock) else { return }
-            let lease = Lease(lock, of: request, grant, token)
-            clients.setLease(lease.state, token, of: lock)
-            request.finish(.success(lease))
+            guard let token = core.token(of: lock) else { return }
+            let state = LeaseState(token, validUntil: grant.validUntil)
+            let request = clients.replaceRequest(of: lock, by: state)
+            if let caller = request?.finish(.success(Granted(lock, grant, state))) { answered.append(caller) }
         case .refused(let lock, let refusal):
             guard let client = clients.remove(lock) else { return }
-            client.request?.finish(.failure(error(refusal, client.resource)))
+            if let caller = client.request?.finish(.failure(error(refusal, client.resource))) {
+                answered.append(caller)
+            }
         case .extended(let lock, let validUntil, let callers):
             clients.lease(of: lock)?.extended(until: validUntil)
             for caller in callers {
@@ -380,9 +394,9 @@ extension Driver {
         case .remembered(let lock, let nodes, let isQuorum):
             clients.lease(of: lock)?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
         case .released(let lock):
-            clients.remove(lock)?.lease?.released()
+            if let caller = clients.remove(lock)?.lease?.released() { answered.append(caller) }
         case .detached(let lock, let isForgotten):
-            if isForgotten { clients.remove(lock)?.lease?.released() }
+            if isForgotten { clients.remove(lock)?.lease?.released()?.resume() }
             detaching.removeValue(forKey: lock)?.answer(isForgotten)
         case .surveyed(let id, let answers):
             surveys.removeValue(forKey: id)?.answer(answers)
@@ -434,7 +448,7 @@ extension Driver {
             let isOver = self.broadcasts.wait(timeout: .now()) == .success
             assert(isOver, "a broadcast is open after the nodes were closed")
             self.isClosed = true
-            self.inbox.withLock { $0.isClosed = true }
+            self.inbox.withLock { $0.close() }
             self.observers.detach(self)
             self.loop.stop()
             // Its handlers hold this driver.

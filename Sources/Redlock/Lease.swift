@@ -14,31 +14,27 @@ public final class Lease: Sendable {
     ///
     /// From 1 to 2^53 - 1; nil unless ``Redlock/Configuration/fencing`` is on. It stays the same while the lease is
     /// held. Numbers have gaps, and must not be read as timestamps.
-    public let fencingToken: Int64?
+    public var fencingToken: Int64? { granted.fencingToken > 0 ? granted.fencingToken : nil }
 
     let redlock: Redlock
-    let lock: LockID
     let ttl: Nanoseconds
-    let mode: Mode
-    /// The number of attempts that the lock took.
-    let attempts: Int
-    let state: LeaseState
-    let token: Token
+    private let granted: Granted
 
-    init(_ lock: LockID, of request: LockRequest, _ grant: Grant, _ token: Token) {
-        self.lock = lock
-        self.token = token
-        resource = request.resource
-        redlock = request.redlock
-        ttl = request.ttl
-        attempts = grant.attempts
-        fencingToken = grant.fencingToken
-        mode = grant.mode
-        state = LeaseState(validUntil: grant.validUntil)
+    init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock) {
+        self.granted = granted
+        self.resource = resource
+        self.redlock = redlock
+        self.ttl = ttl
     }
 
+    var lock: LockID { granted.lock }
+    var mode: Mode { granted.mode }
+    /// The number of attempts that the lock took.
+    var attempts: Int { Int(granted.attempts) }
+    var state: LeaseState { granted.state }
+
     /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its token.
-    public var id: String { Self.id(of: token) }
+    public var id: String { Self.id(of: state.token) }
 
     static func id(of token: Token) -> String { String(token.description.prefix(LockStatus.Owner.shownDigits)) }
 
@@ -112,6 +108,7 @@ extension Lease {
     }
 
     /// Returns ``isValid``. If the lease is in doubt, the function waits for the check first.
+    @inline(__always)
     package func isValidAfterCheck() async -> Bool {
         if isValid { return true }
         await waitForCheck()
@@ -207,5 +204,6 @@ extension Lease {
             case .over: caller.resumeHere()
             }
         }
+        redlock.driver.callerContinues()
     }
 }

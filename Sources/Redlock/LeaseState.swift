@@ -6,7 +6,10 @@ internal import RedlockCore
 struct LeaseState: Sendable {
     struct Values {
         var validUntil: Instant
-        var loss: RedlockError?
+        /// The first caller that waits for the end of the release.
+        fileprivate var releasing: Suspension?
+        fileprivate var storedWatchers: Watchers?
+        fileprivate let token: Token
         var isAtRisk = false
         /// The lease may be over, and is being checked. It is not valid until it is extended.
         var isDoubted = false
@@ -19,27 +22,42 @@ struct LeaseState: Sendable {
         var haveBodiesEnded = false
         /// The outer call has failed or was cancelled.
         var cancelsJoinedBodies = false
+
+        var loss: RedlockError? { storedWatchers?.loss }
+
         /// The tasks of reentrant calls that run under the lease.
-        var joinedBodies: Set<Task<Void, Never>> = []
-        /// The first caller that waits for the end of the release. Usually it is the only one, and then the array
-        /// below allocates no memory.
-        var releasing: Suspension?
-        var alsoReleasing: [Suspension] = []
-        /// Callers that are resumed when the lease is no longer in doubt.
-        fileprivate var doubting: [Suspension] = []
-        fileprivate var lossHandlers: [LossHandler] = []
-        fileprivate var lossHandlerCount: UInt64 = 0
+        var joinedBodies: Set<Task<Void, Never>> {
+            get { storedWatchers?.joinedBodies ?? [] }
+            _modify { yield &watchers().joinedBodies }
+        }
+
+        fileprivate mutating func watchers() -> Watchers {
+            let watchers = storedWatchers ?? Watchers()
+            storedWatchers = watchers
+            return watchers
+        }
 
         fileprivate mutating func endDoubt() -> [Suspension] {
             isDoubted = false
-            defer { doubting = [] }
-            return doubting
+            defer { storedWatchers?.doubting = [] }
+            return storedWatchers?.doubting ?? []
         }
 
         fileprivate mutating func takeLossHandlers() -> [LossHandler] {
-            defer { lossHandlers = [] }
-            return lossHandlers
+            defer { storedWatchers?.lossHandlers = [] }
+            return storedWatchers?.lossHandlers ?? []
         }
+    }
+
+    /// Those who wait for something to happen to the lease, and its loss. It is made at its first use, because many leases need none.
+    fileprivate final class Watchers {
+        var loss: RedlockError?
+        var joinedBodies: Set<Task<Void, Never>> = []
+        var alsoReleasing: [Suspension] = []
+        /// Callers that are resumed when the lease is no longer in doubt.
+        var doubting: [Suspension] = []
+        var lossHandlers: [LossHandler] = []
+        var lossHandlerCount: UInt64 = 0
     }
 
     fileprivate struct LossHandler {
@@ -49,10 +67,11 @@ struct LeaseState: Sendable {
 
     private let values: Locked<Values>
 
-    init(validUntil: Instant) {
-        values = Locked(Values(validUntil: validUntil))
+    init(_ token: Token, validUntil: Instant) {
+        values = Locked(Values(validUntil: validUntil, token: token))
     }
 
+    var token: Token { withLock { $0.token } }
     var validUntil: Instant { withLock { $0.validUntil } }
     var releaseBegun: Bool { withLock { $0.releaseBegun } }
 
@@ -70,16 +89,17 @@ extension LeaseState {
     func onLoss(_ handler: @escaping @Sendable (RedlockError?) -> Void) -> UInt64 {
         let (id, outcome): (UInt64, RedlockError??) = withLock { state in
             if state.loss != nil || state.releaseBegun { return (0, .some(state.loss)) }
-            state.lossHandlerCount += 1
-            state.lossHandlers.append(LossHandler(id: state.lossHandlerCount, tell: handler))
-            return (state.lossHandlerCount, nil)
+            let watchers = state.watchers()
+            watchers.lossHandlerCount += 1
+            watchers.lossHandlers.append(LossHandler(id: watchers.lossHandlerCount, tell: handler))
+            return (watchers.lossHandlerCount, nil)
         }
         if let outcome { handler(outcome) }
         return id
     }
 
     func removeLossHandler(_ id: UInt64) {
-        withLock { $0.lossHandlers.removeAll { $0.id == id } }
+        withLock { $0.storedWatchers?.lossHandlers.removeAll { $0.id == id } }
     }
 }
 
@@ -88,7 +108,7 @@ extension LeaseState {
     /// is not in doubt now.
     func awaitCheck(_ caller: Suspension) -> Bool {
         withLock { state in
-            if state.isDoubted { state.doubting.append(caller) }
+            if state.isDoubted { state.watchers().doubting.append(caller) }
             return state.isDoubted
         }
     }
@@ -108,7 +128,11 @@ extension LeaseState {
     func beginRelease(of caller: Suspension) -> Release {
         let (release, handlers): (Release, [LossHandler]) = withLock { state in
             if state.isReleased { return (.over, []) }
-            if state.releasing == nil { state.releasing = caller } else { state.alsoReleasing.append(caller) }
+            if state.releasing == nil {
+                state.releasing = caller
+            } else {
+                state.watchers().alsoReleasing.append(caller)
+            }
             if state.releaseBegun { return (.underWay, []) }
             state.releaseBegun = true
             return (.begun, state.takeLossHandlers())
@@ -141,23 +165,24 @@ extension LeaseState {
 
     func lost(_ loss: RedlockError) {
         let (handlers, callers) = withLock { state in
-            state.loss = loss
+            state.watchers().loss = loss
             return (state.takeLossHandlers(), state.endDoubt())
         }
         for caller in callers { caller.resume() }
         for handler in handlers { handler.tell(loss) }
     }
 
-    func released() {
-        let (first, others, doubting, handlers) = withLock { state in
+    /// Returns the first caller that waits for the release, and resumes the others.
+    func released() -> Suspension? {
+        let (first, others, handlers) = withLock { state in
             state.isReleased = true
             state.releaseBegun = true
-            defer { state.alsoReleasing = [] }
-            return (state.releasing.take(), state.alsoReleasing, state.endDoubt(), state.takeLossHandlers())
+            defer { state.storedWatchers?.alsoReleasing = [] }
+            let others = (state.storedWatchers?.alsoReleasing ?? []) + state.endDoubt()
+            return (state.releasing.take(), others, state.takeLossHandlers())
         }
-        first?.resume()
         for caller in others { caller.resume() }
-        for caller in doubting { caller.resume() }
         for handler in handlers { handler.tell(nil) }
+        return first
     }
 }

@@ -26,7 +26,7 @@ public struct LeaseTicket: Hashable, Sendable {
         resource = lease.resource
         ttl = Duration(lease.ttl)
         fencingToken = lease.fencingToken
-        token = lease.token
+        token = lease.state.token
         origin = TicketOrigin(lease.redlock)
     }
 }
@@ -149,16 +149,16 @@ extension Redlock {
         let key = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
         try configuration.checkTTL(ticket.ttl, ticket.resource)
-        let request = LockRequest(of: ticket.resource, ttl: Nanoseconds(ticket.ttl), for: self)
-        let details = AcquireRequest(
-            key: key, ttl: request.ttl, deadline: driver.clock.now(), maximumAttempts: 1,
-            extendsItself: extendingItself,
-            maximumHold: configuration.maximumHold.map { Nanoseconds($0) })
-        driver.post(.adopt(request, details, Adoption(ticket.token, fencingToken: ticket.fencingToken)))
+        let request = LockRequest()
+        var details = plainRequest
+        (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ticket.ttl), driver.clock.now())
+        (details.maximumAttempts, details.extendsItself) = (1, extendingItself)
+        driver.post(
+            .adopt(request, ticket.resource, details, Adoption(ticket.token, fencingToken: ticket.fencingToken)))
         // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.
         await Suspension.wait { request.suspend($0) }
         do throws(RedlockError) {
-            return try request.takeOutcome().get()
+            return try request.takeLease(of: ticket.resource, ttl: details.ttl, from: self)
         } catch {
             guard error.code == .heldByAnother else { throw error }
             guard await isOver(ticket, key) else {

@@ -1,11 +1,26 @@
 internal import Platform
 internal import RedlockCore
 
-/// One call of `acquire`: it goes from the caller's task to a turn of the coordinator's loop and back.
+/// What the caller of `acquire` needs to make its lease.
+struct Granted: Sendable {
+    let state: LeaseState
+    /// Zero for none.
+    let fencingToken: Int64
+    let lock: LockID
+    let attempts: UInt32
+    let mode: Mode
+
+    init(_ lock: LockID, _ grant: Grant, _ state: LeaseState) {
+        (self.lock, self.state) = (lock, state)
+        (fencingToken, attempts, mode) = (grant.fencingToken ?? 0, UInt32(grant.attempts), grant.mode)
+    }
+}
+
+/// One call of `acquire`: it goes from the caller's task to a turn of the coordinator's loop and back. Copies share one state.
 ///
 /// It is small, because very many may wait. State that only the engine needs is not kept here.
-final class LockRequest: Sendable {
-    typealias Outcome = Result<Lease, RedlockError>
+struct LockRequest: Sendable {
+    typealias Outcome = Result<Granted, RedlockError>
 
     private struct State {
         /// Under the mutex, for the reason that ``Answering`` gives.
@@ -14,16 +29,7 @@ final class LockRequest: Sendable {
         var isCancelled = false
     }
 
-    let resource: Resource
-    let ttl: Nanoseconds
-    let redlock: Redlock
     private let state = Locked(State())
-
-    init(of resource: Resource, ttl: Nanoseconds, for redlock: Redlock) {
-        self.resource = resource
-        self.ttl = ttl
-        self.redlock = redlock
-    }
 
     var lock: LockID? { state.withLock { $0.lock } }
 }
@@ -39,14 +45,15 @@ extension LockRequest {
 
     /// Cancels the request. The task may be cancelled before it is suspended, and before the engine knows the
     /// request.
-    func cancel() {
+    func cancel(at driver: Driver) {
         state.withLock { $0.isCancelled = true }
-        redlock.driver.post(.cancel(self), here: false)
+        driver.post(.cancel(self), here: false)
     }
 
-    /// Takes the outcome of a finished request. Call it once.
-    func takeOutcome() -> Outcome {
-        state.withLock { $0.outcome.take() }
+    /// Returns the lease of a finished request. Call it exactly once, because only a lease releases its lock.
+    func takeLease(of resource: Resource, ttl: Nanoseconds, from redlock: Redlock) throws(RedlockError) -> Lease {
+        redlock.driver.callerContinues()
+        return Lease(try state.withLock { $0.outcome.take() }.get(), of: resource, ttl: ttl, from: redlock)
     }
 }
 
@@ -70,7 +77,8 @@ extension LockRequest {
         }
     }
 
-    func finish(_ outcome: Outcome) {
-        state.withLock { $0.outcome.fill(outcome) }?.resume()
+    /// Returns the caller to resume, if it is suspended already.
+    func finish(_ outcome: Outcome) -> Suspension? {
+        state.withLock { $0.outcome.fill(outcome) }
     }
 }

@@ -37,6 +37,8 @@ public final class Redlock: Sendable {
     let lists: [NodeSet]
     /// What each node can do; nil if all can do everything.
     private let stores: [Capabilities]?
+    /// What all requests begin with, so that they share its options.
+    let plainRequest: AcquireRequest
     let driver: Driver
     /// The driver of the instance that this one follows after a change of the nodes.
     let previous: Driver?
@@ -113,6 +115,9 @@ public final class Redlock: Sendable {
         self.configuration = configuration
         self.nodes = nodes
         self.databases = databases
+        plainRequest = AcquireRequest(
+            key: [], ttl: .zero, deadline: .distantFuture, maximumAttempts: configuration.maximumAttempts,
+            maximumHold: configuration.maximumHold.map { Nanoseconds($0) })
         do throws(EventLoop.SystemError) {
             let loop = try EventLoop(time: time)
             let links = links(loop)
@@ -259,9 +264,14 @@ extension Redlock {
     ) async throws(RedlockError) -> Lease {
         let resource = resource.lockResource
         var wait = try self.wait(upTo: wait, for: resource)
-        let lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: extendingItself)
-        lease.beginWork(kind)
-        return lease
+        while true {
+            let lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: extendingItself)
+            if await lease.isValidAfterCheck() {
+                lease.beginWork(kind)
+                return lease
+            }
+            try await giveUp(lease, &wait)
+        }
     }
 
     /// Acquires the lock if no other client holds it, and does not wait for it. The caller releases the lease.
@@ -288,7 +298,7 @@ extension Redlock {
     /// Acquires the lock, and returns a lease that may be over before this task continues.
     ///
     /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:_:)``.
-    ///
+    @inline(__always)
     package func acquire(
         _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, _ wait: inout Wait, extendingItself: Bool
     ) async throws(RedlockError) -> Lease {
@@ -296,9 +306,9 @@ extension Redlock {
         await withTaskCancellationHandler {
             await Suspension.wait { request.suspend($0) }
         } onCancel: {
-            request.cancel()
+            request.cancel(at: driver)
         }
-        return try lease(request)
+        return try lease(request, of: resource, ttl: ttl)
     }
 
     /// Releases a lease that was over, or lost, before its holder began.
@@ -318,7 +328,7 @@ extension Redlock {
 
     /// Checks the arguments and posts the request. The answer may come before the function returns.
     ///
-    /// It is not inlined, and neither is ``lease(_:)``. Otherwise its local variables would take space in the frame
+    /// It is not inlined, and neither is ``lease(_:of:ttl:)``. Otherwise its local variables would take space in the frame
     /// of each waiting task.
     @inline(never)
     private func post(
@@ -327,10 +337,10 @@ extension Redlock {
         let isSeveral = resource.isSeveral
         let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
         try configuration.checkTTL(ttl, resource)
-        var details = AcquireRequest(
-            key: key, ttl: Nanoseconds(ttl), deadline: wait.deadline, maximumAttempts: wait.attemptsLeft,
-            extendsItself: extendingItself, maximumHold: configuration.maximumHold.map { Nanoseconds($0) },
-            mode: isSeveral ? .several : .exclusive)
+        var details = plainRequest
+        (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ttl), wait.deadline)
+        (details.extendsItself, details.mode) = (extendingItself, isSeveral ? .several : .exclusive)
+        if details.maximumAttempts != wait.attemptsLeft { details.maximumAttempts = wait.attemptsLeft }
         var hasFencing = configuration.fencing
         try kind.apply(to: &details, hasFencing: &hasFencing, resource)
         if hasFencing { details.wallClock = WallClockReading(microseconds: driver.clock.wall, at: driver.clock.now()) }
@@ -339,17 +349,17 @@ extension Redlock {
         }
         try checkNotHeldHere(resource)
         guard !Task.isCancelled else { throw cancelled(resource) }
-        let request = LockRequest(of: resource, ttl: details.ttl, for: self)
-        driver.post(.acquire(request, details))
+        let request = LockRequest()
+        driver.post(.acquire(request, resource, details))
         return request
     }
 
     @inline(never)
-    private func lease(_ request: LockRequest) throws(RedlockError) -> Lease {
-        let lease = try request.takeOutcome().get()
+    private func lease(_ request: LockRequest, of resource: Resource, ttl: Duration) throws(RedlockError) -> Lease {
+        let lease = try request.takeLease(of: resource, ttl: Nanoseconds(ttl), from: self)
         // The lock was granted, but the task was cancelled before it continued. The lease is released because nothing
         // refers to it.
-        guard !Task.isCancelled else { throw cancelled(request.resource) }
+        guard !Task.isCancelled else { throw cancelled(resource) }
         return lease
     }
 

@@ -203,7 +203,10 @@ struct LineTests {
         let rank = Rank(priority: 1, arrival: .seconds(1))
         cluster.onAll("ZADD", "{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
         let redlock = try Redlock.patient(cluster.urls)
-        let lease = try await redlock.acquire("r", .candidate(priority: 0), ttl: .seconds(60))
+        // As a leader does: it may be asked to step down before this task continues.
+        var wait = try redlock.wait(upTo: .zero, for: "r")
+        let lease = try await redlock.acquire(
+            "r", .candidate(priority: 0), ttl: .seconds(60), &wait, extendingItself: false)
         #expect(await lease.waitForLoss()?.message == RedlockError.steppingDown)
         await lease.release()
         await redlock.shutdown()

@@ -32,24 +32,24 @@ import Testing
 @Suite struct LockRequestTests {
     private static let refused = RedlockError(.heldByAnother, "held")
 
-    private func request() throws -> LockRequest {
-        LockRequest(of: "x", ttl: .seconds(1), for: try Redlock(nodes: ["unix:///nowhere"]))
+    private let request = LockRequest()
+
+    private func take() throws -> Lease {
+        try request.takeLease(of: "x", ttl: .seconds(1), from: try Redlock(nodes: ["unix:///nowhere"]))
     }
 
     @Test("A request can be finished before its task waits")
     func finishedBefore() async throws {
-        let request = try request()
-        request.finish(.failure(Self.refused))
+        request.finish(.failure(Self.refused))?.resume()
         await Suspension.wait { request.suspend($0) }
-        #expect(throws: Self.refused) { try request.takeOutcome().get() }
+        #expect(throws: Self.refused) { try take() }
     }
 
     @Test("A request can be finished while its task waits")
     func finishedMeanwhile() async throws {
-        let request = try request()
-        let finisher = Task { request.finish(.failure(Self.refused)) }
+        let finisher = Task { request.finish(.failure(Self.refused))?.resume() }
         await Suspension.wait { request.suspend($0) }
-        await finisher.value
-        #expect(throws: Self.refused) { try request.takeOutcome().get() }
+        _ = await finisher.value
+        #expect(throws: Self.refused) { try take() }
     }
 }

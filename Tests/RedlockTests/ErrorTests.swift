@@ -105,8 +105,7 @@ import Testing
             let redlock = try Redlock(nodes: ["unix:///nowhere"])
             gone = redlock.driver
             await redlock.shutdown()
-            let request = LockRequest(of: "x", ttl: .seconds(1), for: redlock)
-            redlock.driver.post(.cancel(request), here: false)
+            LockRequest().cancel(at: redlock.driver)
         }
         // The loop's thread releases the driver when it ends.
         for _ in 0..<1_000 where gone != nil { try await Task.sleep(for: .milliseconds(5)) }

@@ -1,0 +1,60 @@
+internal import RedlockCore
+
+/// The messages for the driver's next turn. Keep it under a mutex.
+///
+/// A node's work for a write hardly depends on the number of commands in it. Callers that get their answers together continue one
+/// after the other, and each would cause a write of its own. So messages gather until all of these callers have continued.
+struct Inbox {
+    /// How long messages gather at most. A caller may be waiting for a busy actor, or for a thread.
+    static let gatheringTime = Nanoseconds.milliseconds(1)
+    /// If so many messages have gathered, the last caller is expected to post one too.
+    static let manyMessages = 16
+
+    /// The loop has no thread any more. After this, only the posting thread drains the inbox.
+    private(set) var isClosed = false
+    private var messages: [Driver.Message] = []
+    /// The acquires after all of ``messages``. Releases pass them, because releases that follow each other become one script.
+    private var acquires: [Driver.Message] = []
+    /// Callers that were resumed together and have not continued.
+    private var resumed = 0
+    /// When ``take(at:)`` must be called; nil unless messages gather.
+    private(set) var deadline: Instant?
+
+    /// Adds a message. Returns whether it needs a turn now.
+    mutating func add(_ message: consuming Driver.Message) -> Bool {
+        if message.isAcquire {
+            acquires.append(message)
+        } else {
+            if !message.isRelease {
+                messages += acquires
+                acquires = []
+            }
+            messages.append(message)
+        }
+        return resumed == 0
+    }
+
+    /// Notes that so many callers are about to be resumed. Nobody waits for a single one.
+    mutating func expect(callers count: Int, at now: @autoclosure () -> Instant) {
+        guard !isClosed, count > 1 || resumed > 0 else { return }
+        if deadline == nil { deadline = now() + Self.gatheringTime }
+        resumed += count
+    }
+
+    /// Notes that a caller continues. Returns whether the messages that have gathered need a turn now.
+    mutating func countCaller() -> Bool {
+        guard resumed > 0 else { return false }
+        resumed -= 1
+        return resumed == 0 && (1..<Self.manyMessages).contains(messages.count + acquires.count)
+    }
+
+    /// Takes the messages, in two parts; none while they gather.
+    mutating func take(at now: @autoclosure () -> Instant) -> (first: [Driver.Message], last: [Driver.Message]) {
+        if resumed > 0, let deadline, now() < deadline { return ([], []) }
+        (resumed, deadline) = (0, nil)
+        defer { (messages, acquires) = ([], []) }
+        return (messages, acquires)
+    }
+
+    mutating func close() { (isClosed, resumed, deadline) = (true, 0, nil) }
+}

@@ -1,0 +1,76 @@
+import RedlockCore
+import Testing
+
+@testable import Redlock
+
+@Suite struct InboxTests {
+    private let start = Instant(nanoseconds: 0)
+    private let request = AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture)
+
+    private var acquire: Driver.Message { .acquire(LockRequest(), "a", request) }
+
+    private var release: Driver.Message {
+        var engine = Engine(Parameters(nodes: 1))
+        return .release(engine.newLock()!)
+    }
+
+    /// The messages that are taken, a letter each.
+    private func take(_ inbox: inout Inbox, at now: Instant) -> String {
+        let (first, last) = inbox.take(at: now)
+        return (first + last).map { $0.isAcquire ? "a" : $0.isRelease ? "r" : "o" }.joined()
+    }
+
+    @Test("Releases pass acquires, and nothing passes any other message")
+    func order() {
+        var inbox = Inbox()
+        for message in [acquire, release, acquire, .observersChanged, acquire, release] { _ = inbox.add(message) }
+        #expect(take(&inbox, at: start) == "raaora")
+    }
+
+    @Test("Nothing waits for a single caller")
+    func single() {
+        var inbox = Inbox()
+        inbox.expect(callers: 1, at: start)
+        let needsTurn = inbox.add(acquire)
+        #expect(needsTurn && inbox.deadline == nil)
+    }
+
+    @Test(
+        "Messages gather until the last caller continues, which asks for their turn unless they are many",
+        arguments: [(0, false), (1, true), (Inbox.manyMessages - 1, true), (Inbox.manyMessages, false)])
+    func gathering(count: Int, lastAsks: Bool) {
+        var inbox = Inbox()
+        inbox.expect(callers: 2, at: start)
+        var asks = [inbox.countCaller()]
+        for _ in 0..<count { asks.append(inbox.add(acquire)) }
+        #expect(!asks.contains(true))
+        #expect(take(&inbox, at: start) == "")
+        #expect(inbox.countCaller() == lastAsks)
+        #expect(inbox.deadline == start + Inbox.gatheringTime)
+        #expect(take(&inbox, at: start).count == count)
+        #expect(inbox.deadline == nil)
+    }
+
+    @Test("Callers that do not continue delay messages by the gathering time, however many follow")
+    func limit() {
+        var inbox = Inbox()
+        inbox.expect(callers: 2, at: start)
+        _ = inbox.add(acquire)
+        let end = start + Inbox.gatheringTime
+        inbox.expect(callers: 2, at: end - Nanoseconds(1))
+        #expect(take(&inbox, at: end - Nanoseconds(1)) == "")
+        #expect(take(&inbox, at: end) == "a")
+        let needsTurn = inbox.add(acquire)
+        #expect(needsTurn)
+    }
+
+    @Test("Nothing gathers once the loop has ended")
+    func closed() {
+        var inbox = Inbox()
+        inbox.expect(callers: 2, at: start)
+        inbox.close()
+        inbox.expect(callers: 2, at: start)
+        let needsTurn = inbox.add(acquire)
+        #expect(needsTurn)
+    }
+}
