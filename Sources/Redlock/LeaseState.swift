@@ -49,7 +49,7 @@ struct LeaseState: Sendable {
         }
     }
 
-    /// Those who wait for something to happen to the lease, and its loss. It is made at its first use, because many leases need none.
+    /// The loss of a lease, and the tasks and handlers that wait on it. Created at first use, because many leases have none.
     fileprivate final class Watchers {
         var loss: RedlockError?
         var joinedBodies: Set<Task<Void, Never>> = []

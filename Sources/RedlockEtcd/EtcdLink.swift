@@ -9,7 +9,7 @@ internal import NodeLinks
 final class EtcdLink {
     /// Commands of one transaction. etcd takes 128 operations.
     static let commandsPerBatch = 100
-    /// How often a part of a batch is repeated that needs another lease, or whose key was extended meanwhile: always, and at most.
+    /// How often a part of a batch is repeated that needs another lease, or whose key was extended meanwhile; see ``mayRepeat(_:)``.
     /// Of the processes that extend one ticket at once, one succeeds each time. But all other commands of the link wait meanwhile.
     private static let repetitions = 3...100
     /// How often a link that is in use reads the list of members, in nanoseconds. The identity must follow that list, or members

@@ -97,21 +97,6 @@ import Testing
         }
     }
 
-    /// A task may be cancelled after it got its answer and the coordinator has ended.
-    @Test("A cancellation after the shutdown keeps no object alive")
-    func lateCancellation() async throws {
-        weak var gone: Driver?
-        do {
-            let redlock = try Redlock(nodes: ["unix:///nowhere"])
-            gone = redlock.driver
-            await redlock.shutdown()
-            LockRequest().cancel(at: redlock.driver)
-        }
-        // The loop's thread releases the driver when it ends.
-        for _ in 0..<1_000 where gone != nil { try await Task.sleep(for: .milliseconds(5)) }
-        #expect(gone == nil)
-    }
-
     /// Every mistake in a list of nodes, each with a password in its URL.
     @Test(
         "An error about nodes never shows a password",

@@ -8,7 +8,7 @@ extension Hold {
         var keys: Keys
         /// Nodes that were given the key again, but whose votes do not count. They are not guards.
         var uncounted = NodeSet()
-        /// The number of that round; 0 is the attempt.
+        /// The round of ``keys``; 0 is the attempt.
         var round: UInt32 = 0
         /// Every node that a repair was sent to.
         var repaired = NodeSet()
