@@ -154,6 +154,18 @@ struct ScheduleTests {
         #expect(try Schedule(json: JSON(parsing: small.json.text)) == small)
     }
 
+    @Test("a schedule can be read again after all of it is shrunk away", arguments: Profile.allCases)
+    func shrunkIsReadable(profile: Profile) throws {
+        for seed in 0..<4 as Range<UInt64> {
+            var schedule = Schedule(random: seed, profile)
+            schedule.mutant = "canary"
+            (schedule.faults, schedule.healAt, schedule.endAt) = ([], 1_000, 1_000)
+            var shrinker = try #require(Shrinker(schedule))
+            shrinker.shrink()
+            #expect(try Schedule(json: JSON(parsing: shrinker.schedule.json.text)) == shrinker.schedule)
+        }
+    }
+
     @Test("a schedule that holds cannot be shrunk")
     func nothingToShrink() throws {
         #expect(Shrinker(try #require(Scenario.named("happy-path")).schedule) == nil)

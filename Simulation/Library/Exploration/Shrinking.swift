@@ -116,6 +116,7 @@ package struct Shrinker {
             let last = candidate.options.nodes - 1
             candidate.options.nodes = last
             candidate.options.nodeRates = Array(candidate.options.nodeRates.prefix(last))
+            candidate.options.stores = Array(candidate.options.stores.prefix(last))
             candidate.options.views = candidate.options.views.map { $0.filter { $0 < last } }
             for index in candidate.faults.indices { candidate.faults[index].nodes.removeAll { $0 >= last } }
             candidate.faults.removeAll { $0.kind.target != .client && $0.nodes.isEmpty }
