@@ -248,6 +248,22 @@ struct LostKeyTests {
         }
     }
 
+    @Test("An extension is not sent again after its release, where it would find no key")
+    func extensionAfterRelease() {
+        Self.play { script in
+            let lock = Self.hold(script, [0, 1, 2, 3, 4])
+            script.extend(lock)
+            script.release(lock)
+            while !script.unanswered(0)[0].isExtension {
+                script.reply(0, script.execute(script.unanswered(0)[0], on: 0))
+            }
+            script.reply(0, .error("NOSCRIPT No matching script"))
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
+            for node in 0..<5 { script.serve(node) }
+            #expect(Self.quarantine(script, of: 0) == nil)
+        }
+    }
+
     @Test("An attempt after a lost lease reveals the lost key")
     func afterLostLease() {
         Self.play(lossMargin: .seconds(5)) { script in
@@ -268,6 +284,32 @@ struct LostKeyTests {
                 for node in 0...4 { script.serve(node) }
             }
             #expect(Self.quarantine(script, of: 0) != nil)
+            script.cancel(successor)
+            script.release(lost)
+        }
+    }
+
+    @Test("A key that lives longer because a failed extension reached its node is not taken for another's")
+    func prolongedKey() {
+        Self.play(lossMargin: .seconds(5)) { script in
+            let lost = Self.hold(script, [0, 1, 2, 3, 4])
+            func pass(_ time: Nanoseconds) {
+                script.advance(by: time)
+                for node in 0...4 { script.serve(node) }
+            }
+            for _ in 1...3 { pass(.seconds(1)) }
+            script.extend(lost)
+            script.serve(0)
+            for node in 1...4 {
+                while let command = script.unanswered(node).first {
+                    script.reply(node, command.isExtension ? .error("ERR busy") : script.execute(command, on: node))
+                }
+            }
+            for _ in 1...2 { pass(.seconds(1)) }
+            guard case .lost(lost, _)? = script.news().last else { return script.complain("not lost") }
+            let successor = script.acquire(ttl: .seconds(10), wait: .seconds(4))
+            for _ in 1...40 { pass(.milliseconds(80)) }
+            #expect(Self.quarantine(script, of: 0) == nil)
             script.cancel(successor)
             script.release(lost)
         }

@@ -99,6 +99,11 @@ struct JudgeTests {
                 story.giveBack(0, attempt, at: 150)
                 story.add(.toldOfHold(caller: 0, .milliseconds(isBroken ? 52 : 51)), at: 150)
             }
+        case .falseAlarm:
+            pair { story, isBroken in
+                story.jump(isBroken ? 1 : 0, by: 10_000, at: 200)
+                story.add(.suspected(client: 0, node: 0), at: 300)
+            }
         case .clockGuard:
             pair { story, isBroken in
                 story.hold(0, at: 100, until: 2_080)

@@ -65,7 +65,7 @@ extension Clients {
             send(command, from: client, to: node, attempt: attempt(of: command, client, &timeline), &network, &timeline)
         case .endParts: break
         case .report(let report):
-            recordDuration(report, client, &timeline)
+            record(report, client, &timeline)
             trace(report, client, &timeline)
         case .answer(let answer): self.answer(answer, client, &timeline)
         case .closed:
@@ -163,18 +163,24 @@ extension Clients {
 // MARK: - Traces
 
 extension Clients {
-    /// Adds a client's findings about nodes to the trace.
-    /// Records the durations of the events that callers of the library get.
-    private func recordDuration(_ report: Report, _ client: Int, _ timeline: inout Timeline) {
+    /// Records the events that oracles check: durations, and suspicions against nodes.
+    private func record(_ report: Report, _ client: Int, _ timeline: inout Timeline) {
         switch report {
         case .granted(let lock, _, _, let waited), .refused(let lock, _, _, let waited):
             if let worker = worker(of: lock, client) { timeline.record(.toldOfWait(caller: worker, waited)) }
         case .lost(let lock, _, let held), .released(let lock, let held):
             if let worker = worker(of: lock, client) { timeline.record(.toldOfHold(caller: worker, held)) }
+        case .quarantined(let place, let quarantine):
+            switch quarantine.reason {
+            case .clockJumped, .keyGone:
+                timeline.record(.suspected(client: client, node: processes[client].view[place]))
+            default: break
+            }
         default: break
         }
     }
 
+    /// Adds a client's findings about nodes to the trace.
     private func trace(_ report: Report, _ client: Int, _ timeline: inout Timeline) {
         switch report {
         case .quarantined(let place, let quarantine):

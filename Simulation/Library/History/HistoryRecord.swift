@@ -53,6 +53,8 @@ package struct HistoryRecord: Sendable {
         case foundInvalid(grant: Int)
         /// The caller got the information that its process did not run for at least this time, in nanoseconds.
         case toldOfPause(client: Int, Int64)
+        /// The client barred a node because its clock was set, or because a key was gone early.
+        case suspected(client: Int, node: Int)
         /// An answer for which no caller waits.
         case strayAnswer(client: Int, String)
         /// A caller of this client never got its answer.

@@ -46,6 +46,16 @@ extension Judge {
                 + "clocks were set forward, and \(gone.count) of \(view.count) nodes do not have its key")
     }
 
+    /// Judges that a client has barred a node for its clock or for a lost key. If a majority is barred, nobody gets a lock for
+    /// the longest ttl.
+    mutating func judgeSuspicion(of node: Int, by client: Int) {
+        // Clocks that run apart end keys early.
+        guard excuse(for: .falseAlarm) == nil else { return }
+        judged(.falseAlarm)
+        guard nodes[node].doubtfulUntil == -Clock.never else { return }
+        violate(.falseAlarm, "client \(client) barred node \(node), and nothing had happened to its clock or its keys")
+    }
+
     /// Whether the client could read the node's clock for all of the bound.
     private func isReadable(_ node: Int, by client: Int) -> Bool {
         let link = links[linkIndex(client, node)]

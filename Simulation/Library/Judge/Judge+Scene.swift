@@ -252,6 +252,7 @@ extension Judge {
             .unanswered:
             recordCaller(what)
         case .attempt, .sent, .executed, .replied, .met, .looked: break
+        case .suspected(let client, let node): judgeSuspicion(of: node, by: client)
         case .refusedAsReplica(let client, let node):
             links[linkIndex(client, node)].book.refusedAsReplica()
         case .servedNobody(let client, let node, let dialledAt):

@@ -30,6 +30,8 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// A clock jump took a quorum of a lease's keys, and its holder was not notified, although its client could read
     /// the node's clock.
     case clockGuard = "clock-guard"
+    /// A client barred a node for its clock or for a lost key, and nothing had happened to either.
+    case falseAlarm = "false-alarm"
     /// An event gave another time of waiting or of holding than a clock beside the process measured.
     case durations
     /// A lease was valid beyond its maximum hold, or a request made too many attempts.
@@ -77,7 +79,9 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
 
     package var isLiveness: Bool {
         switch self {
-        case .liveness, .livelock, .orphanKey, .lostWakeUp, .polling, .order, .overtaking, .idle, .progress: true
+        case .liveness, .livelock, .orphanKey, .lostWakeUp, .polling, .order, .overtaking, .idle, .falseAlarm,
+            .progress:
+            true
         default: false
         }
     }

@@ -431,13 +431,13 @@ extension NodeSession {
     /// it had the source already.
     ///
     /// - Parameters:
-    ///   - isWanted: Whether its purpose is still wanted. If not, a script that sets a key is not sent again, because it
-    ///     would come after its own release.
+    ///   - isWanted: Whether its purpose is still wanted. If not, it is not sent again, because it may come after its own
+    ///     release. A take would then leave a key, and the answer to an extension would look like a lost key.
     ///   - isLate: Whether it had timed out. Its part in the broadcast ended then, but its vote may still come.
     mutating func resend(_ entry: Entry, isWanted: Bool, isLate: Bool, at moment: borrowing Moment) -> Command? {
         precondition(connection != nil, "a command is repeated on its own connection")
         var again = entry
-        guard again.command.spelling == .digest, isWanted || !again.command.setsKey else { return nil }
+        guard again.command.spelling == .digest, isWanted else { return nil }
         again.command.spelling = .source
         again.sentAt = moment.now
         again.deadline = moment.now + moment.parameters.nodeTimeout

@@ -42,8 +42,7 @@ extension Requests {
     }
 
     /// Checks what a vote on an attempt says about the key of a lost lease of this process that is not released. A node
-    /// that grants does not have that key any more. Nor does a node whose key lives longer than ours can. Returns the
-    /// vote as it counts.
+    /// that grants does not have that key any more. Returns the vote as it counts.
     mutating func checkLostLeases(
         _ vote: Vote, of node: Int, _ place: Int, number: UInt32, remaining: Nanoseconds?, _ nodes: inout Nodes,
         _ waiting: inout Waiting, _ batch: inout Batch
@@ -68,7 +67,9 @@ extension Requests {
                 guard let remaining, remaining < .forever, locks[place].request.mode != .several,
                     locks[lost].request.mode != .several
                 else { continue }
-                sign = askedAt + remaining > latestEnd ? .gone(early: early) : .present
+                // A key that lives longer may be another's. Or it is ours, after a late command or an extension that failed.
+                guard askedAt + remaining <= latestEnd else { continue }
+                sign = .present
             case .pending, .notAsked, .missing, .failed: continue
             }
             followUp(
