@@ -5,13 +5,15 @@ internal import NodeLinks
 
 /// The link for commands to one etcd cluster. What gathers while a transaction is under way is the next one.
 ///
+/// Answers keep their order, so all commands wait for each request that one of them needs. ``hasTime(for:)`` limits those requests.
+///
 /// The link watches the identity of the data. So it notices at once if the data changes, or if the server ends.
 final class EtcdLink {
     /// Commands of one transaction. etcd takes 128 operations.
     static let commandsPerBatch = 100
-    /// How often a part of a batch is repeated that needs another lease, or whose key was extended meanwhile; see ``mayRepeat(_:)``.
-    /// Of the processes that extend one ticket at once, one succeeds each time. But all other commands of the link wait meanwhile.
-    private static let repetitions = 3...100
+    /// How often a part of a batch is repeated: at the least if it needs another lease or another transaction, and at the most if
+    /// others extend its key meanwhile. Of the processes that extend one ticket at once, one succeeds each time.
+    private static let repetitions = 2...100
     /// How often a link that is in use reads the list of members, in nanoseconds. The identity must follow that list, or members
     /// that are replaced one by one would look like a new cluster.
     private static let membersInterval: Int64 = 60_000_000_000
@@ -28,7 +30,7 @@ final class EtcdLink {
         var scripts: [EtcdScript]
         var answers: [Answer?]
         var repetitions = 0
-        /// When it began, in nanoseconds.
+        /// When its first command was taken, in nanoseconds.
         let start: Int64
 
         init(_ scripts: some Collection<EtcdScript>, at start: Int64) {
@@ -39,6 +41,9 @@ final class EtcdLink {
 
         /// The commands without an answer.
         var open: [Int] { answers.indices.filter { answers[$0] == nil } }
+
+        /// Whether it is repeated for a command that needs another lease or another transaction.
+        var mayChange: Bool { repetitions < EtcdLink.repetitions.lowerBound }
     }
 
     private struct Lease {
@@ -53,12 +58,15 @@ final class EtcdLink {
     private let time: TimeSource
     private let handler: (LinkEvent) -> Void
     private var phase = Phase.connecting
-    private var queue: [EtcdScript] = []
+    /// With the times at which they were taken, in nanoseconds.
+    private var queue: [(script: EtcdScript, since: Int64)] = []
     /// The last leases, by the ttl of their keys in seconds.
     private var leases: [Int64: Lease] = [:]
     private var revision: Int64 = 0
-    /// For how long a batch is repeated more than the least number of times: half of the time that its votes have.
-    private var patience = Nanoseconds.zero
+    /// The time that a vote has; nil for no limit.
+    private var voteTime: Nanoseconds?
+    /// How long the last request of a batch took, in nanoseconds.
+    private var roundTrip: Int64 = 0
     private var members: [String] = []
     private var membersDue = Int64.max
 
@@ -80,7 +88,7 @@ final class EtcdLink {
     }
 
     func take(_ script: EtcdScript) {
-        if phase == .idle || phase == .busy { queue.append(script) }
+        if phase == .idle || phase == .busy { queue.append((script, time.nanoseconds)) }
     }
 
     var hasWork: Bool { phase == .idle && !queue.isEmpty }
@@ -90,10 +98,10 @@ final class EtcdLink {
         if hasWork, time.nanoseconds >= membersDue { compareMembers() }
         // A batch that needs no transaction is over at once.
         while hasWork {
-            let next = EtcdScript.withoutReleased(queue.prefix(Self.commandsPerBatch))
+            let next = EtcdScript.withoutReleased(queue.prefix(Self.commandsPerBatch).map(\.script))
             var keys: Set<[UInt8]> = []
             // A release follows its acquire in the next transaction.
-            let batch = Batch(next.prefix { $0.key.isEmpty || keys.insert($0.key).inserted }, at: time.nanoseconds)
+            let batch = Batch(next.prefix { $0.key.isEmpty || keys.insert($0.key).inserted }, at: queue[0].since)
             queue.removeFirst(batch.scripts.count)
             phase = .busy
             run(batch)
@@ -107,7 +115,7 @@ extension EtcdLink {
     /// - Parameter timeLimit: How long a request may take if there is another member to go to.
     func open(timeLimit: Nanoseconds?, isOnlooker: Bool) {
         if let failure = LibCurl.failure { return end(EtcdFailure(text: failure)) }
-        patience = (timeLimit ?? .zero) / 2
+        voteTime = isOnlooker ? nil : timeLimit
         search.begin { [self] result in
             switch result {
             case .failure(let failure): end(failure)
@@ -169,20 +177,25 @@ extension EtcdLink {
     ///
     /// No lease becomes too old meanwhile, however long that takes. A key only has to last its ttl from the call of ``run(_:)``: its
     /// command is older than that, and so is ``revision``.
-    private func send(_ batch: Batch) {
-        let open = batch.open
-        if let seconds = open.lazy.compactMap({ batch.scripts[$0].seconds }).first(where: { self.leases[$0] == nil }) {
+    private func send(_ batch: Batch, hasGranted: Bool = false) {
+        var batch = batch
+        let lacking = batch.open.filter { batch.scripts[$0].seconds.map { leases[$0] == nil } ?? false }
+        // Locks that are held come first.
+        let next = lacking.first { !batch.scripts[$0].isAcquire } ?? lacking.first
+        if let seconds = next.flatMap({ batch.scripts[$0].seconds }), !hasGranted || hasTime(for: batch) {
             return grant(seconds, for: batch)
         }
+        for index in lacking { batch.answers[index] = .failed(.other, "not sent: too many different ttls at once") }
+        let open = batch.open
         let requests = open.map { index in
             let script = batch.scripts[index]
             return script.request!(
                 EtcdScript.Context(lease: script.seconds.flatMap { leases[$0]?.id } ?? 0, revision: revision))
         }
-        transact(requests) { [self] result, date in
+        transact(requests) { [self, batch] result, date in
             switch result {
             case .success(let results): take(results, date, for: open, batch)
-            case .failure(let failure) where failure.isLeaseMissing && mayRepeat(batch):
+            case .failure(let failure) where failure.isLeaseMissing && batch.mayChange:
                 // Somebody revoked the lease. Nothing was done.
                 leases = [:]
                 var batch = batch
@@ -193,15 +206,28 @@ extension EtcdLink {
         }
     }
 
+    /// Whether another request would end within half of the time that the batch's votes have. The other half is for the commands
+    /// that wait for the next batch, which needs a lease and a transaction.
+    private func hasTime(for batch: Batch) -> Bool {
+        voteTime.map { time.nanoseconds + roundTrip - batch.start < $0.count / 2 } ?? true
+    }
+
     private func mayRepeat(_ batch: Batch) -> Bool {
-        batch.repetitions < Self.repetitions.lowerBound
-            || batch.repetitions < Self.repetitions.upperBound && time.nanoseconds - batch.start < patience.count
+        batch.repetitions < Self.repetitions.upperBound && hasTime(for: batch)
+    }
+
+    private func ask(_ path: String, _ request: JSON, _ answered: @escaping (EtcdSession.Answer) -> Void) {
+        let start = time.nanoseconds
+        session?.ask(path, request) { [self] answer in
+            roundTrip = time.nanoseconds - start
+            answered(answer)
+        }
     }
 
     private func transact(
         _ requests: [JSON], _ done: @escaping (Result<[JSON], EtcdFailure>, _ date: Int64) -> Void
     ) {
-        session?.ask("/v3/kv/txn", EtcdRequest.transaction(requests.map(EtcdRequest.nested))) { [self] answer in
+        ask("/v3/kv/txn", EtcdRequest.transaction(requests.map(EtcdRequest.nested))) { [self] answer in
             let results = answer.flatMap { value, _ in
                 revision = max(revision, value["header"]?.integer("revision") ?? 0)
                 let results = value.responses.map(\.transaction)
@@ -219,14 +245,14 @@ extension EtcdLink {
         let lease = Lease(id: EtcdLease.makeID(seconds: seconds, using: &generator), since: time.nanoseconds)
         let ttl = seconds + EtcdLease.sharing
         let request = JSON.record(["ID": .string(String(lease.id)), "TTL": .string(String(ttl))])
-        session?.ask("/v3/lease/grant", request) { [self] answer in
+        ask("/v3/lease/grant", request) { [self] answer in
             switch answer {
             case .success(let (value, _)):
                 guard value.integer("ID") == lease.id, let granted = value.integer("TTL"), granted >= ttl else {
                     return end(EtcdFailure(text: "it grants no lease of \(ttl) s"))
                 }
                 leases[seconds] = lease
-                send(batch)
+                send(batch, hasGranted: true)
             case .failure(let failure): fail(batch, batch.open.filter { batch.scripts[$0].seconds == seconds }, failure)
             }
         }
@@ -247,14 +273,16 @@ extension EtcdLink {
             switch batch.scripts[index].outcome(result, date) {
             case .answer(let answer): batch.answers[index] = answer
             case .ask(let lease, let answer): questions.append((index, lease, answer))
-            case .instead(let script) where mayRepeat(batch): batch.scripts[index] = script
-            case .instead: batch.answers[index] = .failed(.other, "the key changes too often")
+            case .instead(let script) where batch.mayChange || mayRepeat(batch): batch.scripts[index] = script
+            case .again where mayRepeat(batch): break
+            case .instead, .again: batch.answers[index] = .failed(.other, "the key changes too often")
             }
         }
         askLeases(questions[...], [:], batch)
     }
 
-    /// Asks how much longer other clients have their locks, one lease after the other. Only waiting clients want to know.
+    /// Asks how much longer other clients have their locks, one lease after the other. Only waiting clients and looks want to know.
+    /// If there is no time for that, they get the whole ttl of the lease.
     private func askLeases(
         _ questions: ArraySlice<(index: Int, lease: Int64, answer: @Sendable (Int64) -> Answer)>,
         _ known: [Int64: Int64],
@@ -266,11 +294,11 @@ extension EtcdLink {
             batch.repetitions += 1
             return run(batch)
         }
-        if let seconds = known[lease] {
+        if let seconds = known[lease] ?? (hasTime(for: batch) ? nil : EtcdLease.seconds(of: lease)) {
             batch.answers[index] = answer(seconds)
             return askLeases(questions.dropFirst(), known, batch)
         }
-        session?.ask("/v3/lease/timetolive", .record(["ID": .string(String(lease))])) { [self] answer in
+        ask("/v3/lease/timetolive", .record(["ID": .string(String(lease))])) { [self] answer in
             switch answer {
             case .success(let (value, _)):
                 askLeases(questions, known.merging([lease: value.integer("TTL") ?? 0]) { $1 }, batch)

@@ -10,6 +10,8 @@ struct EtcdScript: Sendable {
         case ask(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
         /// Nothing was done, and this is to be done instead.
         case instead(EtcdScript)
+        /// Nothing was done, because somebody else has extended the key meanwhile.
+        case again
     }
 
     /// What the link knows when it sends a transaction.
@@ -30,6 +32,8 @@ struct EtcdScript: Sendable {
     var outcome: @Sendable (_ result: JSON, _ date: Int64) -> Outcome
     /// Nil if this is done in place of a command.
     private var command: Command?
+
+    var isAcquire: Bool { if case .verb(.take)? = command?.operation { true } else { false } }
 }
 
 extension EtcdScript {
@@ -185,7 +189,8 @@ extension EtcdScript {
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair else { return .answer(.missing) }
             guard pair.token == token else { return .answer(.refused()) }
-            return .instead(EtcdScript(extending: key, token, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+            let present = EtcdLease.seconds(of: pair.lease)
+            return present > seconds ? .instead(EtcdScript(extending: key, token, seconds: present)) : .again
         }
     }
 
@@ -198,7 +203,7 @@ extension EtcdScript {
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair, pair.token == token else { return .answer(.refused()) }
-            return .instead(EtcdScript(extending: key, token, seconds: seconds))
+            return .instead(EtcdScript(extending: key, token, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 

@@ -5,6 +5,7 @@ import LocalCluster
 import Platform
 import Redlock
 import RedlockCore
+import TCPProxy
 import TestSupport
 import Testing
 
@@ -209,6 +210,48 @@ struct EtcdTests {
             try await group.waitForAll()
         }
         for client in clients { await client.shutdown() }
+    }
+
+    /// What needs more requests than a vote has time for.
+    enum Burden: CaseIterable {
+        case contendedExtension
+        case manyLifetimes
+        case manyHolders
+    }
+
+    @Test("Commands that need many requests cost no other command its vote", arguments: Burden.allCases)
+    func burden(_ burden: Burden) async throws {
+        let server = try await EtcdServer.start()
+        let proxy = try LinkProxy(links: [LinkSettings(port: server.port)])
+        try proxy.start()
+        defer { proxy.stop() }
+        let (redlock, _) = try Redlock.observed(["etcd://127.0.0.1:\(proxy.ports[0])"]) { $0.nodeTimeout = .seconds(1) }
+        let rival = try Redlock.patient([server.url])
+        let names = (0..<8).map { Resource("r\($0)") }
+        var held: [Lease] = []
+        for (index, name) in names.enumerated() where burden == .manyHolders {
+            held.append(try await rival.acquire(name, ttl: Self.ttl - .seconds(index)))
+        }
+        let ticket = try await rival.acquire("shared", ttl: Self.ttl).detach()
+        let (ours, theirs) = (try await redlock.adopt(ticket), try await rival.adopt(ticket))
+        let other = try await redlock.acquire("other", ttl: Self.ttl, waitingUpTo: .seconds(60))
+        // A vote has 4 s, which is five round trips.
+        proxy.change(0) { $0.delay = 400_000_000 }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { group.cancelAll() }
+            if burden == .contendedExtension {
+                group.addTask { while !Task.isCancelled { try await theirs.extend() } }
+                group.addTask { while !Task.isCancelled { _ = try? await ours.extend() } }
+            }
+            for (index, name) in names.enumerated() where burden != .contendedExtension {
+                let ttl = Self.ttl - .seconds(burden == .manyLifetimes ? index + 1 : 0)
+                group.addTask { _ = try await redlock.acquire(name, ttl: ttl, waitingUpTo: .seconds(60)) }
+            }
+            for _ in 0..<3 { try await other.extend() }
+        }
+        proxy.change(0) { $0.delay = 0 }
+        for lease in held + [other, ours, theirs] { await lease.release() }
+        for client in [redlock, rival] { await client.shutdown() }
     }
 
     @Test(
