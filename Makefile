@@ -1,6 +1,9 @@
 # Each target is one command. `make` alone lists the targets.
 SWIFT_FLAGS ?=
 BENCH_FLAGS ?=
+# The seeds of each long sweep of `make sim`, and the schedules of `make agree`.
+SIM_SEEDS ?= 10000
+AGREE_SEEDS ?= 24
 # The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. The library of each is loaded when a URL
 # needs it. `make redlock TRAITS=` builds without any.
 TRAITS ?= TLS
@@ -29,7 +32,7 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help agree api bench check deb demo docs fuzz install release test test-all test-portable test-rest test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
+.PHONY: help agree api bench check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
 help:
 	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
 	@echo "make redlock-bench build the program that \`redlock bench\` runs; make install then installs it too"
@@ -79,11 +82,15 @@ test-portable:
 	@.ci/needs
 	@.ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
 
-# What `make test-all` adds to `make test`.
-test-rest:
+# The builds without any package trait and with all of them.
+test-traits:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
-	@TESTS=wire SLOW=yes AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
+	@TESTS=wire SLOW=$(slow) AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
+
+# What `make test-all` adds to `make test`.
+test-rest: slow = yes
+test-rest: test-traits
 	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
 	@ONLY='^(Benchmarks|Integration|Node|Redlock)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
 	@ONLY=NodeContract SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
@@ -142,8 +149,8 @@ sim:
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	@sim=$(dir $(built))redlock-sim; set -e; \
 	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" explore --depth 1; \
-	"$$sim" explore --states plain-2 fencing-2 extension-2 adoption-2; .ci/traces "$$sim"; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds 10000; \
-	"$$sim" sweep --profile fencing --first 72000000 --seeds 10000; \
+	"$$sim" explore --states plain-2 fencing-2 extension-2 adoption-2; .ci/traces "$$sim"; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS); \
+	"$$sim" sweep --profile fencing --first 72000000 --seeds $(SIM_SEEDS); \
 	for profile in clock amnesia chaos fencing operators rollout modes stores; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \
 		"$$sim" sweep --profile $$profile --first 1000 --seeds 100 --regressions none; done
@@ -152,7 +159,7 @@ agree:
 	@NEEDS=traits .ci/needs
 	@swift build $(TESTED) $(SWIFT_FLAGS)
 	@rm -rf .build/agree; mkdir -p .build/agree
-	@"$$(swift build $(TESTED) --show-bin-path)/redlock-sim" agree --seeds 24 --jobs 3 --save .build/agree || { status=$$?; \
+	@"$$(swift build $(TESTED) --show-bin-path)/redlock-sim" agree --seeds $(AGREE_SEEDS) --jobs 3 --save .build/agree || { status=$$?; \
 	for file in .build/agree/*.json; do [ ! -f "$$file" ] || { echo "$$file:"; cat "$$file"; }; done; exit $$status; }
 
 .PHONY: model soak-sim
