@@ -16,7 +16,7 @@ package enum EtcdNumbers {
     }
 
     /// Numbers in one request; at most the operations of a transaction.
-    private static let page = EtcdLink.commandsPerBatch
+    private static let page = EtcdQueue.commandsPerTransaction
     /// How long one request may take, in nanoseconds.
     private static let patience: Int64 = 10_000_000_000
 

@@ -2,7 +2,7 @@ internal import JSONText
 internal import NodeLinks
 internal import RedlockCore
 
-/// How etcd carries out one command: a transaction within the transaction of a batch, and what its result means.
+/// How etcd carries out one command: a transaction within that of many commands, and what its result means.
 struct EtcdScript: Sendable {
     enum Outcome: Sendable {
         case answer(Answer)
@@ -10,15 +10,13 @@ struct EtcdScript: Sendable {
         case ask(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
         /// Nothing was done, and this is to be done instead.
         case instead(EtcdScript)
-        /// Nothing was done, because somebody else has extended the key meanwhile.
-        case again
     }
 
     /// What the link knows when it sends a transaction.
     struct Context {
         /// The lease for ``seconds``.
         var lease: Int64
-        /// The highest revision that the cluster has reported.
+        /// The keys that were last changed up to this revision need not outlast the lease, unless their ttl is longer.
         var revision: Int64
     }
 
@@ -31,9 +29,10 @@ struct EtcdScript: Sendable {
     /// Reads the result of the transaction, and the server's clock in seconds since 1970.
     var outcome: @Sendable (_ result: JSON, _ date: Int64) -> Outcome
     /// Nil if this is done in place of a command.
-    private var command: Command?
+    private(set) var command: Command?
 
     var isAcquire: Bool { if case .verb(.take)? = command?.operation { true } else { false } }
+    var writes: Bool { if case .ask? = command?.operation { false } else { true } }
 }
 
 extension EtcdScript {
@@ -44,27 +43,6 @@ extension EtcdScript {
     init(_ command: Command, label: String = "") {
         self.init(of: command, label)
         self.command = command
-    }
-
-    /// Asks nothing for an acquire whose release follows, and for that release. Otherwise many requests for one resource that are
-    /// cancelled at once would each take two transactions, one after the other.
-    static func withoutReleased(_ scripts: some Collection<EtcdScript>) -> [EtcdScript] {
-        var scripts = Array(scripts)
-        var acquires: [Token: Int] = [:]
-        for (index, command) in scripts.map(\.command).enumerated() {
-            guard let command else { continue }
-            switch command.verb {
-            case .take: acquires[command.token] = index
-            case .release(.nothing):
-                guard let acquire = acquires[command.token] else { break }
-                scripts[acquire] = EtcdScript(
-                    answering: .failed(.other, "not sent, because the lock is released already"))
-                scripts[index] = EtcdScript(answering: .missing)
-            // It may set the key itself, as a repair does.
-            default: acquires[command.token] = nil
-            }
-        }
-        return scripts
     }
 
     private init(of command: Command, _ label: String) {
@@ -189,8 +167,7 @@ extension EtcdScript {
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair else { return .answer(.missing) }
             guard pair.token == token else { return .answer(.refused()) }
-            let present = EtcdLease.seconds(of: pair.lease)
-            return present > seconds ? .instead(EtcdScript(extending: key, token, seconds: present)) : .again
+            return .instead(EtcdScript(extending: key, token, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 

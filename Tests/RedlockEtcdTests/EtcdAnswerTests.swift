@@ -159,23 +159,3 @@ struct EtcdAnswerTests {
         #expect(failure.text.contains("make one without"))
     }
 }
-
-@Suite("Commands for etcd")
-struct EtcdScriptTests {
-    @Test("An acquire and its release are not asked for if they come together, unless a repair is between them")
-    func withoutReleased() {
-        var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
-        let token = Token(using: &generator)
-        func asked(_ operations: Command.Operation...) -> [Bool] {
-            let scripts = operations.map { EtcdScript(Command($0, key: [1], token: token)) }
-            return EtcdScript.withoutReleased(scripts).map { $0.request != nil }
-        }
-        let (acquire, repair) = (
-            Command.Operation.verb(.take(milliseconds: 60_000)), Command.Operation.verb(.repair(milliseconds: 60_000))
-        )
-        #expect(asked(acquire, .verb(.release())) == [false, false])
-        #expect(asked(acquire, repair, .verb(.release())) == [true, true, true])
-        #expect(asked(.verb(.release()), acquire) == [true, true])
-        #expect(asked(.verb(.release())) == [true])
-    }
-}

@@ -1,0 +1,241 @@
+internal import JSONText
+internal import RedlockCore
+
+/// The commands of one link, from when they are given until they are answered. It decides which requests to make. Times are in nanoseconds.
+///
+/// One transaction is under way at a time, and has all commands that are ready. A command waits only for earlier ones that write its key.
+/// If it needs a lease, another transaction or the time that is left of a lease, the others go on meanwhile.
+///
+/// Answers keep their order. So a command that is delayed gives up before its vote's time is over. Later commands have later
+/// deadlines, so it makes none of them late.
+struct EtcdQueue {
+    /// Commands of one transaction. etcd takes 128 operations.
+    static let commandsPerTransaction = 100
+    /// Grants of leases that are under way at once, and questions about leases. Each takes a connection.
+    static let requestsAtOnce = 8
+    /// The most transactions for one command. Of the processes that extend one ticket at once, one succeeds each time.
+    static let tries = 100
+
+    enum Request: Equatable {
+        case transaction([JSON])
+        case grant(id: Int64, seconds: Int64)
+        case timeToLive(lease: Int64)
+    }
+
+    private struct Entry {
+        enum State {
+            case unsent
+            case sent
+            /// Its answer needs the time that is left of a lease.
+            case asking(lease: Int64, @Sendable (_ seconds: Int64) -> Answer)
+            case answered(Answer)
+        }
+
+        var script: EtcdScript
+        let givenAt: Int64
+        /// When it was given, or came back from its last transaction.
+        var readyAt: Int64
+        var state = State.unsent
+        var tries = 0
+        /// Whether it needs more than a lease that is asked for at once, and one transaction.
+        var isDelayed = false
+
+        var isUnsent: Bool { if case .unsent = state { true } else { false } }
+        var answer: Answer? { if case .answered(let answer) = state { answer } else { nil } }
+        var question: Int64? { if case .asking(let lease, _) = state { lease } else { nil } }
+    }
+
+    /// The time that a vote has; nil for no limit.
+    private let voteTime: Int64?
+    private var entries: [Entry] = []
+    /// The number of commands before ``entries``.
+    private var answered = 0
+    /// The numbers of the commands in the transaction that is under way, and its start.
+    private var transaction: (commands: [Int], start: Int64)?
+    /// How long the last transaction took.
+    private var roundTrip: Int64 = 0
+    private var leases: EtcdLeases
+    /// The leases whose time is being asked for.
+    private var questions: Set<Int64> = []
+    /// The numbers of the acquires that are not sent yet, and that no other command with their token follows.
+    private var unsentAcquires: [Token: Int] = [:]
+
+    init(voteTime: Nanoseconds?, revision: Int64) {
+        self.voteTime = voteTime?.count
+        leases = EtcdLeases(revision: revision)
+    }
+
+    mutating func take(_ script: EtcdScript, at now: Int64) {
+        var entry = Entry(script: script, givenAt: now, readyAt: now)
+        defer { entries.append(entry) }
+        if script.request == nil, case .answer(let answer) = script.outcome(.null, 0) {
+            return entry.state = .answered(answer)
+        }
+        guard let command = script.command else { return }
+        let acquire = unsentAcquires.removeValue(forKey: command.token)
+        if script.isAcquire { unsentAcquires[command.token] = answered + entries.count }
+        // Otherwise many requests for one resource that are cancelled at once would each take two transactions.
+        if case .release(.nothing) = command.verb, let acquire {
+            fail(acquire - answered, "not sent, because the lock is released already")
+            entry.state = .answered(.missing)
+        }
+    }
+
+    /// Removes and returns the answers whose turn it is.
+    mutating func takeAnswers() -> [Answer] {
+        let answers = entries.prefix { $0.answer != nil }.compactMap(\.answer)
+        entries.removeFirst(answers.count)
+        answered += answers.count
+        return answers
+    }
+
+    private mutating func fail(_ index: Int, _ reason: String, _ kind: NodeError.Kind = .other) {
+        setState(.answered(.failed(kind, reason)), of: index)
+    }
+
+    private mutating func setState(_ state: Entry.State, of index: Int) {
+        entries[index].state = state
+        if let token = entries[index].script.command?.token, unsentAcquires[token] == answered + index {
+            unsentAcquires[token] = nil
+        }
+    }
+}
+
+// MARK: - Requests
+
+extension EtcdQueue {
+    /// Returns the requests to make now. Call it after each change, and ``takeAnswers()`` after it.
+    mutating func nextRequests(at now: Int64) -> [Request] {
+        leases.forget(endingBy: entries.first?.givenAt ?? now)
+        giveUpLateCommands(at: now)
+        // The transaction is first, so that it gets a connection that is open.
+        return beginTransaction(at: now) + beginGrants(at: now) + beginQuestions()
+    }
+
+    /// Answers the commands that have no time for another request. What is left then is for a command that waits for their key, and
+    /// for a request that takes longer than the last.
+    private mutating func giveUpLateCommands(at now: Int64) {
+        guard let voteTime else { return }
+        let latest = now + roundTrip + max(roundTrip, voteTime / 8) - voteTime
+        for index in entries.indices where entries[index].isDelayed && entries[index].givenAt < latest {
+            switch entries[index].state {
+            case .asking(let lease, let answer): entries[index].state = .answered(answer(EtcdLease.seconds(of: lease)))
+            case .unsent where entries[index].tries == 0: fail(index, "not sent: too many different ttls at once")
+            case .unsent: fail(index, "it needs another request, and the node timeout leaves no time for that")
+            case .sent, .answered: break
+            }
+        }
+    }
+
+    /// Nil if the command lacks its lease.
+    private func context(of entry: Entry) -> EtcdScript.Context? {
+        guard let seconds = entry.script.seconds else { return EtcdScript.Context(lease: 0, revision: 0) }
+        return leases.context(for: seconds, givenAt: entry.readyAt)
+    }
+
+    private mutating func beginTransaction(at now: Int64) -> [Request] {
+        guard transaction == nil else { return [] }
+        var written: Set<[UInt8]> = []
+        var first: [(index: Int, context: EtcdScript.Context)] = []
+        var again = first
+        for (index, entry) in entries.enumerated() where entry.isUnsent && !written.contains(entry.script.key) {
+            guard first.count < Self.commandsPerTransaction else { break }
+            if entry.script.writes { written.insert(entry.script.key) }
+            guard let context = context(of: entry) else { continue }
+            if entry.tries == 0 { first.append((index, context)) } else { again.append((index, context)) }
+        }
+        let chosen = (first + again).prefix(Self.commandsPerTransaction).sorted { $0.index < $1.index }
+        guard !chosen.isEmpty else { return [] }
+        transaction = (chosen.map { answered + $0.index }, now)
+        for (index, _) in chosen { setState(.sent, of: index) }
+        return [.transaction(chosen.map { entries[$0.index].script.request!($0.context) })]
+    }
+
+    private mutating func beginGrants(at now: Int64) -> [Request] {
+        var lacking = entries.indices.filter { entries[$0].isUnsent && context(of: entries[$0]) == nil }
+        // Locks that are held come first.
+        lacking = lacking.filter { !entries[$0].script.isAcquire } + lacking.filter { entries[$0].script.isAcquire }
+        var requests: [Request] = []
+        for index in lacking {
+            guard let seconds = entries[index].script.seconds, !leases.isAsked(seconds) else { continue }
+            if leases.askedCount < Self.requestsAtOnce {
+                requests.append(.grant(id: leases.ask(seconds, at: now), seconds: seconds))
+            } else {
+                entries[index].isDelayed = true
+            }
+        }
+        return requests
+    }
+
+    private mutating func beginQuestions() -> [Request] {
+        var requests: [Request] = []
+        for lease in entries.compactMap(\.question) where questions.count < Self.requestsAtOnce {
+            if questions.insert(lease).inserted { requests.append(.timeToLive(lease: lease)) }
+        }
+        return requests
+    }
+}
+
+// MARK: - Their results
+
+extension EtcdQueue {
+    /// - Parameter date: The server's clock, in seconds since 1970.
+    mutating func endTransaction(_ results: [JSON], revision: Int64, date: Int64, at now: Int64) {
+        leases.observe(revision: revision, at: now)
+        for (index, result) in zip(takeTransaction(at: now), results) {
+            switch entries[index].script.outcome(result, date) {
+            case .answer(let answer): entries[index].state = .answered(answer)
+            case .ask(let lease, let answer):
+                (entries[index].state, entries[index].isDelayed) = (.asking(lease: lease, answer), true)
+            case .instead(let script):
+                entries[index].script = script
+                sendAgain(index, or: "the key changes too often", at: now)
+            }
+        }
+    }
+
+    /// Ends a transaction that has done nothing.
+    mutating func failTransaction(_ kind: NodeError.Kind, _ reason: String, isLeaseMissing: Bool, at now: Int64) {
+        // Somebody has revoked a lease, and the answer does not say which.
+        if isLeaseMissing { leases.forget(endingBy: .max) }
+        for index in takeTransaction(at: now) {
+            if isLeaseMissing { sendAgain(index, or: reason, at: now) } else { fail(index, reason, kind) }
+        }
+    }
+
+    /// Returns the indices of its commands.
+    private mutating func takeTransaction(at now: Int64) -> [Int] {
+        guard let (commands, start) = transaction.take() else {
+            preconditionFailure("a result follows its transaction")
+        }
+        roundTrip = now - start
+        return commands.map { $0 - answered }
+    }
+
+    private mutating func sendAgain(_ index: Int, or reason: String, at now: Int64) {
+        entries[index].tries += 1
+        (entries[index].state, entries[index].readyAt) = (.unsent, now)
+        // A release that needs no lease is sent, however late.
+        entries[index].isDelayed = entries[index].script.seconds != nil
+        if entries[index].tries == Self.tries { fail(index, reason) }
+    }
+
+    mutating func endGrant(_ seconds: Int64) { leases.endGrant(seconds, isGranted: true) }
+
+    mutating func failGrant(_ seconds: Int64, _ kind: NodeError.Kind, _ reason: String) {
+        leases.endGrant(seconds, isGranted: false)
+        for (index, entry) in entries.enumerated() where entry.isUnsent && entry.script.seconds == seconds {
+            if context(of: entry) == nil { fail(index, reason, kind) }
+        }
+    }
+
+    /// - Parameter seconds: The time that is left of the lease.
+    mutating func endQuestion(about lease: Int64, seconds: Int64) {
+        questions.remove(lease)
+        for index in entries.indices {
+            if case .asking(lease, let answer) = entries[index].state {
+                entries[index].state = .answered(answer(seconds))
+            }
+        }
+    }
+}
