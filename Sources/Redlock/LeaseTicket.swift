@@ -135,8 +135,8 @@ extension Lease {
 extension Redlock {
     /// Makes a lease of a ticket: extends its keys, and returns once a quorum has done so.
     ///
-    /// It waits for nothing but the nodes, at most for two node timeouts. If it fails, it releases nothing: nodes that
-    /// answered have extended their keys, and the ticket may be
+    /// It waits for nothing but the nodes, at most for two commands (see ``Configuration/nodeTimeout``). If it fails, it releases
+    /// nothing: nodes that answered have extended their keys, and the ticket may be
     /// tried again until its ttl is over. The ticket's keys are on the nodes of the ``Redlock`` that made it, with its key prefix: use
     /// the same here.
     ///
@@ -175,8 +175,8 @@ extension Redlock {
 
     /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's token.
     ///
-    /// It never extends the lock, and nodes in quarantine count. It uses the ticket's key prefix. It takes two node timeouts
-    /// at most, and can be repeated.
+    /// It never extends the lock, and nodes in quarantine count. It uses the ticket's key prefix. It takes the time of
+    /// two commands at most (see ``Configuration/nodeTimeout``), and can be repeated.
     ///
     /// - Returns: How many nodes deleted the key; 0 if the lock was released before, or has expired.
     /// - Throws: ``RedlockError`` with the code `unavailable` if no quorum of the ticket's nodes confirmed that the key is gone.

@@ -9,7 +9,9 @@ struct EtcdGreeting {
 
     struct Outcome {
         var greeting: Greeting
-        var members: [String]
+        var cluster: EtcdCluster
+        /// Holds as long as the identity is the one that was read.
+        var condition: JSON
         /// The revision at which the identity was read.
         var revision: Int64
     }
@@ -31,13 +33,15 @@ struct EtcdGreeting {
                 let cluster = EtcdCluster(
                     id: id, logIndex: status.integer("raftIndex").map { max($0, 0) },
                     members: EtcdCluster.members(in: list))
-                switch Self.identity(read.responses.first?.pair, of: cluster, revision: revision, date: date) {
-                case .fits(let identity): finish(identity, cluster, status: status, revision: revision, date: date)
+                let pair = read.responses.first?.pair
+                switch Self.identity(pair, of: cluster, revision: revision, date: date) {
+                case .fits(let identity):
+                    finish(identity, pair, cluster, status: status, revision: revision, date: date)
                 case .write(var identity, _) where isOnlooker:
-                    let isNew = EtcdIdentity(read.responses.first?.pair?.value ?? [])?.name != identity.name
+                    let isNew = EtcdIdentity(pair?.value ?? [])?.name != identity.name
                     // Two URLs of one cluster must show the same name.
                     if isNew { identity.name = id }
-                    finish(identity, cluster, isUnmet: isNew, status: status, revision: revision, date: date)
+                    finish(identity, pair, cluster, isUnmet: isNew, status: status, revision: revision, date: date)
                 case .write(let identity, let earlier) where writesLeft > 0:
                     write(identity, insteadOf: earlier, writesLeft: writesLeft - 1)
                 case .write: done(.failure(EtcdFailure(text: "it does not keep the key redlock/identity")))
@@ -82,14 +86,18 @@ struct EtcdGreeting {
     }
 
     private func finish(
-        _ identity: EtcdIdentity, _ cluster: EtcdCluster, isUnmet: Bool = false, status: JSON, revision: Int64,
+        _ identity: EtcdIdentity, _ stored: EtcdPair?, _ cluster: EtcdCluster, isUnmet: Bool = false, status: JSON,
+        revision: Int64,
         date: Int64?
     ) {
         func finish(hasAllHistory: Bool) {
             var facts = date.map { identity.facts(at: $0, revision: revision) }
             facts?.remarks = cluster.remarks(status: status, hasAllHistory: hasAllHistory) + (isUnmet ? [.unmet] : [])
             let greeting = facts.map(Greeting.server) ?? .unknown("its answers have no date")
-            done(.success(Outcome(greeting: greeting, members: cluster.members, revision: revision)))
+            let condition =
+                stored.map { EtcdRequest.value(of: EtcdKeys.identity, is: .equal, $0.value) }
+                ?? EtcdRequest.isMissing(EtcdKeys.identity)
+            done(.success(Outcome(greeting: greeting, cluster: cluster, condition: condition, revision: revision)))
         }
         guard isOnlooker, revision > EtcdCluster.revisionsBeforeCompaction else { return finish(hasAllHistory: false) }
         askIfAllowed("/v3/kv/range", EtcdRequest.firstRevision(of: EtcdKeys.identity)) {

@@ -5,7 +5,8 @@ internal import NodeLinks
 
 /// The link for commands to one etcd cluster. It makes the requests that its ``EtcdQueue`` asks for.
 ///
-/// The link watches the identity of the data. So it notices at once if the data changes, or if the server ends.
+/// The link watches the identity of the data. So it notices at once if the data changes, or if the server ends. Each transaction checks
+/// it too, because it may take a new connection, which a proxy may pass to another cluster.
 final class EtcdLink {
     /// How often a link that is in use reads the list of members, in nanoseconds. The identity must follow that list, or members
     /// that are replaced one by one would look like a new cluster.
@@ -26,7 +27,8 @@ final class EtcdLink {
     private var queue = EtcdQueue(voteTime: nil, revision: 0)
     /// Whether the queue has changed since the last ``flush()``.
     private var hasChanged = false
-    private var members: [String] = []
+    /// Its revision is the highest that the cluster has reported.
+    private var known: EtcdGreeting.Outcome?
     private var membersDue = Int64.max
 
     init(_ search: EtcdSearch, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
@@ -52,7 +54,10 @@ final class EtcdLink {
         hasChanged = true
     }
 
-    var hasWork: Bool { phase == .ready && hasChanged }
+    var hasWork: Bool { phase == .ready && (hasChanged || deadline.map { $0 <= time.nanoseconds } == true) }
+
+    /// When ``flush()`` must be called, in nanoseconds.
+    var deadline: Int64? { phase == .ready ? queue.deadline : nil }
 
     func flush() {
         guard hasWork else { return }
@@ -104,9 +109,9 @@ extension EtcdLink {
                 return end(
                     EtcdFailure(text: "its identity was written anew, or the watch of it ended", kind: .unreachable))
             }
-            (phase, members) = (.ready, outcome.members)
+            (phase, known) = (.ready, outcome)
             queue = EtcdQueue(voteTime: voteTime, revision: outcome.revision)
-            if !members.isEmpty { membersDue = time.nanoseconds + Self.membersInterval }
+            if !outcome.cluster.members.isEmpty { membersDue = time.nanoseconds + Self.membersInterval }
             handler(.connected(outcome.greeting))
         } ended: { [self] in
             end($0)
@@ -117,7 +122,9 @@ extension EtcdLink {
     private func compareMembers() {
         membersDue = time.nanoseconds + Self.membersInterval
         session?.ask("/v3/cluster/member/list", .object([])) { [self] answer in
-            guard case .success(let (list, _)) = answer, EtcdCluster.members(in: list) != members else { return }
+            guard case .success(let (list, _)) = answer, EtcdCluster.members(in: list) != known?.cluster.members else {
+                return
+            }
             end(EtcdFailure(text: "the members of the cluster have changed", kind: .unreachable))
         }
     }
@@ -144,12 +151,18 @@ extension EtcdLink {
     }
 
     private func transact(_ requests: [JSON]) {
-        ask("/v3/kv/txn", EtcdRequest.transaction(requests.map(EtcdRequest.nested))) { [self] value, date in
+        guard let known else { preconditionFailure("commands follow the greeting") }
+        let request = EtcdRequest.transaction(if: [known.condition], requests.map(EtcdRequest.nested))
+        ask("/v3/kv/txn", request) { [self] value, date in
+            // A copy has the same identity.
+            guard value.succeeded, value["header"]?.identifier("cluster_id") == known.cluster.id,
+                let revision = value["header"]?.integer("revision"), revision >= known.revision
+            else { return end(EtcdFailure(text: "its data is not the same any more", kind: .unreachable)) }
+            self.known?.revision = revision
             let results = value.responses.map(\.transaction)
             guard results.count == requests.count else {
                 return end(EtcdFailure(text: "its answer to a transaction is of another length"))
             }
-            let revision = value["header"]?.integer("revision") ?? 0
             queue.endTransaction(results, revision: revision, date: date ?? 0, at: time.nanoseconds)
         } failed: { [self] kind, failure in
             queue.failTransaction(kind, failure.text, isLeaseMissing: failure.isLeaseMissing, at: time.nanoseconds)

@@ -8,6 +8,8 @@ package final class EtcdLinks: NodeLinks {
         var address: NodeAddress
         let resolvers: [Resolver]
         var link: EtcdLink?
+        /// Each link has its own. If a link has failed, its idle connections may be dead too.
+        var client: HTTPClient?
         var listener: EtcdListener?
     }
 
@@ -15,7 +17,7 @@ package final class EtcdLinks: NodeLinks {
     private let label: String
     private let timeLimit: Nanoseconds?
     private let isOnlooker: Bool
-    private let client: HTTPClient
+    private let listenerClient: HTTPClient
     private var nodes: [Node]
     /// Whether something was taken that ``flush()`` has not passed on.
     private var isUnflushed = false
@@ -32,13 +34,15 @@ package final class EtcdLinks: NodeLinks {
         self.isOnlooker = isOnlooker
         label = identity.label
         timeLimit = nodeTimeout.map { $0 * Capabilities.etcd.roundTrips }
-        client = HTTPClient(loop: loop)
+        listenerClient = HTTPClient(loop: loop)
         nodes = addresses.map { Node(address: $0, resolvers: $0.members.map { Resolver($0, loop: loop) }) }
     }
 
     // MARK: Opening and closing
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+        let client = HTTPClient(loop: loop)
+        exchange(&nodes[node].client, with: client)?.close()
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
         let link = EtcdLink(search, loop: loop, handler: handler)
         nodes[node].link = link
@@ -56,8 +60,8 @@ package final class EtcdLinks: NodeLinks {
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         let address = nodes[node].address
         let session =
-            nodes[node].link?.session.map(EtcdSession.init(beside:))
-            ?? EtcdSession(client, to: address, member: address.endpoint)
+            nodes[node].link?.session.map { EtcdSession(listenerClient, beside: $0) }
+            ?? EtcdSession(listenerClient, to: address, member: address.endpoint)
         let listener = EtcdListener(session, handler: handler)
         nodes[node].listener = listener
         listener.open()
@@ -73,8 +77,10 @@ package final class EtcdLinks: NodeLinks {
             nodes[node].link = nil
             nodes[node].listener = nil
         }
-        client.close()
+        for client in clients { client.close() }
     }
+
+    private var clients: [HTTPClient] { nodes.compactMap(\.client) + [listenerClient] }
 
     // MARK: Sending
 
@@ -97,11 +103,11 @@ package final class EtcdLinks: NodeLinks {
                 nodes[node].link?.flush()
                 nodes[node].listener?.flush()
             }
-            client.work()
-        } while isUnflushed || client.isDue || nodes.contains(where: { $0.link?.hasWork == true })
+            for client in clients { client.work() }
+        } while isUnflushed || clients.contains(where: \.isDue) || nodes.contains(where: { $0.link?.hasWork == true })
     }
 
     /// ``flush()`` does what is due then.
-    package var deadline: Int64? { client.deadline }
+    package var deadline: Int64? { (clients.compactMap(\.deadline) + nodes.compactMap { $0.link?.deadline }).min() }
 }
 #endif

@@ -59,6 +59,8 @@ struct EtcdQueue {
     private var questions: Set<Int64> = []
     /// The numbers of the acquires that are not sent yet, and that no other command with their token follows.
     private var unsentAcquires: [Token: Int] = [:]
+    /// When the next command gives up.
+    private(set) var deadline: Int64?
 
     init(voteTime: Nanoseconds?, revision: Int64) {
         self.voteTime = voteTime?.count
@@ -104,25 +106,36 @@ struct EtcdQueue {
 // MARK: - Requests
 
 extension EtcdQueue {
-    /// Returns the requests to make now. Call it after each change, and ``takeAnswers()`` after it.
+    /// Returns the requests to make now. Call it after each change and at the ``deadline``, and ``takeAnswers()`` after it.
     mutating func nextRequests(at now: Int64) -> [Request] {
         leases.forget(endingBy: entries.first?.givenAt ?? now)
         giveUpLateCommands(at: now)
         // The transaction is first, so that it gets a connection that is open.
-        return beginTransaction(at: now) + beginGrants(at: now) + beginQuestions()
+        let requests = beginTransaction(at: now) + beginGrants(at: now) + beginQuestions()
+        deadline = entries.compactMap { deadline(of: $0) }.min().map { $0 + 1 }
+        return requests
     }
 
-    /// Answers the commands that have no time for another request. What is left then is for a command that waits for their key, and
-    /// for a request that takes longer than the last.
+    /// When a command gives up; nil if it does not.
+    private func deadline(of entry: Entry) -> Int64? {
+        guard let voteTime, entry.isDelayed else { return nil }
+        let (end, margin) = (entry.givenAt + voteTime, voteTime / 8)
+        return switch entry.state {
+        case .asking: end - margin
+        // Its own transaction, and that of a command that waits for its key.
+        case .unsent: end - roundTrip - max(roundTrip, margin)
+        case .sent, .answered: nil
+        }
+    }
+
     private mutating func giveUpLateCommands(at now: Int64) {
-        guard let voteTime else { return }
-        let latest = now + roundTrip + max(roundTrip, voteTime / 8) - voteTime
-        for index in entries.indices where entries[index].isDelayed && entries[index].givenAt < latest {
-            switch entries[index].state {
-            case .asking(let lease, let answer): entries[index].state = .answered(answer(EtcdLease.seconds(of: lease)))
-            case .unsent where entries[index].tries == 0: fail(index, "not sent: too many different ttls at once")
-            case .unsent: fail(index, "it needs another request, and the node timeout leaves no time for that")
-            case .sent, .answered: break
+        for index in entries.indices where deadline(of: entries[index]).map({ $0 < now }) == true {
+            if case .asking(let lease, let answer) = entries[index].state {
+                entries[index].state = .answered(answer(EtcdLease.seconds(of: lease)))
+            } else if entries[index].tries == 0 {
+                fail(index, "not sent: too many different ttls at once")
+            } else {
+                fail(index, "it needs another request, and the node timeout leaves no time for that")
             }
         }
     }

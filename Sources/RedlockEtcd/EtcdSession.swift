@@ -14,6 +14,8 @@ final class EtcdSession {
     private var server: HTTPClient.Server
     private var requests: Set<HTTPClient.RequestID> = []
     private var isClosed = false
+    /// Those that wait for the sign-in that is under way. They share it, because the server takes 0.1 s to check a password.
+    private var signingIn: [(Result<Void, EtcdFailure>) -> Void] = []
     /// Returns how long a request may take; nil for no limit.
     var timeLimit: () -> Nanoseconds? = { nil }
 
@@ -30,8 +32,8 @@ final class EtcdSession {
     }
 
     /// Another session with the same member.
-    init(beside other: EtcdSession) {
-        (client, user, password, server) = (other.client, other.user, other.password, other.server)
+    init(_ client: HTTPClient, beside other: EtcdSession) {
+        (self.client, user, password, server) = (client, other.user, other.password, other.server)
     }
 
     /// Takes the credentials for the next time that it signs in.
@@ -46,19 +48,25 @@ final class EtcdSession {
         isClosed = true
         timeLimit = { nil }
         for request in requests { client.cancel(request) }
-        requests = []
+        (requests, signingIn) = ([], [])
     }
 
     /// Signs in, if the address has a user.
     func signIn(_ done: @escaping (Result<Void, EtcdFailure>) -> Void) {
         guard let user else { return done(.success(())) }
+        guard !isClosed else { return }
+        signingIn.append(done)
+        guard signingIn.count == 1 else { return }
+        func end(_ result: Result<Void, EtcdFailure>) {
+            for done in exchange(&signingIn, with: []) { done(result) }
+        }
         // A request with a token that is over is refused, also this one.
         server.authorization = nil
         let request = JSON.record(["name": .string(user), "password": .string(password ?? "")])
         post("/v3/auth/authenticate", request) { [self] answer in
             // Clients get their passwords before the cluster asks for them.
-            if case .failure(let failure) = answer, failure.hasNoUsers { return done(.success(())) }
-            done(
+            if case .failure(let failure) = answer, failure.hasNoUsers { return end(.success(())) }
+            end(
                 answer.flatMap { value, _ in
                     guard case .string(let token)? = value["token"], !token.utf8.contains(where: { $0 < 0x20 }) else {
                         return .failure(EtcdFailure(text: "it gave no token to its user"))
@@ -71,12 +79,17 @@ final class EtcdSession {
 
     /// Sends a request, and signs in again if the token is over.
     func ask(_ path: String, _ request: JSON, _ answered: @escaping (Answer) -> Void) {
-        post(path, request) { [self] answer in
-            guard case .failure(let failure) = answer, failure.isSignedOut else { return answered(answer) }
+        func postSignedIn() {
             signIn { [self] result in
                 if case .failure(let failure) = result { return answered(.failure(failure)) }
                 post(path, request, answered)
             }
+        }
+        guard signingIn.isEmpty else { return postSignedIn() }
+        post(path, request) { [self, token = server.authorization] answer in
+            guard case .failure(let failure) = answer, failure.isSignedOut else { return answered(answer) }
+            let hasNewToken = signingIn.isEmpty && server.authorization != token
+            if hasNewToken { post(path, request, answered) } else { postSignedIn() }
         }
     }
 

@@ -105,7 +105,15 @@ struct EtcdTests {
             ])
         _ = try ask("user/grant", ["user": "root", "role": "root"])
         _ = try ask("user/grant", ["user": "client", "role": "locks"])
-        let redlock = try Redlock.patient(["etcd://client:secret@\(server.name)"])
+        let signIns = Locked(0)
+        let proxy = try LinkProxy(links: [LinkSettings(port: server.port)])
+        let count: @Sendable ([UInt8], Int64) -> Int? = { bytes, _ in
+            if bytes.starts(with: "POST /v3/auth/authenticate".utf8) { signIns.withLock { $0 += 1 } }
+            return nil
+        }
+        try proxy.start(tap: LinkProxy.Tap(inspector: { _ in count }, late: { _, _, _ in }))
+        defer { proxy.stop() }
+        let redlock = try Redlock.patient(["etcd://client:secret@127.0.0.1:\(proxy.ports[0])"])
         #expect(await Self.refusal(of: redlock) == "it was granted", "before the cluster checks users")
         _ = try ask("enable", [:])
 
@@ -124,10 +132,66 @@ struct EtcdTests {
             Issue.record("no token")
             return
         }
+        signIns.withLock { $0 = 0 }
         _ = try ask("disable", [:], token: token)
         _ = try ask("enable", [:])
+        try await Self.overlapRequests(of: redlock)
+        #expect(signIns.withLock { $0 } <= 2, "all requests share one; a new link may have made another")
         try await lease.extend()
         await lease.release()
+        await redlock.shutdown()
+    }
+
+    /// Takes and releases locks with different ttls. Their leases take a connection each.
+    private static func overlapRequests(of redlock: Redlock) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for index in 1...8 {
+                group.addTask { try await redlock.acquire(Resource("r\(index)"), ttl: ttl - .seconds(index)).release() }
+            }
+            try await group.waitForAll()
+        }
+    }
+
+    @Test("If a proxy passes new connections to another cluster, no lock is granted there")
+    func movedBehindProxy() async throws {
+        let (old, new) = (try await EtcdServer.start(), try await EtcdServer.start())
+        let proxy = try LinkProxy(links: [LinkSettings(port: old.port)])
+        try proxy.start()
+        defer { proxy.stop() }
+        let (redlock, events) = try Redlock.observed(["etcd://127.0.0.1:\(proxy.ports[0])"])
+        let rival = try Redlock.patient([old.url])
+        let held = try await rival.acquire("resource", ttl: Self.ttl)
+        await #expect(throws: RedlockError.self) { try await redlock.acquire("resource", ttl: Self.ttl) }
+        proxy.change(0) { ($0.port, $0.delay) = (new.port, 5_000_000) }
+        try await eventually("the client notices the other cluster") {
+            async let others: Void? = try? Self.overlapRequests(of: redlock)
+            let lease = try? await redlock.acquire("resource", ttl: Self.ttl)
+            #expect(lease == nil)
+            await others
+            return lease != nil || events.events.contains { $0.kind == .nodeQuarantined }
+        }
+        await held.release()
+        for client in [redlock, rival] { await client.shutdown() }
+    }
+
+    @Test("If all connections go silent, the client does not try its idle ones in turn")
+    func silentConnections() async throws {
+        let server = try await EtcdServer.start()
+        let route = try LinkProxy(links: [LinkSettings(port: server.port)])
+        let proxy = try LinkProxy(links: [LinkSettings(port: route.ports[0])])
+        for proxy in [route, proxy] { try proxy.start() }
+        defer { for proxy in [route, proxy] { proxy.stop() } }
+        let (redlock, events) = try Redlock.observed(["etcd://127.0.0.1:\(proxy.ports[0])"]) {
+            ($0.nodeTimeout, $0.connectTimeout) = (.milliseconds(100), .seconds(30))
+        }
+        route.change(0) { $0.delay = 5_000_000 }
+        try await eventually("the client has many connections") {
+            (try? await Self.overlapRequests(of: redlock)) != nil
+        }
+        proxy.change(0) { $0.port = server.port }
+        route.change(0) { $0.blocksToServer = 1 }
+        try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(25)).release()
+        #expect(events.events.contains { $0.kind == .nodeDisconnected })
         await redlock.shutdown()
     }
 

@@ -16,6 +16,7 @@ private struct Wire {
     var taken: Set<UInt8> = []
     /// How many of the next transactions find a lease revoked.
     var revocations = 0
+    var answersQuestions = true
     private var queue = EtcdQueue(voteTime: .milliseconds(voteTime), revision: 1)
     private var now: Int64 = 0
     private var underWay: [(request: EtcdQueue.Request, end: Int64)] = []
@@ -39,9 +40,11 @@ private struct Wire {
     mutating func pass(_ time: Int64) {
         let end = now + time
         flush()
-        while let next = underWay.first, next.end <= end {
-            now = next.end
-            answer(underWay.removeFirst().request)
+        while case let next = min(underWay.first?.end ?? .max, queue.deadline.map { $0 / 1_000_000 + 1 } ?? .max),
+            next <= end
+        {
+            now = next
+            if underWay.first?.end == now { answer(underWay.removeFirst().request) }
             flush()
         }
         now = end
@@ -59,7 +62,7 @@ private struct Wire {
     private mutating func answer(_ request: EtcdQueue.Request) {
         switch request {
         case .grant(_, let seconds): queue.endGrant(seconds)
-        case .timeToLive(let lease): queue.endQuestion(about: lease, seconds: 2)
+        case .timeToLive(let lease): if answersQuestions { queue.endQuestion(about: lease, seconds: 2) }
         case .transaction where revocations > 0:
             revocations -= 1
             queue.failTransaction(.other, "lease not found", isLeaseMissing: true, at: now * 1_000_000)
@@ -122,6 +125,15 @@ struct EtcdQueueTests {
         #expect(wire.answers.map(\.after).max() ?? 0 <= Wire.voteTime)
         #expect(others.map { wire.answers[$0].answer } == others.map { _ in .granted })
         #expect(wire.mostRequests <= 2 + EtcdQueue.requestsAtOnce)
+    }
+
+    @Test("Without an answer in time, the rest of another's lock is its whole ttl", arguments: [true, false])
+    func question(isAnswered: Bool) {
+        var wire = Wire(roundTrip: 10)
+        (wire.taken, wire.answersQuestions) = ([1], isAnswered)
+        wire.give(.verb(.take(milliseconds: 10_000, .contended)), 1)
+        wire.pass(Wire.voteTime)
+        #expect(wire.answers.map(\.answer) == [.refused(remaining: .seconds(isAnswered ? 3 : 11))])
     }
 
     @Test("An extension gets a second transaction if a round trip takes a node timeout")
