@@ -7,19 +7,27 @@ struct EtcdGreeting {
     /// Writes of one greeting. If several clients write at once, one succeeds, and the others read its value.
     private static let writes = 3
 
+    /// The highest revision that a client has seen under an identity.
+    struct Position {
+        var name: String
+        var revision: Int64
+    }
+
     struct Outcome {
         var greeting: Greeting
         var cluster: EtcdCluster
         /// Holds as long as the identity is the one that was read.
         var condition: JSON
-        /// The revision at which the identity was read.
-        var revision: Int64
+        /// Where the identity was read.
+        var position: Position
     }
 
     let session: EtcdSession
     /// Whether the client takes no locks. It writes no identity: a bar that began with its look would be over before the clients
     /// move here. And it asks what only the doctor wants to know.
     let isOnlooker: Bool
+    /// What earlier links have seen. The engine knows only the positions of its looks.
+    let seen: Position?
     let done: (Result<Outcome, EtcdFailure>) -> Void
 
     /// - Parameter read: The answer to a transaction that has read the identity.
@@ -34,7 +42,7 @@ struct EtcdGreeting {
                     id: id, logIndex: status.integer("raftIndex").map { max($0, 0) },
                     members: EtcdCluster.members(in: list))
                 let pair = read.responses.first?.pair
-                switch Self.identity(pair, of: cluster, revision: revision, date: date) {
+                switch judge(pair, of: cluster, revision: revision, date: date) {
                 case .fits(let identity):
                     finish(identity, pair, cluster, status: status, revision: revision, date: date)
                 case .write(var identity, _) where isOnlooker:
@@ -60,7 +68,7 @@ struct EtcdGreeting {
         case foreign
     }
 
-    private static func identity(_ pair: EtcdPair?, of cluster: EtcdCluster, revision: Int64, date: Int64?) -> Verdict {
+    private func judge(_ pair: EtcdPair?, of cluster: EtcdCluster, revision: Int64, date: Int64?) -> Verdict {
         var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
         let name = String(Token(using: &generator).description.prefix(20))
         let new = EtcdIdentity(name: name, since: max(date ?? 0, 0), isTakeover: pair != nil, cluster: cluster)
@@ -68,7 +76,8 @@ struct EtcdGreeting {
         guard var identity = EtcdIdentity(pair.value) else {
             return pair.value == EtcdIdentity.restored ? .write(new, insteadOfRevision: pair.revision) : .foreign
         }
-        guard identity.isContinued(by: cluster, revisions: revision - max(pair.revision, 0)) else {
+        let hasGoneBack = seen.map { $0.name == identity.name && revision < $0.revision } ?? false
+        guard !hasGoneBack, identity.isContinued(by: cluster, revisions: revision - max(pair.revision, 0)) else {
             return .write(new, insteadOfRevision: pair.revision)
         }
         guard !cluster.members.isEmpty, cluster.members != identity.cluster.members else { return .fits(identity) }
@@ -94,10 +103,11 @@ struct EtcdGreeting {
             var facts = date.map { identity.facts(at: $0, revision: revision) }
             facts?.remarks = cluster.remarks(status: status, hasAllHistory: hasAllHistory) + (isUnmet ? [.unmet] : [])
             let greeting = facts.map(Greeting.server) ?? .unknown("its answers have no date")
+            let position = Position(name: identity.name, revision: revision)
             let condition =
                 stored.map { EtcdRequest.value(of: EtcdKeys.identity, is: .equal, $0.value) }
                 ?? EtcdRequest.isMissing(EtcdKeys.identity)
-            done(.success(Outcome(greeting: greeting, cluster: cluster, condition: condition, revision: revision)))
+            done(.success(Outcome(greeting: greeting, cluster: cluster, condition: condition, position: position)))
         }
         guard isOnlooker, revision > EtcdCluster.revisionsBeforeCompaction else { return finish(hasAllHistory: false) }
         askIfAllowed("/v3/kv/range", EtcdRequest.firstRevision(of: EtcdKeys.identity)) {

@@ -27,11 +27,13 @@ final class EtcdLink {
     private var queue = EtcdQueue(voteTime: nil, revision: 0)
     /// Whether the queue has changed since the last ``flush()``.
     private var hasChanged = false
-    /// Its revision is the highest that the cluster has reported.
     private var known: EtcdGreeting.Outcome?
+    /// By this link, or by those before it.
+    private(set) var seen: EtcdGreeting.Position?
     private var membersDue = Int64.max
 
-    init(_ search: EtcdSearch, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
+    init(_ search: EtcdSearch, seen: EtcdGreeting.Position?, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
+        self.seen = seen
         self.search = search
         self.handler = handler
         time = loop.time
@@ -90,7 +92,8 @@ extension EtcdLink {
             case .failure(let failure): end(failure)
             case .success(let member):
                 session = member.session
-                let greeting = EtcdGreeting(session: member.session, isOnlooker: isOnlooker) { [self] result in
+                let greeting = EtcdGreeting(session: member.session, isOnlooker: isOnlooker, seen: seen) {
+                    [self] result in
                     member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : nil }
                     switch result {
                     case .success(let outcome): watch(outcome, voteTime: isOnlooker ? nil : timeLimit)
@@ -103,14 +106,14 @@ extension EtcdLink {
     }
 
     private func watch(_ outcome: EtcdGreeting.Outcome, voteTime: Nanoseconds?) {
-        let request = EtcdRequest.watch(EtcdKeys.identity, from: outcome.revision + 1, onlyDeletions: false)
+        let request = EtcdRequest.watch(EtcdKeys.identity, from: outcome.position.revision + 1, onlyDeletions: false)
         session?.follow("/v3/watch", request) { [self] part in
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
                 return end(
                     EtcdFailure(text: "its identity was written anew, or the watch of it ended", kind: .unreachable))
             }
-            (phase, known) = (.ready, outcome)
-            queue = EtcdQueue(voteTime: voteTime, revision: outcome.revision)
+            (phase, known, seen) = (.ready, outcome, outcome.position)
+            queue = EtcdQueue(voteTime: voteTime, revision: outcome.position.revision)
             if !outcome.cluster.members.isEmpty { membersDue = time.nanoseconds + Self.membersInterval }
             handler(.connected(outcome.greeting))
         } ended: { [self] in
@@ -151,14 +154,16 @@ extension EtcdLink {
     }
 
     private func transact(_ requests: [JSON]) {
-        guard let known else { preconditionFailure("commands follow the greeting") }
+        guard let known, let before = seen?.revision else { preconditionFailure("commands follow the greeting") }
         let request = EtcdRequest.transaction(if: [known.condition], requests.map(EtcdRequest.nested))
         ask("/v3/kv/txn", request) { [self] value, date in
-            // A copy has the same identity.
+            let changed = EtcdFailure(text: "its data is not the same any more", kind: .unreachable)
             guard value.succeeded, value["header"]?.identifier("cluster_id") == known.cluster.id,
-                let revision = value["header"]?.integer("revision"), revision >= known.revision
-            else { return end(EtcdFailure(text: "its data is not the same any more", kind: .unreachable)) }
-            self.known?.revision = revision
+                let revision = value["header"]?.integer("revision")
+            else { return end(changed) }
+            // A copy has the same identity. The next link must replace it, even if the copy has caught up by then.
+            seen?.revision = revision < before ? .max : revision
+            guard revision >= before else { return end(changed) }
             let results = value.responses.map(\.transaction)
             guard results.count == requests.count else {
                 return end(EtcdFailure(text: "its answer to a transaction is of another length"))

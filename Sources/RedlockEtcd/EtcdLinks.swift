@@ -44,7 +44,7 @@ package final class EtcdLinks: NodeLinks {
         let client = HTTPClient(loop: loop)
         exchange(&nodes[node].client, with: client)?.close()
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
-        let link = EtcdLink(search, loop: loop, handler: handler)
+        let link = EtcdLink(search, seen: nodes[node].link?.seen, loop: loop, handler: handler)
         nodes[node].link = link
         link.open(timeLimit: timeLimit, isOnlooker: isOnlooker)
     }

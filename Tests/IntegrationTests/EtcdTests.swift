@@ -174,6 +174,23 @@ struct EtcdTests {
         for client in [redlock, rival] { await client.shutdown() }
     }
 
+    @Test("A client that has seen a later revision bars a cluster that is started on a copy of its disk")
+    func recentCopy() async throws {
+        let server = try await EtcdServer.start()
+        let (redlock, events) = try Redlock.observed([server.url])
+        await events.nodesConnected(1)
+        server.pause()
+        try server.backUp()
+        server.resume()
+        #expect(await redlock.answer() == "granted")
+        server.kill()
+        try server.restore()
+        try await server.start()
+        try await eventually("the client connects again") { events.events.count { $0.kind == .nodeConnected } > 1 }
+        #expect(await redlock.answer() != "granted")
+        await redlock.shutdown()
+    }
+
     @Test("If all connections go silent, the client does not try its idle ones in turn")
     func silentConnections() async throws {
         let server = try await EtcdServer.start()
