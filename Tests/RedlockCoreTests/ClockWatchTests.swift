@@ -270,6 +270,22 @@ struct ClockWatchTests {
         }
     }
 
+    @Test("A clock that was set back and is then put right has jumped: keys from the time between end early")
+    func clockPutRight() {
+        Self.play { script in
+            Self.settle(script)
+            let lock = Self.hold(script)
+            for step: Int64 in [-5, 5] {
+                script.setClock(0, by: .seconds(step))
+                script.advance(by: .seconds(1))
+                Self.settle(script)
+            }
+            #expect(script.engine.quarantine(of: 0, at: script.now) != nil)
+            script.release(lock)
+            Self.settle(script)
+        }
+    }
+
     @Test("A clock that may not be read is reported once")
     func deniedReading() {
         Self.play { script in

@@ -91,15 +91,15 @@ import Testing
         }
     }
 
-    @Test("A dropped release is reported")
-    func droppedRelease() {
+    @Test("A release is reported as dropped only if its node is owed too many", arguments: [0, 1])
+    func droppedRelease(room: Int) {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.disconnect(0)
-            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode)
+            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode - room)
             script.release(lock)
             let dropped = script.reports.count { if case .releaseDropped(0) = $0 { true } else { false } }
-            #expect(dropped == 1)
+            #expect(dropped == 1 - room)
         }
     }
 

@@ -102,6 +102,8 @@ struct LostKeyTests {
             // The drift of 10 s is 102 ms.
             #expect(quarantine.reason == .keyGone(early: .milliseconds(9_398)))
             for node in 2...4 { script.serve(node) }
+            script.cancel(script.acquire("other"))
+            #expect(!script.unanswered(0).contains { $0.isTake })
             script.release(lock)
         }
     }

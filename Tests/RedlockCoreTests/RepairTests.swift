@@ -221,6 +221,20 @@ import Testing
         }
     }
 
+    @Test("A repair that is answered after the next extension was won is not reported")
+    func overtakenRepair() {
+        play { script in
+            let lock = script.acquire()
+            script.reply(0..<2, .granted)
+            script.reply(2, .refused())
+            while script.unanswered(2).isEmpty { script.advance(to: script.nextDeadline) }
+            script.extend(lock)
+            script.reply(0..<2, .granted)
+            script.reply(2, .granted)
+            #expect(!script.reports.contains { if case .repaired = $0 { true } else { false } })
+        }
+    }
+
     @Test("A late grant takes back the repair that was planned for its node")
     func lateGrantEndsPlan() {
         play { script in
