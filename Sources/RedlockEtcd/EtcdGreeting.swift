@@ -7,27 +7,22 @@ struct EtcdGreeting {
     /// Writes of one greeting. If several clients write at once, one succeeds, and the others read its value.
     private static let writes = 3
 
-    /// The highest revision that a client has seen under an identity.
-    struct Position {
-        var name: String
-        var revision: Int64
-    }
-
     struct Outcome {
         var greeting: Greeting
         var cluster: EtcdCluster
         /// Holds as long as the identity is the one that was read.
         var condition: JSON
-        /// Where the identity was read.
-        var position: Position
+        /// The name of the stored identity; nil if an onlooker has found none that fits.
+        var name: String?
+        /// The revision at which the identity was read.
+        var revision: Int64
     }
 
     let session: EtcdSession
     /// Whether the client takes no locks. It writes no identity: a bar that began with its look would be over before the clients
     /// move here. And it asks what only the doctor wants to know.
     let isOnlooker: Bool
-    /// What earlier links have seen. The engine knows only the positions of its looks.
-    let seen: Position?
+    let memory: EtcdMemory
     let done: (Result<Outcome, EtcdFailure>) -> Void
 
     /// - Parameter read: The answer to a transaction that has read the identity.
@@ -37,6 +32,10 @@ struct EtcdGreeting {
         else { return done(.failure(.noHeader)) }
         // After the read, so that the log has the entries of all revisions that were counted.
         askIfAllowed("/v3/maintenance/status", .object([])) { status in
+            // A balancer may have passed the request to a member that lags. Its log would look like a new one.
+            guard status["header"]?.integer("revision") ?? revision >= revision else {
+                return done(.failure(EtcdFailure(text: "a member that lags has answered", kind: .unreachable)))
+            }
             askIfAllowed("/v3/cluster/member/list", .object([])) { list in
                 let cluster = EtcdCluster(
                     id: id, logIndex: status.integer("raftIndex").map { max($0, 0) },
@@ -76,8 +75,9 @@ struct EtcdGreeting {
         guard var identity = EtcdIdentity(pair.value) else {
             return pair.value == EtcdIdentity.restored ? .write(new, insteadOfRevision: pair.revision) : .foreign
         }
-        let hasGoneBack = seen.map { $0.name == identity.name && revision < $0.revision } ?? false
-        guard !hasGoneBack, identity.isContinued(by: cluster, revisions: revision - max(pair.revision, 0)) else {
+        guard memory.admits(identity.name, revision: revision),
+            identity.isContinued(by: cluster, revisions: revision - max(pair.revision, 0))
+        else {
             return .write(new, insteadOfRevision: pair.revision)
         }
         guard !cluster.members.isEmpty, cluster.members != identity.cluster.members else { return .fits(identity) }
@@ -103,11 +103,14 @@ struct EtcdGreeting {
             var facts = date.map { identity.facts(at: $0, revision: revision) }
             facts?.remarks = cluster.remarks(status: status, hasAllHistory: hasAllHistory) + (isUnmet ? [.unmet] : [])
             let greeting = facts.map(Greeting.server) ?? .unknown("its answers have no date")
-            let position = Position(name: identity.name, revision: revision)
+            let name = isUnmet ? nil : identity.name
             let condition =
                 stored.map { EtcdRequest.value(of: EtcdKeys.identity, is: .equal, $0.value) }
                 ?? EtcdRequest.isMissing(EtcdKeys.identity)
-            done(.success(Outcome(greeting: greeting, cluster: cluster, condition: condition, position: position)))
+            done(
+                .success(
+                    Outcome(greeting: greeting, cluster: cluster, condition: condition, name: name, revision: revision))
+            )
         }
         guard isOnlooker, revision > EtcdCluster.revisionsBeforeCompaction else { return finish(hasAllHistory: false) }
         askIfAllowed("/v3/kv/range", EtcdRequest.firstRevision(of: EtcdKeys.identity)) {

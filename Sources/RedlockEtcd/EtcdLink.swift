@@ -28,12 +28,11 @@ final class EtcdLink {
     /// Whether the queue has changed since the last ``flush()``.
     private var hasChanged = false
     private var known: EtcdGreeting.Outcome?
-    /// By this link, or by those before it.
-    private(set) var seen: EtcdGreeting.Position?
+    private let memory: EtcdMemory
     private var membersDue = Int64.max
 
-    init(_ search: EtcdSearch, seen: EtcdGreeting.Position?, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
-        self.seen = seen
+    init(_ search: EtcdSearch, memory: EtcdMemory, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
+        self.memory = memory
         self.search = search
         self.handler = handler
         time = loop.time
@@ -92,7 +91,7 @@ extension EtcdLink {
             case .failure(let failure): end(failure)
             case .success(let member):
                 session = member.session
-                let greeting = EtcdGreeting(session: member.session, isOnlooker: isOnlooker, seen: seen) {
+                let greeting = EtcdGreeting(session: member.session, isOnlooker: isOnlooker, memory: memory) {
                     [self] result in
                     member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : nil }
                     switch result {
@@ -106,14 +105,14 @@ extension EtcdLink {
     }
 
     private func watch(_ outcome: EtcdGreeting.Outcome, voteTime: Nanoseconds?) {
-        let request = EtcdRequest.watch(EtcdKeys.identity, from: outcome.position.revision + 1, onlyDeletions: false)
+        let request = EtcdRequest.watch(EtcdKeys.identity, from: outcome.revision + 1, onlyDeletions: false)
         session?.follow("/v3/watch", request) { [self] part in
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
                 return end(
                     EtcdFailure(text: "its identity was written anew, or the watch of it ended", kind: .unreachable))
             }
-            (phase, known, seen) = (.ready, outcome, outcome.position)
-            queue = EtcdQueue(voteTime: voteTime, revision: outcome.position.revision)
+            (phase, known) = (.ready, outcome)
+            queue = EtcdQueue(voteTime: voteTime, revision: outcome.revision)
             if !outcome.cluster.members.isEmpty { membersDue = time.nanoseconds + Self.membersInterval }
             handler(.connected(outcome.greeting))
         } ended: { [self] in
@@ -154,16 +153,13 @@ extension EtcdLink {
     }
 
     private func transact(_ requests: [JSON]) {
-        guard let known, let before = seen?.revision else { preconditionFailure("commands follow the greeting") }
+        guard let known else { preconditionFailure("commands follow the greeting") }
         let request = EtcdRequest.transaction(if: [known.condition], requests.map(EtcdRequest.nested))
         ask("/v3/kv/txn", request) { [self] value, date in
-            let changed = EtcdFailure(text: "its data is not the same any more", kind: .unreachable)
             guard value.succeeded, value["header"]?.identifier("cluster_id") == known.cluster.id,
-                let revision = value["header"]?.integer("revision")
-            else { return end(changed) }
-            // A copy has the same identity. The next link must replace it, even if the copy has caught up by then.
-            seen?.revision = revision < before ? .max : revision
-            guard revision >= before else { return end(changed) }
+                let revision = value["header"]?.integer("revision"),
+                known.name.map({ memory.admits($0, revision: revision) }) != false
+            else { return end(EtcdFailure(text: "its data is not the same any more", kind: .unreachable)) }
             let results = value.responses.map(\.transaction)
             guard results.count == requests.count else {
                 return end(EtcdFailure(text: "its answer to a transaction is of another length"))

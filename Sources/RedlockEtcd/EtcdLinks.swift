@@ -7,6 +7,7 @@ package final class EtcdLinks: NodeLinks {
     private struct Node {
         var address: NodeAddress
         let resolvers: [Resolver]
+        let memory = EtcdMemory()
         var link: EtcdLink?
         /// Each link has its own. If a link has failed, its idle connections may be dead too.
         var client: HTTPClient?
@@ -44,7 +45,7 @@ package final class EtcdLinks: NodeLinks {
         let client = HTTPClient(loop: loop)
         exchange(&nodes[node].client, with: client)?.close()
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
-        let link = EtcdLink(search, seen: nodes[node].link?.seen, loop: loop, handler: handler)
+        let link = EtcdLink(search, memory: nodes[node].memory, loop: loop, handler: handler)
         nodes[node].link = link
         link.open(timeLimit: timeLimit, isOnlooker: isOnlooker)
     }
