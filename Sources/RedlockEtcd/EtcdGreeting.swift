@@ -75,7 +75,7 @@ struct EtcdGreeting {
         guard var identity = EtcdIdentity(pair.value) else {
             return pair.value == EtcdIdentity.restored ? .write(new, insteadOfRevision: pair.revision) : .foreign
         }
-        guard memory.admits(identity.name, revision: revision),
+        guard memory.admits(identity.name, of: cluster.id, revision: revision),
             identity.isContinued(by: cluster, revisions: revision - max(pair.revision, 0))
         else {
             return .write(new, insteadOfRevision: pair.revision)

@@ -158,7 +158,7 @@ extension EtcdLink {
         ask("/v3/kv/txn", request) { [self] value, date in
             guard value.succeeded, value["header"]?.identifier("cluster_id") == known.cluster.id,
                 let revision = value["header"]?.integer("revision"),
-                known.name.map({ memory.admits($0, revision: revision) }) != false
+                known.name.map({ memory.admits($0, of: known.cluster.id, revision: revision) }) != false
             else { return end(EtcdFailure(text: "its data is not the same any more", kind: .unreachable)) }
             let results = value.responses.map(\.transaction)
             guard results.count == requests.count else {
