@@ -5,9 +5,6 @@ import Redlock
 import TestSupport
 import Testing
 
-/// The vote of a server that has the data of another one, or older data.
-private let replaced = "it may not know all locks"
-
 /// What administrators do to databases, and that none of it makes two holders. All clients trust durable nodes.
 @Suite("A database that is not what it was", .timeLimit(.minutes(4)))
 struct StoreIdentityTests {

@@ -80,6 +80,17 @@ package final class PostgreSQLServer: LocalSQLServer {
         return server
     }
 
+    /// Stops this server, and gives it the history of another one that was its standby. Blocks.
+    package func rewind(to source: PostgreSQLServer) throws {
+        // Only then does the source show its new timeline.
+        try source.administrate("CHECKPOINT")
+        process.end(by: SIGINT)
+        try ServerProcess.run([
+            Self.program("pg_rewind"), "-D", data, "--no-sync", "--source-server",
+            "host=\(source.process.folder) port=\(source.port) user=admin dbname=postgres",
+        ])
+    }
+
     @discardableResult
     package func administrate(_ text: String, in database: String) throws -> String {
         let output = try ServerProcess.run([

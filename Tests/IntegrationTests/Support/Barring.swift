@@ -3,6 +3,9 @@ import JSONText
 import LocalCluster
 import Redlock
 
+/// The vote of a server that has the data of another one, or older data.
+let replaced = "it may not know all locks"
+
 extension Redlock {
     /// What a new client that trusts durable nodes is told: "granted", or the vote of the only node.
     static func firstAnswer(of url: String, longestTTL: Duration = .seconds(86_400)) async throws -> String {
