@@ -16,7 +16,7 @@ struct EtcdQueue {
     /// The most transactions for one command. Of the processes that extend one ticket at once, one succeeds each time.
     static let tries = 100
 
-    enum Request: Equatable {
+    enum Request {
         case transaction([JSON])
         case grant(id: Int64, seconds: Int64)
         case timeToLive(lease: Int64)

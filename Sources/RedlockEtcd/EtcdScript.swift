@@ -31,7 +31,7 @@ struct EtcdScript: Sendable {
     /// Nil if this is done in place of a command.
     private(set) var command: Command?
 
-    var isAcquire: Bool { if case .verb(.take)? = command?.operation { true } else { false } }
+    var isAcquire: Bool { command?.isTake == true }
     var writes: Bool { if case .ask? = command?.operation { false } else { true } }
 }
 
