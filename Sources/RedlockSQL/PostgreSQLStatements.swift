@@ -42,47 +42,32 @@ enum PostgreSQLStatements: String, CaseIterable {
         case .together:
             Self.togetherText
         case .extend:
-            """
-            UPDATE redlock SET expires = greatest(expires, \(Self.end("$3::bigint")))
-            WHERE resource = $1 AND token = $2 AND expires > clock_timestamp()
-            """
+            Self.changeOwn("expires = greatest(expires, \(Self.end("$3::bigint")))") + "TABLE changed"
         case .shorten:
-            """
-            UPDATE redlock SET expires = \(Self.end("$3::bigint"))
-            WHERE resource = $1 AND token = $2 AND expires > clock_timestamp()
-            """
+            Self.changeOwn("expires = \(Self.end("$3::bigint"))") + "TABLE changed"
         case .raise:
-            """
-            UPDATE redlock SET number = $3::bigint
-            WHERE resource = $1 AND token = $2 AND expires > clock_timestamp() AND \(Self.highest) < $3
-            """
+            Self.changeOwn("number = $3::bigint", if: "\(Self.highest) < $3") + "TABLE changed"
         case .state:
             """
             SELECT (token = $2)::int,
             least(ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint, \(Self.changing)),
             \(Self.highest)
-            FROM redlock WHERE ctid = \(Self.place(of: "$1::bytea")) AND expires > clock_timestamp()
+            FROM redlock WHERE \(Self.isOfKey) AND expires > clock_timestamp()
             """
         case .free:
-            """
-            WITH gone AS (\(Self.freeing) WHERE ctid = \(Self.place(of: "$1::bytea"))
-            AND token = $2::text AND expires > clock_timestamp() RETURNING 1),
-            moved AS (\(Self.freeing) WHERE NOT EXISTS (TABLE gone) AND resource = $1
-            AND token = $2 AND expires > clock_timestamp() RETURNING 1)
-            SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification()) END
-            FROM (TABLE gone UNION ALL TABLE moved) freed
-            """
+            Self.changeOwn(Self.freed)
+                + "SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification()) END FROM changed"
         case .announceTaken:
-            "SELECT \(PostgreSQLChannel.notification()) FROM redlock WHERE resource = $1 AND token = $2"
+            "SELECT \(PostgreSQLChannel.notification()) FROM redlock WHERE \(Self.isOfKey) AND token = $2"
         case .announce:
             "SELECT \(PostgreSQLChannel.notification()) WHERE $1::bytea IS NOT NULL AND $2::text IS NOT NULL"
         case .holder:
             """
             SELECT rtrim(token || ' ' || holder), ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint
-            FROM redlock WHERE resource = $1 AND expires > clock_timestamp()
+            FROM redlock WHERE \(Self.isOfKey) AND expires > clock_timestamp()
             """
         case .number:
-            "SELECT number FROM redlock WHERE resource = $1 AND number > 0"
+            "SELECT number FROM redlock WHERE \(Self.isOfKey) AND number > 0"
         case .subscribers:
             PostgreSQLChannel.subscribers
         case .clock:
@@ -90,13 +75,13 @@ enum PostgreSQLStatements: String, CaseIterable {
         case .facts:
             Self.factsText
         case .record:
-            "SELECT holder, tableoid FROM redlock WHERE ctid = \(Self.place(of: "''"))"
+            "SELECT holder, tableoid FROM redlock WHERE \(Self.isRecord)"
         case .claim:
             "UPDATE redlock SET holder = $1::text WHERE resource = '' AND holder = $2::text"
         case .renew:
             """
-            UPDATE redlock SET expires = clock_timestamp() WHERE resource = (SELECT resource FROM redlock
-            WHERE resource = '' AND expires < clock_timestamp() - interval '1 s' FOR NO KEY UPDATE SKIP LOCKED)
+            UPDATE redlock SET expires = clock_timestamp() WHERE ctid = (SELECT ctid FROM redlock
+            WHERE \(Self.isRecord) AND expires < clock_timestamp() - interval '1 s' FOR NO KEY UPDATE SKIP LOCKED)
             """
         case .clean:
             Self.cleanText
@@ -111,16 +96,30 @@ enum PostgreSQLStatements: String, CaseIterable {
     ///
     /// While an old snapshot is open, the server keeps every version of a row, and `resource = key` visits all of them. This reads
     /// the index backwards, so it begins with the newest. But a change by place misses a row that another transaction moves
-    /// meanwhile. A take is then repeated, a release looks again by key, and all other changes go by key.
+    /// meanwhile. A take is then repeated, and the holder's changes look again by key.
     private static func place(of key: String) -> String {
         "(SELECT ctid FROM redlock WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
+    }
+
+    private static let isOfKey = "ctid = \(place(of: "$1::bytea"))"
+    private static let isRecord = "ctid = \(place(of: "''"))"
+
+    /// Begins a statement that changes the row of the key `$1` if the token `$2` holds it. Then `changed` has a row.
+    private static func changeOwn(_ assignments: String, if condition: String = "true") -> String {
+        let update = "UPDATE redlock SET \(assignments) WHERE token = $2::text AND expires > clock_timestamp()"
+        return """
+            WITH found AS (\(update) AND \(condition) AND \(isOfKey) RETURNING 1),
+            moved AS (\(update) AND \(condition) AND resource = $1 AND NOT EXISTS (TABLE found) RETURNING 1),
+            changed AS (TABLE found UNION ALL TABLE moved)
+
+            """
     }
 
     /// Locks the row at `place` if its key has expired.
     private static let isTakeable =
         "ctid = (SELECT ctid FROM redlock WHERE ctid = place AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
 
-    private static let freeing = "UPDATE redlock SET token = '', expires = 'epoch'"
+    private static let freed = "token = '', expires = 'epoch'"
 
     /// ``take`` and ``free`` for arrays. No join has an equality of keys, because a plan that was made for a small table would
     /// then read the whole table.
@@ -136,9 +135,9 @@ enum PostgreSQLStatements: String, CaseIterable {
         INSERT INTO redlock (resource, token, expires, holder)
         SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND place IS NULL
         ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
-        gone AS (\(freeing) FROM asked WHERE ttl = 0 AND ctid = place
+        gone AS (UPDATE redlock SET \(freed) FROM asked WHERE ttl = 0 AND ctid = place
         AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
-        moved AS (\(freeing) FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone) AND resource BETWEEN key AND key
+        moved AS (UPDATE redlock SET \(freed) FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone) AND resource BETWEEN key AND key
         AND token = ours AND expires > clock_timestamp() RETURNING asked.*)
         SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
         UNION ALL SELECT encode(key, 'hex'), ours, CASE WHEN channel = '' THEN 0
@@ -149,7 +148,7 @@ enum PostgreSQLStatements: String, CaseIterable {
     /// The fencing number of a row, or the floor if it has none.
     private static let highest = """
         CASE WHEN number > 0 THEN number
-        ELSE coalesce((SELECT number FROM redlock WHERE resource = ''), 0) END
+        ELSE coalesce((SELECT number FROM redlock WHERE \(isRecord)), 0) END
         """
 
     /// Null, or a few milliseconds if another transaction is changing the row. That may be the release, which was announced before
@@ -235,7 +234,7 @@ enum PostgreSQLStatements: String, CaseIterable {
         CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END),
         system_identifier || ':' || current_setting('port'), (pg_last_wal_replay_lsn() IS NOT NULL)::int, NULL,
         (SELECT string_agg(relnamespace::regnamespace::text, ', ') FROM \(tables) AND oid <> own.oid), inet_server_addr()
-        FROM pg_control_system(), pg_class own LEFT JOIN redlock line ON line.resource = ''
+        FROM pg_control_system(), pg_class own LEFT JOIN redlock line ON line.\(isRecord)
         WHERE own.oid = 'redlock'::regclass
         """
 

@@ -302,6 +302,51 @@ struct SQLNodeTests {
         #expect(state.hasSuffix("0|5|0") == asksSoon, "\(state)")
     }
 
+    @Test("While an old transaction keeps every version of a row, a statement reads only a few pages")
+    func oldVersions() async throws {
+        let server = try await PostgreSQLServer.start(settings: ["-c", "max_prepared_transactions=1"])
+        server.occupy("resource", for: .seconds(3_000))
+        try server.administrate("BEGIN; SELECT txid_current(); PREPARE TRANSACTION 'old'")
+        try server.administrate("DO $$BEGIN FOR turn IN 1..3000 LOOP UPDATE redlock SET holder = ''; END LOOP; END$$")
+        let own = "'resource', 'other'"
+        let calls: [PostgreSQLStatements: String] = [
+            .take: "(\(own), 1000, '')", .extend: "(\(own), 1000)", .shorten: "(\(own), 1000)", .raise: "(\(own), 7)",
+            .state: "(\(own))", .free: "(\(own), '', '', 0)", .holder: "('resource')", .number: "('resource')",
+            .facts: "", .record: "", .renew: "",
+        ]
+        for (statement, arguments) in calls {
+            let count = "pg_stat_get_xact_blocks_fetched('redlock'::regclass)"
+            let output = try server.administrate(
+                """
+                BEGIN; SET LOCAL enable_seqscan = off; PREPARE tried AS \(statement.text);
+                SELECT set_config('pages.before', \(count)::text, true); EXECUTE tried\(arguments);
+                SELECT ' ' || \(count) - current_setting('pages.before')::int
+                """)
+            let pages = try #require(output.split(whereSeparator: \.isWhitespace).last.flatMap { Int($0) })
+            #expect((1...15).contains(pages), "\(statement) reads \(pages) pages")
+        }
+    }
+
+    @Test("A holder's change is made although another transaction moves the row meanwhile")
+    func movedRow() async throws {
+        let server = try await PostgreSQLServer.start()
+        server.occupy("resource", for: .seconds(3_000))
+        try server.administrate("CREATE EXTENSION dblink")
+        let extend = "PREPARE extend AS \(PostgreSQLStatements.extend.text); EXECUTE extend('resource', 'other', 9e6)"
+        let output = try server.administrate(
+            """
+            SELECT dblink_connect('holder', '\(server.url)'); SELECT dblink_connect('mover', '\(server.url)');
+            SELECT dblink_exec('mover', $$BEGIN; UPDATE redlock SET holder = '' WHERE token = 'other'$$);
+            SELECT dblink_send_query('holder', $$\(extend)$$);
+            DO $$BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) LOOP END LOOP; END$$;
+            SELECT dblink_exec('mover', 'COMMIT');
+            SELECT FROM dblink_get_result('holder') prepared (status text);
+            SELECT count(*) || ' changed' FROM dblink_get_result('holder') changed (one int)
+            """)
+        #expect(output.hasSuffix("1 changed"), "\(output)")
+        #expect(server.lifetime(of: "resource") > .seconds(3_000))
+    }
+
     private static let release = "UPDATE redlock SET expires = 'epoch' WHERE token = 'other'"
     #endif
 
