@@ -153,8 +153,8 @@ final class MainLoop: SerialExecutor, TaskExecutor {
             let wait = min(max(time - ContinuousClock.now, .zero), Self.longestWait)
             var limit = timespec()
             limit.tv_sec = Int(wait.components.seconds)
-            // Round up, or the loop would wait once more for the rest.
-            limit.tv_nsec = min(Int(wait.components.attoseconds / 1_000_000_000) + 1, 999_999_999)
+            // Round up, or the loop would wait once more for the rest. Zero stays zero: any other limit makes the thread sleep.
+            limit.tv_nsec = min(Int((wait.components.attoseconds + 999_999_999) / 1_000_000_000), 999_999_999)
             number = unsafe cprocess_take_signal(&signals, &info, &limit)
         } else {
             number = unsafe cprocess_take_signal(&signals, &info, nil)
