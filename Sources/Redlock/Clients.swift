@@ -20,7 +20,7 @@ struct Client {
 struct Clients {
     private struct Place {
         /// That of the client's lock.
-        var generation: UInt64 = 0
+        var generation: UInt32 = 0
         var client: Client?
     }
 

@@ -14,24 +14,22 @@ public final class Lease: Sendable {
     ///
     /// From 1 to 2^53 - 1; nil unless ``Redlock/Configuration/fencing`` is on. It stays the same while the lease is
     /// held. Numbers have gaps, and must not be read as timestamps.
-    public var fencingToken: Int64? { granted.fencingToken > 0 ? granted.fencingToken : nil }
+    public var fencingToken: Int64? { number > 0 ? number : nil }
 
     let redlock: Redlock
     let ttl: Nanoseconds
-    private let granted: Granted
+    let state: LeaseState
+    /// The fencing token; zero for none.
+    private let number: Int64
+    let lock: LockID
+    let mode: Mode
 
     init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock) {
-        self.granted = granted
+        (state, number, lock, mode) = (granted.state, granted.fencingToken, granted.lock, granted.mode)
         self.resource = resource
         self.redlock = redlock
         self.ttl = ttl
     }
-
-    var lock: LockID { granted.lock }
-    var mode: Mode { granted.mode }
-    /// The number of attempts that the lock took.
-    var attempts: Int { Int(granted.attempts) }
-    var state: LeaseState { granted.state }
 
     /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its token.
     public var id: String { Self.id(of: state.token) }

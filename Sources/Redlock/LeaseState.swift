@@ -1,10 +1,15 @@
 internal import Platform
 internal import RedlockCore
 
+#if !DEBUG
+internal import Synchronization
+#endif
+
 /// The state of a lease that the lease and the coordinator share. The coordinator keeps it while the lock exists,
-/// even after the last reference to the lease is gone. Copies share one state.
-struct LeaseState: Sendable {
-    struct Values {
+/// even after the last reference to the lease is gone.
+final class LeaseState: Sendable {
+    /// Used only under the mutex, as its ``Watchers`` are.
+    struct Values: @unchecked Sendable {
         var validUntil: Instant
         /// The first caller that waits for the end of the release.
         fileprivate var releasing: Suspension?
@@ -65,18 +70,23 @@ struct LeaseState: Sendable {
         let tell: @Sendable (RedlockError?) -> Void
     }
 
+    // The standard library's mutex is 32 bytes smaller, but the thread sanitizer does not understand it.
+    #if DEBUG
     private let values: Locked<Values>
+    #else
+    private let values: Mutex<Values>
+    #endif
 
     init(_ token: Token, validUntil: Instant) {
-        values = Locked(Values(validUntil: validUntil, token: token))
+        values = .init(Values(validUntil: validUntil, token: token))
     }
 
     var token: Token { withLock { $0.token } }
     var validUntil: Instant { withLock { $0.validUntil } }
     var releaseBegun: Bool { withLock { $0.releaseBegun } }
 
-    func withLock<Result>(_ body: (inout Values) -> Result) -> Result {
-        values.withLock(body)
+    func withLock<Result: Sendable>(_ body: (inout Values) -> Result) -> Result {
+        values.withLock { body(&$0) }
     }
 }
 

@@ -158,7 +158,7 @@ extension Redlock {
         // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.
         await Suspension.wait { request.suspend($0) }
         do throws(RedlockError) {
-            return try request.takeLease(of: ticket.resource, ttl: details.ttl, from: self)
+            return try request.takeLease(of: ticket.resource, ttl: details.ttl, from: self).lease
         } catch {
             guard error.code == .heldByAnother else { throw error }
             guard await isOver(ticket, key) else {

@@ -50,10 +50,14 @@ extension LockRequest {
         driver.post(.cancel(self), here: false)
     }
 
-    /// Returns the lease of a finished request. Call it exactly once, because only a lease releases its lock.
-    func takeLease(of resource: Resource, ttl: Nanoseconds, from redlock: Redlock) throws(RedlockError) -> Lease {
+    /// Returns the lease of a finished request, and the number of attempts that it took. Call it exactly once, because only a
+    /// lease releases its lock.
+    func takeLease(
+        of resource: Resource, ttl: Nanoseconds, from redlock: Redlock
+    ) throws(RedlockError) -> (lease: Lease, attempts: Int) {
         redlock.driver.callerContinues()
-        return Lease(try state.withLock { $0.outcome.take() }.get(), of: resource, ttl: ttl, from: redlock)
+        let granted = try state.withLock { $0.outcome.take() }.get()
+        return (Lease(granted, of: resource, ttl: ttl, from: redlock), Int(granted.attempts))
     }
 }
 

@@ -308,7 +308,7 @@ extension Redlock {
         } onCancel: {
             request.cancel(at: driver)
         }
-        return try lease(request, of: resource, ttl: ttl)
+        return try lease(request, of: resource, ttl: ttl, &wait)
     }
 
     /// Releases a lease that was over, or lost, before its holder began.
@@ -317,7 +317,6 @@ extension Redlock {
     package func giveUp(_ lease: Lease, _ wait: inout Wait) async throws(RedlockError) {
         let loss = await lease.lossOrLapse()
         await lease.release()
-        if let left = wait.attemptsLeft { wait.attemptsLeft = left - lease.attempts }
         let isSpent = wait.attemptsLeft.map { $0 <= 0 } ?? false
         guard isSpent || driver.clock.now() >= wait.deadline else { return }
         let reason = loss.map { ": \($0.message)" } ?? ""
@@ -328,7 +327,7 @@ extension Redlock {
 
     /// Checks the arguments and posts the request. The answer may come before the function returns.
     ///
-    /// It is not inlined, and neither is ``lease(_:of:ttl:)``. Otherwise its local variables would take space in the frame
+    /// It is not inlined, and neither is ``lease(_:of:ttl:_:)``. Otherwise its local variables would take space in the frame
     /// of each waiting task.
     @inline(never)
     private func post(
@@ -355,8 +354,11 @@ extension Redlock {
     }
 
     @inline(never)
-    private func lease(_ request: LockRequest, of resource: Resource, ttl: Duration) throws(RedlockError) -> Lease {
-        let lease = try request.takeLease(of: resource, ttl: Nanoseconds(ttl), from: self)
+    private func lease(
+        _ request: LockRequest, of resource: Resource, ttl: Duration, _ wait: inout Wait
+    ) throws(RedlockError) -> Lease {
+        let (lease, attempts) = try request.takeLease(of: resource, ttl: Nanoseconds(ttl), from: self)
+        wait.attemptsLeft? -= attempts
         // The lock was granted, but the task was cancelled before it continued. The lease is released because nothing
         // refers to it.
         guard !Task.isCancelled else { throw cancelled(resource) }

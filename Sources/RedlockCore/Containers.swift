@@ -149,11 +149,13 @@ package struct DeadlineQueue: Sendable {
 
     /// Sets the deadline of a place; `distantFuture` removes the place.
     package mutating func set(_ place: Int, to deadline: Instant) {
+        if deadline == .distantFuture {
+            if contains(place) { remove(at: Int(positions[place])) }
+            return
+        }
         while positions.count <= place { positions.append(-1) }
         let position = Int(positions[place])
-        if deadline == .distantFuture {
-            if position >= 0 { remove(at: position) }
-        } else if position < 0 {
+        if position < 0 {
             let item = Item(deadline: deadline, place: Int32(place))
             heap.append(item)
             siftUp(item, from: heap.count - 1)

@@ -1,7 +1,7 @@
 /// Names one lock request for as long as its engine serves it. Never reused.
 package struct LockID: Hashable, Sendable {
     /// Counts the requests of its place.
-    package let generation: UInt64
+    package let generation: UInt32
     package let place: Int32
 }
 

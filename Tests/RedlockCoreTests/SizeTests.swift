@@ -9,7 +9,9 @@ import Testing
     @Test("What is kept for each held lease does not grow")
     func sizes() {
         #expect(MemoryLayout<LockMachine>.stride <= 72)
-        #expect(MemoryLayout<Hold>.stride <= 184)
+        #expect(MemoryLayout<Hold>.stride <= 168)
+        #expect(MemoryLayout<LockTable.Place>.stride <= 8)
+        #expect(MemoryLayout<Waiting.Member>.stride <= 24)
         #expect(MemoryLayout<Contention>.stride <= 160)
     }
 
@@ -43,6 +45,37 @@ import Testing
         }
         #expect(places.count == 3)
         #expect(Set(places).count == 1)
+    }
+
+    @Test("A place whose names are used up is not used again")
+    func lastName() {
+        var table = LockTable()
+        table.lastGeneration = 1
+        let names = (0..<5).map { _ in
+            let lock = table.newLock()!
+            table.giveBack(lock)
+            return lock
+        }
+        #expect(names.map(\.place) == [0, 0, 1, 1, 2])
+        #expect(Set(names).count == 5)
+    }
+
+    @Test("Two names with one short digest are two resources, and each has one contender")
+    func sameDigest() {
+        var seen: [Int32: String] = [:]
+        var names: [String] = []
+        while names.isEmpty {
+            let name = "\(seen.count)"
+            let digest = ResourceKey(bytes: Array(name.utf8)).shortDigest
+            if let other = seen.updateValue(name, forKey: digest) { names = [other, name] }
+        }
+        play(nodes: 1) { script in
+            let locks = names.map { script.acquire($0) }
+            for name in names { script.acquire(name, wait: .seconds(60)) }
+            #expect(script.unanswered(0).count == 2)
+            script.serve(0)
+            #expect(locks.allSatisfy(script.isGranted))
+        }
     }
 
     @Test("A copy of a boxed value is independent")

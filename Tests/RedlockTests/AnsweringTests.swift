@@ -35,7 +35,7 @@ import Testing
     private let request = LockRequest()
 
     private func take() throws -> Lease {
-        try request.takeLease(of: "x", ttl: .seconds(1), from: try Redlock(nodes: ["unix:///nowhere"]))
+        try request.takeLease(of: "x", ttl: .seconds(1), from: try Redlock(nodes: ["unix:///nowhere"])).lease
     }
 
     @Test("A request can be finished before its task waits")

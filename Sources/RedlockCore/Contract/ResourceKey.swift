@@ -18,6 +18,8 @@ package struct ResourceKey: Hashable, Sendable {
         digest = hasher.finalize() & ~1 | (isList ? 1 : 0)
     }
 
+    /// A part of the hash. Different keys may have the same.
+    var shortDigest: Int32 { Int32(truncatingIfNeeded: digest >> 1) }
     var isList: Bool { digest & 1 == 1 }
     /// The names of the list, or the one name.
     var names: [ResourceKey] { isList ? NameList.names(in: bytes).map { ResourceKey(bytes: $0) } : [self] }

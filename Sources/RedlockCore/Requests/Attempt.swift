@@ -2,9 +2,7 @@
 ///
 /// The properties are in the order that leaves no gaps, because each lease keeps its attempt.
 struct Attempt: Sendable {
-    var start: Instant
-    /// When nodes were last asked: first the arbiter, then the others.
-    var askedAt: Instant
+    private(set) var start: Instant
     /// Nil for a lock without fencing.
     @Boxed var fencing: Fencing?
     /// Nil until a node says more than its vote. It is one reference, because each makes every copy of an attempt slower.
@@ -24,7 +22,7 @@ struct Attempt: Sendable {
         number: UInt32, token: Token, start: Instant, tally: Tally, heldBack: NodeSet = NodeSet(),
         fencing: Fencing? = nil
     ) {
-        (self.number, self.token, self.start, askedAt) = (number, token, start, start)
+        (self.number, self.token, self.start) = (number, token, start)
         (self.tally, self.heldBack) = (tally, heldBack)
         _fencing = Boxed(wrappedValue: fencing)
     }
@@ -42,7 +40,12 @@ struct Attempt: Sendable {
         /// Whether a node has a lasting reservation for another request.
         var metReservation = false
         var challenge: Challenge?
+        /// Nil if it is the start.
+        var askedAt: Instant?
     }
+
+    /// When nodes were last asked: first the arbiter, then the others.
+    var askedAt: Instant { storedRemarks?.value.askedAt ?? start }
 
     /// Nil unless its takes consult the lines.
     var line: LineState? { storedRemarks?.value.line }
@@ -53,6 +56,11 @@ struct Attempt: Sendable {
     var remarks: Remarks {
         get { storedRemarks?.value ?? Remarks() }
         set { storedRemarks = OnHeap(newValue) }
+    }
+
+    mutating func moveStart(back time: Nanoseconds) {
+        remarks.askedAt = askedAt
+        start = start - time
     }
 }
 
@@ -139,7 +147,7 @@ extension Attempt {
     private mutating func hearArbiter(_ vote: Vote, at now: Instant) -> Step {
         let rest = heldBack
         heldBack = NodeSet()
-        askedAt = now
+        remarks.askedAt = now
         guard vote != .heldByAnother || !remarks.objections.nodes.isEmpty else {
             // The arbiter has no key of ours, and no other node was asked.
             asked = NodeSet()

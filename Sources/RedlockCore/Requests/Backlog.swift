@@ -6,8 +6,8 @@ struct Backlog: Sendable {
     private var extensions = DeadlineQueue()
     /// Requests, by when each came.
     private var attempts = DeadlineQueue()
-    /// How each attempt is to ask the nodes, by place.
-    private var approaches: [Waiting.Approach?] = []
+    /// How attempts are to ask the nodes, by place. Most are plain, and have no entry.
+    private var approaches: [Int: Waiting.Approach] = [:]
     /// Since attempts began to wait.
     var pace = Pace()
     /// Whether an extension got the last room, and not an attempt.
@@ -32,8 +32,7 @@ struct Backlog: Sendable {
 
     mutating func addAttempt(_ place: Int, _ approach: Waiting.Approach, requestedAt: Instant) {
         precondition(!hasExtension(place), "a lease makes no attempt")
-        while approaches.count <= place { approaches.append(nil) }
-        approaches[place] = approach
+        approaches[place] = approach == .plain ? nil : approach
         attempts.set(place, to: requestedAt)
         isEmpty = false
     }
@@ -41,7 +40,7 @@ struct Backlog: Sendable {
     /// Takes a request out, if it is here. Returns the approach if it waited for an attempt.
     @discardableResult
     mutating func remove(_ place: Int) -> Waiting.Approach? {
-        let approach = hasAttempt(place) ? approaches[place].take() : nil
+        let approach = hasAttempt(place) ? approaches.removeValue(forKey: place) ?? .plain : nil
         extensions.set(place, to: .distantFuture)
         attempts.set(place, to: .distantFuture)
         if attempts.count == 0 { pace = Pace() }

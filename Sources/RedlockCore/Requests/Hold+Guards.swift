@@ -30,6 +30,9 @@ extension Hold {
         var wonAt: Instant
         var nodes: NodeSet
 
+        /// When that round began.
+        var start: Instant { until - ttl }
+
         /// How long they must still last on a clock that keeps to the drift; nil if they may be over.
         func left(at moment: borrowing Moment) -> Nanoseconds? {
             let left = until - moment.policy.drift(of: ttl) - moment.now

@@ -12,8 +12,6 @@ struct Hold: Sendable {
     /// The end of the maximum hold. Validity never goes beyond it.
     let end: Instant
     var nextExtension: Instant
-    /// When the last round that a quorum granted began.
-    var grantedRoundStart: Instant
     /// Use ``Hold/activity``.
     var storedActivity: OnHeap<Activity>
     var guarding: Guard
@@ -31,7 +29,6 @@ struct Hold: Sendable {
         validUntil = request.validUntil(start: attempt.start, wonAt: wonAt, policy)
         end = request.end(from: attempt.start)
         nextExtension = .distantFuture
-        grantedRoundStart = attempt.start
         storedActivity = policy.rest
         guarding = Guard(keys: Keys(until: attempt.start + ttl, ttl: ttl, wonAt: wonAt, nodes: attempt.owners))
         nextExtension = regularExtension(after: attempt.start)
@@ -199,7 +196,6 @@ extension Hold {
             )
             // A ttl shorter than what is left shortens nothing. The nodes do the same.
             validUntil = min(max(validUntil, reached), end)
-            grantedRoundStart = current.start
             activity.doubt = nil
             nextExtension = regularExtension(after: current.start)
             guarded(by: current, at: &moment)

@@ -420,7 +420,7 @@ extension LockMachine {
     /// Moves the start of the attempt back, by time that the boot clock may have missed.
     mutating func attemptMayBeOlder(by gain: Nanoseconds) {
         precondition(gain > .zero, "the start of an attempt never moves forward")
-        if isAcquiring { changeAttempt { $0.start = $0.start - gain } }
+        if isAcquiring { changeAttempt { $0.moveStart(back: gain) } }
     }
 
     /// Whether an attempt that begins now is not the last one, and has time before the deadline to ask one node first

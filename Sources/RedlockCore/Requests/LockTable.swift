@@ -5,13 +5,15 @@
 struct LockTable: Sendable {
     /// What is kept about a place beside its machine.
     struct Place: Sendable {
-        var generation: UInt64 = 0
+        var generation: UInt32 = 0
         var isUsed = false
         var isChanged = false
         /// Whether it is counted in ``LockTable/heldCount``.
         var isHeld = false
     }
 
+    /// The last request of a place. After it the place stays empty, because a name that came twice could release another lease.
+    var lastGeneration = UInt32.max
     private var machines: [LockMachine] = []
     private var places: [Place] = []
     private var free: [Int32] = []
@@ -80,7 +82,8 @@ struct LockTable: Sendable {
 extension LockTable {
     /// Returns a name for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
     mutating func newLock() -> LockID? {
-        if let place = free.popLast() {
+        while let place = free.popLast() {
+            guard places[Int(place)].generation < lastGeneration else { continue }
             places[Int(place)].generation += 1
             return lock(in: Int(place))
         }

@@ -68,10 +68,10 @@ extension Requests {
     /// The shortest pause that explains why a node did not answer in time.
     private var shortestPauseOfNode: Nanoseconds { max(Limits.shortestPause, policy.parameters.nodeTimeout) }
 
-    /// The pauses since the last round of a lease that a quorum granted.
+    /// The pauses since the round that a lease has its validity from.
     private func pauses(in place: Int) -> Pauses.Sum? {
         guard !pauses.isEmpty, let hold = locks[place].hold?.value else { return nil }
-        return pauses.sum(since: hold.grantedRoundStart, atLeast: shortestPause(of: locks[place].request))
+        return pauses.sum(since: hold.guarding.keys.start, atLeast: shortestPause(of: locks[place].request))
     }
 
     func explain(_ loss: inout Loss, _ place: Int) {

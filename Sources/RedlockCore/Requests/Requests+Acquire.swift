@@ -10,7 +10,7 @@ extension Requests {
         if let known { request.key = known }
         locks.begin(lock, LockMachine(request: consume request, at: batch.now))
         guard known == nil else { return takeTurns(&nodes, &waiting, &batch) }
-        tryNow(Int(lock.place), Waiting.Approach(isContended: false), &nodes, &waiting, &batch)
+        tryNow(Int(lock.place), .plain, &nodes, &waiting, &batch)
     }
 
     /// Begins an attempt, or lets it wait for room.

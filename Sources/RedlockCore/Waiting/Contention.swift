@@ -170,6 +170,9 @@ extension Contention {
         /// heard, because messages over it would be missed. It is nil for a request that retries by the clock, because
         /// the other nodes may be free whatever the arbiter says.
         var asksFirst: Int?
+
+        /// For a resource that nobody else is known to want.
+        static let plain = Approach(isContended: false)
     }
 
     /// The state of the engine when an input is applied.

@@ -17,26 +17,36 @@ struct Waiting: Sendable {
         case giveUp(Refusal?, front: Int?)
     }
 
-    private enum Member: Sendable {
+    enum Member: Sendable {
         /// It wants no resource, or adopts a lease.
         case none
-        /// It is the only request for a resource that was new to this process, and is in its first attempt or has won that. Most
-        /// requests are such. Its contention is made when anything else happens.
-        case alone(ResourceKey, deadline: Instant, isHeld: Bool)
-        /// The index is nil unless it is queued.
-        case contending(ContentionID, WaiterQueue.Index?)
+        /// It is the only request for a resource that was new to this process, and is in its first attempt. Most requests are such.
+        case tryingAlone(ResourceKey, deadline: Instant)
+        /// It has won that attempt. The contention of a request that is alone is made when anything else happens.
+        case holdingAlone(ResourceKey, deadline: Instant)
+        /// The index is nil unless it is queued. It comes first, which leaves room for the case in 24 bytes.
+        case contending(WaiterQueue.Index?, ContentionID)
+
+        var alone: (key: ResourceKey, deadline: Instant, isHeld: Bool)? {
+            switch self {
+            case .tryingAlone(let key, let deadline): (key, deadline, false)
+            case .holdingAlone(let key, let deadline): (key, deadline, true)
+            case .none, .contending: nil
+            }
+        }
 
         var queueIndex: WaiterQueue.Index? {
-            get { if case .contending(_, let index) = self { index } else { nil } }
-            set { if case .contending(let id, _) = self { self = .contending(id, newValue) } }
+            get { if case .contending(let index, _) = self { index } else { nil } }
+            set { if case .contending(_, let id) = self { self = .contending(newValue, id) } }
         }
     }
 
     private var contentions = ContentionTable()
     /// By the place of the request.
     private var members: [Member] = []
-    /// The places of the requests that are alone. For look-up only, because the order of a dictionary differs between runs.
-    private var loners: [ResourceKey: Int32] = [:]
+    /// The places of the requests that are alone, by ``ResourceKey/shortDigest``, which takes less room than the key. For look-up
+    /// only, because the order of a dictionary differs between runs.
+    private var loners: [Int32: Int32] = [:]
     /// How long an attempt usually takes from its start to its decision.
     private var roundTrip = Nanoseconds.milliseconds(1)
     /// The steps that follow from the last input, the next one last, and the index of their contention.
@@ -54,31 +64,32 @@ struct Waiting: Sendable {
 
     /// The index of a request's contention; nil if it has none, or is alone.
     private func index(of place: Int) -> Int? {
-        guard place < members.count, case .contending(let id, _) = members[place] else { return nil }
+        guard place < members.count, case .contending(_, let id) = members[place] else { return nil }
         return contentions.index(of: id)
     }
 
     /// The index of a resource's contention. If a request is alone with the resource, the contention is made now.
     private mutating func index(of key: ResourceKey, _ batch: inout Batch) -> Int? {
-        guard let place = loners[key] else { return contentions.index(of: key) }
-        return makeContention(for: Int(place), &batch)
+        // Rarely, the request is alone with another resource. A contention does it no harm.
+        if let place = loners[key.shortDigest] { _ = makeContention(for: Int(place), &batch) }
+        return contentions.index(of: key)
     }
 
     /// Makes the contention of a request that is alone, as it would be if it had existed from the start. Returns its index; nil
     /// if the request is not alone.
     private mutating func makeContention(for place: Int, _ batch: inout Batch) -> Int? {
-        guard place < members.count, case .alone(let key, let deadline, let isHeld) = members[place] else { return nil }
-        loners[key] = nil
+        guard place < members.count, let (key, deadline, isHeld) = members[place].alone else { return nil }
+        loners[key.shortDigest] = nil
         let id = contentions.add(Contention(key: key, tryingFor: place, deadline: deadline))
-        members[place] = .contending(id, nil)
+        members[place] = .contending(nil, id)
         if isHeld { apply(.granted, at: id.index, &batch) }
         return id.index
     }
 
     /// Takes out a request that is alone; false if it is not.
     private mutating func removeLoner(_ place: Int) -> Bool {
-        guard place < members.count, case .alone(let key, _, _) = members[place] else { return false }
-        loners[key] = nil
+        guard place < members.count, let key = members[place].alone?.key else { return false }
+        loners[key.shortDigest] = nil
         members[place] = .none
         return true
     }
@@ -160,19 +171,19 @@ extension Waiting {
         while members.count <= place { members.append(.none) }
         guard case .none = members[place] else { preconditionFailure("a request joins once") }
         guard let index = index(of: key, &batch) else {
-            members[place] = .alone(key, deadline: deadline, isHeld: false)
-            loners[key] = Int32(place)
+            members[place] = .tryingAlone(key, deadline: deadline)
+            loners[key.shortDigest] = Int32(place)
             return nil
         }
-        members[place] = .contending(contentions.id(of: index), nil)
+        members[place] = .contending(nil, contentions.id(of: index))
         apply(.joined(place: place, deadline: deadline), at: index, &batch)
         return contentions[index].key.bytes
     }
 
     /// Applies an input to the contention of a request. A request that adopts a lease has none.
     mutating func apply(_ input: Input, for place: Int, _ batch: inout Batch) {
-        if case .granted = input, place < members.count, case .alone(let key, let deadline, _) = members[place] {
-            members[place] = .alone(key, deadline: deadline, isHeld: true)
+        if case .granted = input, place < members.count, case .tryingAlone(let key, let deadline) = members[place] {
+            members[place] = .holdingAlone(key, deadline: deadline)
         } else if let index = index(of: place) ?? makeContention(for: place, &batch) {
             apply(input, at: index, &batch)
         }
@@ -287,8 +298,8 @@ extension Waiting {
 extension Waiting {
     /// Where a request stands in its contention; nil if it is neither in front nor queued.
     func standing(of place: Int) -> Standing? {
-        if place < members.count, case .alone(let key, _, let isHeld) = members[place] {
-            guard loners[key] == Int32(place), contentions.index(of: key) == nil else { return nil }
+        if place < members.count, let (key, _, isHeld) = members[place].alone {
+            guard loners[key.shortDigest] == Int32(place), contentions.index(of: key) == nil else { return nil }
             return isHeld ? .held : .acquiring
         }
         guard let index = index(of: place) else { return nil }
