@@ -8,6 +8,7 @@ import Testing
 private struct Wire {
     static let voteTime: Int64 = 400
     static let token = Token(number: 7)
+    private static let keys = Dictionary(uniqueKeysWithValues: (0...UInt8.max).map { (EtcdKeys.lock([$0]), $0) })
 
     let roundTrip: Int64
     /// Others extend the ticket of these keys all the time.
@@ -73,7 +74,8 @@ private struct Wire {
 
     private func result(of request: JSON) -> JSON {
         let first = request.elements(of: "compare").first ?? request.elements(of: "success")[0]["request_range"]
-        guard let key = contended.union(taken).first(where: { EtcdKeys.lock([$0]) == first?.bytes("key") }) else {
+        guard let key = first?.bytes("key").flatMap({ Self.keys[$0] }), contended.contains(key) || taken.contains(key)
+        else {
             return .record(["succeeded": true, "responses": .array(request.elements(of: "success"))])
         }
         let holder = contended.contains(key) ? Self.token : Token(number: 8)
