@@ -83,13 +83,15 @@ test-portable:
 	@.ci/test -Xswiftc -DPORTABLE -Xcc -DPORTABLE --scratch-path .build-portable $(SWIFT_FLAGS)
 
 # The builds without any package trait and with all of them.
+suites = traits
 test-traits:
 	@.ci/step plain .ci/plain $(SWIFT_FLAGS)
 	@NEEDS=traits .ci/needs
-	@TESTS=wire SLOW=$(slow) AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
+	@TESTS=$(suites) SLOW=$(slow) AGAIN=yes .ci/step stores .ci/test $(TESTED) $(SWIFT_FLAGS)
 
 # What `make test-all` adds to `make test`.
 test-rest: slow = yes
+test-rest: suites = wire
 test-rest: test-traits
 	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
 	@ONLY='^(Benchmarks|Integration|Node|Redlock)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
