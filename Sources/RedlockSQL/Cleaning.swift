@@ -7,14 +7,22 @@ struct Cleaning {
     /// The time between two clean-ups of a client that takes few keys, in nanoseconds.
     static let interval: Int64 = 1_000_000_000
 
+    /// The server ends a clean-up after so many milliseconds, because commands wait behind it. While an old transaction is open, the
+    /// server keeps the rows that were deleted, and a page may lie behind millions of them.
+    static let longestMilliseconds = 100
+    /// The time after a clean-up that failed, in nanoseconds.
+    static let pause: Int64 = 5_000_000_000
+
     /// The key after which the next page begins, as hexadecimal digits; nil before the first take.
     private var place: String?
     private var takes = 0
     private var due = Int64.min
+    private var pauseEnd = Int64.min
 
     /// Counts a command that may add a row.
     mutating func count(_ key: [UInt8]) {
-        takes += 1
+        // What a pause leaves is not made up for at once.
+        takes = min(takes + 1, Self.pageRows)
         // A short process cleans one page only. The rows of its predecessors are near its own key, or before it.
         if place == nil { place = key.prefix(Int.random(in: 0...key.count)).hexadecimal }
     }
@@ -23,7 +31,7 @@ struct Cleaning {
     ///
     /// - Parameter isIdle: Whether no command waits.
     mutating func begin(isIdle: Bool, at now: Int64) -> String? {
-        guard takes >= Self.pageRows / 2 || takes > 0 && isIdle && now >= due else { return nil }
+        guard now >= pauseEnd, takes >= Self.pageRows / 2 || takes > 0 && isIdle && now >= due else { return nil }
         takes = max(takes - Self.pageRows / 2, 0)
         due = now + Self.interval
         return place
@@ -31,4 +39,6 @@ struct Cleaning {
 
     /// - Parameter last: The last key of the page; nil if the page was empty.
     mutating func end(at last: String?) { place = last ?? "" }
+
+    mutating func fail(at now: Int64) { pauseEnd = now + Self.pause }
 }

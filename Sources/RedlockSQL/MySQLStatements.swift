@@ -133,8 +133,7 @@ enum MySQLStatements {
             [
                 findPage(after: place),
                 deletePage(after: place, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
-                "SELECT HEX(@last)",
-            ]
+            ].map { limited($0, dialect) } + ["SELECT HEX(@last)"]
         case .announceTaken, .announce, .subscribers, .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
@@ -259,6 +258,15 @@ enum MySQLStatements {
         SELECT MAX(resource) INTO @last FROM
         (SELECT resource FROM redlock WHERE \(follows(place)) ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
         """
+    }
+
+    /// Gives a statement half of the time of a clean-up. MySQL can limit only a SELECT.
+    private static func limited(_ text: String, _ dialect: Dialect) -> String {
+        let milliseconds = Cleaning.longestMilliseconds / 2
+        if dialect.isMariaDB { return "SET STATEMENT max_statement_time = \(Double(milliseconds) / 1_000) FOR \(text)" }
+        let select = "SELECT"
+        return text.hasPrefix(select)
+            ? "\(select) /*+ MAX_EXECUTION_TIME(\(milliseconds)) */\(text.dropFirst(select.count))" : text
     }
 
     private static func follows(_ place: String) -> String {

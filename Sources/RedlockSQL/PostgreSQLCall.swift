@@ -66,7 +66,7 @@ extension SQLStatement {
         case .clock: return [.prepared(.clock, [])]
         case .facts: return [.prepared(.facts, [])]
         case .record: return [.prepared(.record, [])]
-        case .clean(let place): return [.prepared(.clean, [.text(place)])]
+        case .clean(let place): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(place)])]
         case .claim(let claim, let earlier):
             return [.text(PostgreSQLStatements.turnToClaim), .prepared(.claim, [.text(claim.text), .text(earlier)])]
         case .renew: return [.prepared(.renew, [])]

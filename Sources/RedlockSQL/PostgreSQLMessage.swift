@@ -44,7 +44,7 @@ enum PostgreSQLMessage {
         // A deadlock; a conflict of transactions.
         case "40P01", "40001": return failure(.passing, "PostgreSQL: \(text)")
         case "55P03":
-            return failure(.statement, "PostgreSQL: \(SQLServer.locked) (\(code))")
+            return failure(.briefWait, "PostgreSQL: \(SQLServer.locked) (\(code))")
         case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
         case "42501":
             let grant = message.contains("pg_") ? "GRANT EXECUTE on it TO the user" : PostgreSQLStatements.grant

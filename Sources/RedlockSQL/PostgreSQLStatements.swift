@@ -21,6 +21,7 @@ enum PostgreSQLStatements: String, CaseIterable {
     case record
     case claim
     case renew
+    case limitCleaning
     case clean
 
     var text: String {
@@ -83,6 +84,8 @@ enum PostgreSQLStatements: String, CaseIterable {
             UPDATE redlock SET expires = clock_timestamp() WHERE ctid = (SELECT ctid FROM redlock
             WHERE \(Self.isRecord) AND expires < clock_timestamp() - interval '1 s' FOR NO KEY UPDATE SKIP LOCKED)
             """
+        case .limitCleaning:
+            "SELECT set_config('statement_timeout', '\(Cleaning.longestMilliseconds)ms', true)"
         case .clean:
             Self.cleanText
         }
@@ -95,7 +98,7 @@ enum PostgreSQLStatements: String, CaseIterable {
     /// Where the row of a key is; null if it has none.
     ///
     /// While an old snapshot is open, the server keeps every version of a row, and `resource = key` visits all of them. This reads
-    /// the index backwards, so it begins with the newest. But a change by place misses a row that another transaction moves
+    /// the index backwards, so it begins at the end of the table, where the newest usually is. But a change by place misses a row that another transaction moves
     /// meanwhile. A take is then repeated, and the holder's changes look again by key.
     private static func place(of key: String) -> String {
         "(SELECT ctid FROM redlock WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
@@ -106,10 +109,11 @@ enum PostgreSQLStatements: String, CaseIterable {
 
     /// Begins a statement that changes the row of the key `$1` if the token `$2` holds it. Then `changed` has a row.
     private static func changeOwn(_ assignments: String, if condition: String = "true") -> String {
-        let update = "UPDATE redlock SET \(assignments) WHERE token = $2::text AND expires > clock_timestamp()"
+        let isOwn = "token = $2::text AND expires > clock_timestamp() AND \(condition)"
         return """
-            WITH found AS (\(update) AND \(condition) AND \(isOfKey) RETURNING 1),
-            moved AS (\(update) AND \(condition) AND resource = $1 AND NOT EXISTS (TABLE found) RETURNING 1),
+            WITH found AS (UPDATE redlock SET \(assignments) WHERE \(isOwn) AND \(isOfKey) RETURNING 1),
+            moved AS (UPDATE redlock SET \(assignments) WHERE \(isOwn) AND resource = $1
+            AND NOT EXISTS (TABLE found) AND EXISTS (SELECT FROM redlock WHERE \(isOwn) AND \(isOfKey)) RETURNING 1),
             changed AS (TABLE found UNION ALL TABLE moved)
 
             """
@@ -137,8 +141,10 @@ enum PostgreSQLStatements: String, CaseIterable {
         ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
         gone AS (UPDATE redlock SET \(freed) FROM asked WHERE ttl = 0 AND ctid = place
         AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
-        moved AS (UPDATE redlock SET \(freed) FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone) AND resource BETWEEN key AND key
-        AND token = ours AND expires > clock_timestamp() RETURNING asked.*)
+        missed AS MATERIALIZED (SELECT * FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone)
+        AND ours = (SELECT token FROM redlock WHERE ctid = place)),
+        moved AS (UPDATE redlock SET \(freed) FROM missed WHERE resource BETWEEN key AND key
+        AND token = ours AND expires > clock_timestamp() RETURNING missed.*)
         SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
         UNION ALL SELECT encode(key, 'hex'), ours, CASE WHEN channel = '' THEN 0
         ELSE \(PostgreSQLChannel.notification(name: "channel", message: "message", number: "channel_number")) END
@@ -188,7 +194,7 @@ enum PostgreSQLStatements: String, CaseIterable {
         SELECT set_config('search_path', coalesce(nullif($1::text, ''), current_setting('search_path')), $2::bool),
         set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), $2),
         set_config('default_transaction_isolation', 'read committed', $2), set_config('lock_timeout', '100ms', $2),
-        set_config('enable_seqscan', 'off', $2), set_config('jit', 'off', $2),
+        set_config('enable_seqscan', 'off', $2), set_config('enable_bitmapscan', 'off', $2), set_config('jit', 'off', $2),
         set_config('plan_cache_mode', 'force_generic_plan', $2)
         """
 
@@ -244,14 +250,11 @@ enum PostgreSQLStatements: String, CaseIterable {
     /// commit need not be on the disk before others go on.
     private static let cleanText = """
         WITH page AS MATERIALIZED (
-        SELECT resource, number, expires FROM redlock WHERE resource > decode($1::text, 'hex')
+        SELECT resource, ctid AS place FROM redlock WHERE resource > decode($1::text, 'hex')
         ORDER BY resource LIMIT \(Cleaning.pageRows)),
-        expired AS MATERIALIZED (
-        SELECT resource FROM redlock
-        WHERE resource IN (
-        SELECT resource FROM page WHERE number = 0 AND expires < clock_timestamp() - interval '10 s')
-        AND number = 0 AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED),
-        gone AS (DELETE FROM redlock WHERE resource IN (SELECT resource FROM expired))
+        gone AS (DELETE FROM redlock WHERE ctid = ANY (ARRAY (
+        SELECT ctid FROM redlock WHERE ctid = ANY (ARRAY (SELECT place FROM page))
+        AND number = 0 AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED)))
         SELECT encode(resource, 'hex'), set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
         """
 

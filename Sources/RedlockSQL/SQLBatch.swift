@@ -5,7 +5,7 @@ internal import RedlockCore
 /// If the transaction fails, it is tried again without the command that failed, so that each command gets an answer of its own.
 struct SQLBatch {
     /// How often a transaction is repeated that failed for a passing reason, before its statement counts as failed. Also how often a
-    /// command is repeated that met a key in change, before the key counts as held.
+    /// command is repeated that met a key in change, before the key counts as held, and how often releases wait for a row again.
     static let repetitions = 3
 
     private var scripts: [SQLScript]
@@ -14,6 +14,7 @@ struct SQLBatch {
     private var open: [Int]
     private var repetitionsLeft = repetitions
     private var decisionsLeft = repetitions
+    private var waitsLeft = repetitions
     /// False after a failure, because a statement for several commands does not say which of them failed.
     private var joins = true
 
@@ -79,6 +80,11 @@ struct SQLBatch {
         guard failure.scope != .server, let place = failure.statement.flatMap(place(of:)) else {
             for index in open { answers[index] = .failed(failure.kind, failure.reason) }
             open = []
+            return
+        }
+        // The client repeats other commands itself, but the key of a release that fails would stay until it expires.
+        if failure.scope == .briefWait, scripts[open[place]].isRelease, waitsLeft > 0 {
+            waitsLeft -= 1
             return
         }
         answers[open.remove(at: place)] = .failed(failure.kind, failure.reason)

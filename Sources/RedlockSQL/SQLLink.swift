@@ -163,6 +163,7 @@ final class SQLLink {
             cleaning.end(at: results.first?.row.first.flatMap { $0 })
             phase = .idle
         case (.rolledBack, .cleaning):
+            cleaning.fail(at: time.nanoseconds)
             phase = .idle
         case (.message(let key, let payload), _):
             if let message = Channel.Message(payload) { handler(.pushes([.message(message, key: key)])) }

@@ -15,6 +15,7 @@ struct SQLScript: Sendable {
     var newKey: [UInt8]?
     /// Whether it may set a key, or make one last longer.
     var grants = false
+    var isRelease = false
     /// Whether the link has added it for itself. Then nobody gets its answer.
     var isOwn = false
 
@@ -34,6 +35,7 @@ extension SQLScript {
             self.init(verb, of: command, notifies: store.hasChannels, label)
             newKey = command.setsKey ? command.key : nil
             grants = command.setsKey || command.isExtension
+            isRelease = command.isRelease
         case .announce:
             self.init(command.key, [.announce(key: command.key, message: Channel.Message.released.payload)]) { _ in
                 .granted
@@ -65,15 +67,11 @@ extension SQLScript {
                 return results[0].changed > 0 ? .granted : .tooLow(state.number)
             }
         case .extend(let milliseconds):
-            self.init(key, [.extend(key: key, token: token, milliseconds: milliseconds), state]) { results in
-                KeyState(results[1]).map { $0.isOurs ? .granted : .refused() } ?? .missing
-            }
+            self.init(extending: key, token, milliseconds, after: [], without: .missing)
         case .repair(let milliseconds):
             let take = SQLStatement.take(
                 key: key, token: token, milliseconds: milliseconds, label: label, isContended: true)
-            self.init(key, [take, .extend(key: key, token: token, milliseconds: milliseconds), state]) {
-                KeyState($0[2])?.isOurs == true ? .granted : .refused()
-            }
+            self.init(extending: key, token, milliseconds, after: [take], without: .refused())
         case .release(.nothing):
             let notice = SQLStatement.Notice(command.notice)
             self.init(key, [.free(key: key, token: token, notifies ? notice : .nothing)]) { results in
@@ -110,6 +108,30 @@ extension SQLScript {
         sequel = { results in
             guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
             return SQLScript(taking: key, token, milliseconds, take, label, message)
+        }
+    }
+
+    /// That the key is ours afterwards does not show that it was extended. The update may have seen it expired, while another
+    /// process with the same ticket was still committing an extension. Then the script is repeated.
+    ///
+    /// - Parameter absent: The answer if there is no key.
+    private init(
+        extending key: [UInt8], _ token: Token, _ milliseconds: Int64, after first: [SQLStatement],
+        without absent: Answer
+    ) {
+        let extend = SQLStatement.extend(key: key, token: token, milliseconds: milliseconds)
+        let answer: @Sendable ([SQLResult]) -> Answer? = { results in
+            guard let state = KeyState(results[first.count + 1]) else { return absent }
+            guard state.isOurs else { return .refused() }
+            // MariaDB counts no row that lasts long enough already.
+            return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
+        }
+        self.init(key, first + [extend, .state(key: key, token: token)]) {
+            answer($0) ?? .failed(.other, "another process was extending the key")
+        }
+        grants = true
+        sequel = {
+            answer($0) == nil ? SQLScript(extending: key, token, milliseconds, after: first, without: absent) : nil
         }
     }
 

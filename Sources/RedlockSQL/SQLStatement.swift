@@ -78,6 +78,8 @@ struct SQLFailure: Error, Hashable, Sendable {
     enum Scope: Hashable, Sendable {
         /// The same transaction may succeed at once: a deadlock, for one.
         case passing
+        /// One statement has waited briefly for a row, and given up.
+        case briefWait
         /// One statement failed, for a reason of its own.
         case statement
         /// Every statement of this kind fails: the table is missing, the disk is full.

@@ -314,7 +314,8 @@ struct SQLNodeTests {
             .state: "(\(own))", .free: "(\(own), '', '', 0)", .holder: "('resource')", .number: "('resource')",
             .facts: "", .record: "", .renew: "",
         ]
-        for (statement, arguments) in calls {
+        let refused = [(PostgreSQLStatements.free, "('resource', 'mine', '', '', 0)")]
+        for (statement, arguments) in calls.map({ ($0, $1) }) + refused {
             let count = "pg_stat_get_xact_blocks_fetched('redlock'::regclass)"
             let output = try server.administrate(
                 """
@@ -325,6 +326,22 @@ struct SQLNodeTests {
             let pages = try #require(output.split(whereSeparator: \.isWhitespace).last.flatMap { Int($0) })
             #expect((1...15).contains(pages), "\(statement) reads \(pages) pages")
         }
+    }
+
+    @Test("The server ends a clean-up that takes long, so the commands behind it go on")
+    func slowCleaning() async throws {
+        let server = try await PostgreSQLServer.start()
+        try server.administrate(
+            """
+            CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM pg_sleep(3000); RETURN NULL; END$$;
+            CREATE TRIGGER slow BEFORE DELETE ON redlock EXECUTE FUNCTION slow()
+            """)
+        let redlock = try Redlock.patient([server.url])
+        let lease = try await redlock.acquire("resource", ttl: Self.ttl)
+        try await lease.extend()
+        await lease.release()
+        #expect(server.keyCount == 0)
+        await redlock.shutdown()
     }
 
     @Test("A holder's change is made although another transaction moves the row meanwhile")

@@ -19,6 +19,17 @@ struct CleaningTests {
         #expect(cleaning.begin(isIdle: true, at: 5 * Cleaning.interval) == nil, "an idle client sends nothing")
     }
 
+    @Test("After a clean-up that failed there is a pause, and no more than two follow each other at its end")
+    func pause() {
+        var cleaning = Cleaning()
+        cleaning.count([1])
+        let place = cleaning.begin(isIdle: true, at: 0)
+        cleaning.fail(at: 0)
+        for _ in 0..<10_000 { cleaning.count([2]) }
+        #expect(cleaning.begin(isIdle: true, at: Cleaning.pause - 1) == nil)
+        #expect((0..<3).map { _ in cleaning.begin(isIdle: false, at: Cleaning.pause) } == [place, place, nil])
+    }
+
     @Test("A client that is never idle reads two rows for each key that it takes")
     func many() {
         var cleaning = Cleaning()

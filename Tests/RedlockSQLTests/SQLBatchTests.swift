@@ -81,6 +81,43 @@ struct SQLBatchTests {
         #expect(Self.keys(batch) == ["b"])
     }
 
+    @Test("A release waits for a locked row three more times, and other commands do not")
+    func lockedRow() {
+        let failure = SQLFailure(scope: .briefWait, statement: 0, reason: "locked")
+        var batch = SQLBatch([Self.script(.verb(.release()), "a")])
+        for _ in 1...3 {
+            batch.failed(failure)
+            #expect(Self.keys(batch) == ["a"])
+        }
+        batch.failed(failure)
+        #expect(batch.result == [.failed(.other, "locked")])
+        batch = SQLBatch([Self.script(.verb(.extend(milliseconds: 9)), "a")])
+        batch.failed(failure)
+        #expect(batch.result == [.failed(.other, "locked")])
+    }
+
+    @Test(
+        "A key that is ours counts as extended only if it was changed, or lasts long enough",
+        arguments: [Verb.extend(milliseconds: 9), .repair(milliseconds: 9)])
+    func notExtended(_ verb: Verb) {
+        func results(_ update: SQLResult, left: Int) -> [SQLResult] {
+            (verb == .extend(milliseconds: 9) ? [] : [Self.none]) + [update, SQLResult(row: ["1", "\(left)", "0"])]
+        }
+        let fresh = SQLBatch([Self.script(.verb(verb), "a")])
+        var batch = fresh
+        batch.succeeded(results(Self.none, left: 9))
+        #expect(batch.statements == fresh.statements)
+        #expect(batch.grants)
+        batch.succeeded(results(Self.changed, left: 9))
+        #expect(batch.result == [.granted])
+        batch = fresh
+        batch.succeeded(results(Self.none, left: 10))
+        #expect(batch.result == [.granted])
+        batch = fresh
+        for _ in 0...SQLBatch.repetitions { batch.succeeded(results(Self.none, left: 9)) }
+        #expect(batch.result == [.failed(.other, "another process was extending the key")])
+    }
+
     @Test("If the server can carry out nothing, all commands get the error")
     func server() {
         var batch = Self.apart(["a", "b"])
