@@ -118,11 +118,12 @@ struct FencingTests {
             let token = try #require(lease.fencingToken)
             #expect(token > last && token < 4_102_444_800_000_000)
             last = token
+            // Before the release, because a slow etcd is not sent a take whose release is waiting.
+            try await eventually("the number on every other node") {
+                nodes[1...].allSatisfy { $0.fencingNumber(of: "r") == token }
+            }
             await lease.release()
             await redlock.shutdown()
-        }
-        try await eventually("the number on every other node") {
-            nodes[1...].allSatisfy { $0.fencingNumber(of: "r") == last }
         }
         #expect(nodes[0].fencingNumber(of: "r") == value)
     }
