@@ -433,6 +433,7 @@ extension Judge {
             clients[client].wall = wall
             clients[client].gain = 0
             clients[client].unseenStop = nil
+            for node in 0..<options.nodes { links[linkIndex(client, node)].readings = ClockReadings() }
             updateRates("client \(client)")
             if options.rollout != nil {
                 clients[client].lists = options.lists(of: client, at: now).map { NodeSet($0) }
