@@ -417,4 +417,29 @@ struct ClockWatchTests {
             #expect(script.reports.count { if case .quarantined = $0 { true } else { false } } == 1)
         }
     }
+
+    @Test("A quarantine for several jumps keeps its start, and names the greatest gain")
+    func greatestGain() throws {
+        try Self.play { script in
+            Self.settle(script)
+            _ = Self.hold(script)
+            let start = script.now
+            for step: Int64 in [5, -2, 5] {
+                script.setClock(0, by: .seconds(step))
+                script.advance(by: .seconds(1))
+                Self.settle(script)
+            }
+            let quarantine = try #require(script.engine.quarantine(of: 0, at: script.now))
+            #expect(quarantine.since == start + .seconds(1))
+            // A clock may gain 10.102 ms in each of the three seconds.
+            #expect(quarantine.reason == .clockJumped(by: .seconds(8) - .microseconds(3 * 10_102)))
+        }
+    }
+
+    @Test(
+        "The gain that a clock is allowed is drift / (1 − drift), rounded up",
+        arguments: [(0, 0), (1, 2), (10_000, 10_102), (200_000, 250_000), (500_000, 1_000_000)] as [(Int64, Int64)])
+    func allowedGain(drift: Int64, gain: Int64) {
+        #expect(Rules().clockGain(partsPerMillion: drift) == gain)
+    }
 }

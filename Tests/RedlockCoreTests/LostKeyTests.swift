@@ -6,12 +6,12 @@ import Testing
 /// Keys that disappear before they expire, because a clock went forward and back between two looks.
 struct LostKeyTests {
     private static func play(
-        nodes: Int = 5, lossMargin: Nanoseconds? = nil, script: (Script) throws -> Void
+        nodes: Int = 5, lossMargin: Nanoseconds? = nil, watchesClocks: Bool = true, script: (Script) throws -> Void
     ) rethrows {
         try RedlockCoreTests.play(
             nodes: nodes,
             {
-                $0.watchesClocks = true; $0.lossMargin = lossMargin
+                $0.watchesClocks = watchesClocks; $0.lossMargin = lossMargin
             }
         ) { stage in
             for node in 0..<nodes { stage.serve(node) }
@@ -121,6 +121,22 @@ struct LostKeyTests {
             let quarantine = try #require(Self.quarantine(script, of: 0))
             #expect(quarantine.reason == .keyGone(early: .milliseconds(9_388)))
             script.release(lock)
+        }
+    }
+
+    @Test("A reply that arrives after the extension failed also reveals the lost key")
+    func answerAfterFailure() {
+        Self.play { script in
+            let lock = Self.hold(script, [0, 1, 2, 3, 4])
+            // The second extension begins before all nodes have granted the first.
+            for _ in 1...2 { script.extend(lock) }
+            script.reply(0...4, .granted)
+            script.reply(0, .missing)
+            script.reply(1...3, .error("ERR busy"))
+            guard case .notExtended? = script.news().last else { return script.complain("not failed") }
+            #expect(Self.quarantine(script, of: 0) == nil)
+            script.reply(4, .granted)
+            #expect(Self.quarantine(script, of: 0) != nil)
         }
     }
 
@@ -266,9 +282,9 @@ struct LostKeyTests {
         }
     }
 
-    @Test("An attempt after a lost lease reveals the lost key")
-    func afterLostLease() {
-        Self.play(lossMargin: .seconds(5)) { script in
+    @Test("An attempt after a lost lease reveals the lost key, if clocks are watched", arguments: [false, true])
+    func afterLostLease(isWatched: Bool) {
+        Self.play(lossMargin: .seconds(5), watchesClocks: isWatched) { script in
             let lost = Self.hold(script, [0, 1, 2, 3, 4])
             Self.strobe(script, 0)
             for _ in 1...5 {
@@ -285,7 +301,7 @@ struct LostKeyTests {
                 script.advance(by: .milliseconds(80))
                 for node in 0...4 { script.serve(node) }
             }
-            #expect(Self.quarantine(script, of: 0) != nil)
+            #expect((Self.quarantine(script, of: 0) != nil) == isWatched)
             script.cancel(successor)
             script.release(lost)
         }

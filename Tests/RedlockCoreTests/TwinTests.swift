@@ -175,6 +175,17 @@ import Testing
         }
     }
 
+    @Test("a first name that comes back within the longest ttl keeps the vote after that time")
+    func firstBack() {
+        Self.play { script in
+            Self.reconnect(script, 0, Self.server("a"))
+            script.advance(by: Self.longestTTL * 2)
+            script.acquire()
+            #expect(script.asked == [1, 0, 1])
+            #expect(Self.pairs(script) == [[1, 0]])
+        }
+    }
+
     @Test("if the first name is away, only one of several second names gets the vote")
     func oneSuccessor() {
         Self.play(nodes: 5, twins: false) { script in
