@@ -183,6 +183,19 @@ import Testing
         }
     }
 
+    @Test("The node that announces a release of this process is its arbiter, before any message arrives")
+    func ownArbiter() {
+        playWaiter { script, lock in
+            wake(script, over: 2)
+            script.reply([2, 0, 1, 3, 4], .granted)
+            script.release(lock)
+            script.reply(4, .released(subscribers: 2))
+            let before = script.asked
+            script.acquire(wait: .seconds(60))
+            #expect(zip(script.asked, before).map(-) == [0, 0, 0, 0, 1])
+        }
+    }
+
     @Test("A cancelled request is released only on the node that it asked")
     func cancellation() throws {
         try playWaiter { script, lock in

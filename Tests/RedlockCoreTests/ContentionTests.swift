@@ -35,13 +35,13 @@ import Testing
         }
 
         mutating func refuse(
-            _ reason: Refusal.Reason = .heldByAnother, isFinal: Bool = false, votes: [Vote]? = nil
+            _ reason: Refusal.Reason = .heldByAnother, isFinal: Bool = false, votes: [Vote]? = nil,
+            hasFreePermit: Bool = false
         ) -> [Contention.Step] {
             let votes = votes ?? [Vote](repeating: .heldByAnother, count: 3)
-            return tell(
-                .refused(
-                    Refusal(reason: reason, attempts: 1, votes: votes), isFinal: isFinal, owned: NodeSet(),
-                    askedAt: now))
+            var refusal = Refusal(reason: reason, attempts: 1, votes: votes)
+            refusal.hasFreePermit = hasFreePermit
+            return tell(.refused(refusal, isFinal: isFinal, owned: NodeSet(), askedAt: now))
         }
 
         /// All nodes report that their keys live for this much longer.
@@ -63,6 +63,27 @@ import Testing
     private func token() -> Token {
         var generator: any RandomNumberGenerator = SplitMix64(seed: 2)
         return Token(using: &generator)
+    }
+
+    /// A scene with rivals and enough requests, in which the first one asks.
+    private func rivalled() -> Scene {
+        var scene = Scene()
+        _ = scene.tell(.rivals(true))
+        for place in 0..<20 { _ = scene.join(place) }
+        return scene
+    }
+
+    /// The front is granted the lock, holds it for this time, and releases it. The front is vacant then.
+    private func useLock(_ scene: inout Scene, for time: Nanoseconds = .zero) {
+        _ = scene.tell(.advance)
+        _ = scene.tell(.due)
+        _ = scene.tell(.granted)
+        scene.now = scene.now + time
+        _ = scene.tell(.released(token()))
+    }
+
+    private func refused(_ steps: [Contention.Step]) -> [Int] {
+        steps.compactMap { if case .refuse(let place, _) = $0 { place } else { nil } }
     }
 
     // MARK: Vacant
@@ -290,6 +311,18 @@ import Testing
         #expect((scene.next == scene.now + Limits.handOverGap) == !isTaken)
     }
 
+    @Test(
+        "held: grants in a row and the time until a gap count anew after another process had the lock, not after an outage",
+        arguments: [Refusal.Reason.heldByAnother, .unavailable], [Nanoseconds.zero, .milliseconds(400)])
+    func countsAnew(reason: Refusal.Reason, hold: Nanoseconds) {
+        var scene = rivalled()
+        for _ in 1..<Limits.grantsInARow { useLock(&scene, for: hold) }
+        _ = scene.tell(.advance)
+        _ = scene.refuse(reason)
+        useLock(&scene, for: hold)
+        #expect(scene.contention.handsOver == (reason == .heldByAnother))
+    }
+
     @Test("held: a shutdown hands nothing over")
     func heldAtShutdown() {
         var scene = Scene()
@@ -357,6 +390,28 @@ import Testing
         }
         guard case .waiting = scene.state else { return #expect(Bool(false), "it never gave way") }
         #expect(scene.join(2, until: scene.now).last == .refuse(place: 2, told))
+    }
+
+    @Test(
+        "A request whose wait ends between two fronts is refused as soon as the next front lets others go first",
+        arguments: [Nanoseconds.zero, .milliseconds(400)])
+    func waitOverWhileVacant(hold: Nanoseconds) {
+        var scene = rivalled()
+        // After long holds the next front leaves a gap. After short ones it gives way.
+        for _ in 0..<Limits.grantsInARow { useLock(&scene, for: hold) }
+        #expect(scene.join(99, until: scene.now).last == .overdue(place: 99))
+        #expect(refused(scene.tell(.advance)) == [99])
+    }
+
+    @Test("An overdue request is refused only when the front has stopped trying permits that nodes call free")
+    func overdueBehindPermits() {
+        var scene = Scene()
+        _ = scene.join(1)
+        _ = scene.join(2, until: scene.now)
+        for attempt in 1...Limits.permitTries {
+            #expect(refused(scene.refuse(hasFreePermit: true)) == (attempt == Limits.permitTries ? [2] : []))
+            _ = scene.tell(.due)
+        }
     }
 
     @Test("An overdue request that reaches the front asks for itself")

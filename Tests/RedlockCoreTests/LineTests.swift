@@ -133,6 +133,16 @@ struct LineTests {
         }
     }
 
+    @Test("Without lines, the release of a long hold looks for none")
+    func noLines() {
+        RedlockCoreTests.play { script in
+            let lock = script.hold()
+            script.advance(by: Limits.briefHold * 2)
+            script.release(lock)
+            #expect(script.sent(0).last?.usesLine == false)
+        }
+    }
+
     @Test("One node that calls a permit free is enough to ask for it at once")
     func freePermit() {
         var attempt = Attempt(
@@ -141,6 +151,20 @@ struct LineTests {
         #expect(!attempt.hasFreePermit)
         attempt.countFreePermits([false, true])
         #expect(attempt.hasFreePermit)
+    }
+
+    @Test("A request without a wait tries a limited number of permits that nodes call free")
+    func permitTries() {
+        RedlockCoreTests.play(nodes: 1) { script in
+            let lock = script.acquire(mode: .permit(0, of: 2))
+            for _ in 0..<Limits.permitTries {
+                #expect(script.refusal(of: lock) == nil)
+                script.reply(0, .refused(.permitTaken(free: [true, true]), milliseconds: 60_000))
+                script.reply(0, .missing)
+                script.advance(by: .milliseconds(10))
+            }
+            #expect(script.refusal(of: lock)?.attempts == Int(Limits.permitTries))
+        }
     }
 
     @Test(
@@ -189,6 +213,41 @@ struct LineTests {
             script.cancel(first)
             script.acquire(wait: .seconds(600), mode: .shared)
             #expect(spellings().contains(.source) && spellings() == [.digest, .digest])
+        }
+    }
+
+    @Test("While nothing is subscribed to, the source of the script is sent with the second attempt, and not the first")
+    func sourceWithoutWatch() {
+        play { script in
+            script.acquire(wait: .seconds(600))
+            // The attempt fails by time-outs, so the request does not subscribe.
+            script.advance(by: script.engine.policy.parameters.nodeTimeout)
+            script.refuse(0..<3)
+            _ = stand(script) { _ in .refused(milliseconds: 60_000) }
+            #expect(script.sent(0).filter(\.isTake).map(\.spelling) == [.digest, .source])
+        }
+        play { script in
+            script.acquire(wait: .seconds(600), mode: .shared)
+            #expect(script.sent(0).last?.line?.stay ?? 0 > 0 && script.sent(0).last?.spelling == .digest)
+        }
+    }
+
+    @Test("A waiter that has no rank has no places to renew, and asks the arbiter first however long it has waited")
+    func noRank() {
+        RedlockCoreTests.play({ $0.lines = NodeSet(first: $0.nodes) }) { script in
+            script.acquire(wait: .seconds(600))
+            // No node reports its clock.
+            for _ in 0..<400 {
+                for node in 0..<3 {
+                    while !script.unanswered(node).isEmpty { script.refuse(node) }
+                    script.listening(node)
+                }
+                script.advance(by: .milliseconds(5))
+            }
+            let before = script.asked
+            script.tell(2, .released)
+            script.advance(by: .milliseconds(10))
+            #expect(script.asked == [before[0], before[1], before[2] + 1])
         }
     }
 

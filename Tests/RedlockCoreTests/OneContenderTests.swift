@@ -249,6 +249,19 @@ import Testing
         }
     }
 
+    @Test("Only the node that counts subscribers says whether other processes wait")
+    func silentNodes() {
+        play { script in
+            for _ in 0..<Limits.grantsInARow {
+                script.release(script.hold())
+                script.reply(2, .released(subscribers: 1))
+                script.reply(0..<2, .released(subscribers: 0))
+            }
+            script.acquire(wait: .seconds(60))
+            #expect(script.unanswered(0).isEmpty, "it lets the others go first")
+        }
+    }
+
     @Test("Other waiting processes are forgotten together with the resource")
     func forgottenRivals() {
         play(nodes: 1) { script in

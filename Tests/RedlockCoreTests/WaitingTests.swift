@@ -257,13 +257,15 @@ import Testing
     func linger() {
         waiting { script, lock in
             script.cancel(lock)
+            for node in 0..<script.nodeCount { script.serve(node) }
             script.advance(by: Limits.contentionLinger - Nanoseconds(1))
             #expect(script.subscriptions(0) == ["resource"])
             script.advance(by: Nanoseconds(1))
             #expect(script.subscriptions(0) == [])
+            script.advance(by: Limits.listenerLinger - Nanoseconds(1))
             #expect(script.isBeingListenedTo(0))
-            script.advance(by: Limits.listenerLinger)
-            #expect(!script.isBeingListenedTo(0))
+            script.advance(by: Nanoseconds(1))
+            #expect(!script.isBeingListenedTo(0) && script.isUp(0))
         }
     }
 

@@ -24,13 +24,13 @@ import Testing
         }
     }
 
-    @Test("News that leaves the resource free does not use up the back-off")
-    func staysFree() {
+    @Test("News that leaves the resource free does not use up the back-off", arguments: [0, 1] as [Int64])
+    func staysFree(milliseconds: Int64) {
         var watch = Watch(nodes: 3)
         var now = moment()
         watch.giveWay(window: Self.window, at: &now)
         let backoff = watch.backoff
-        watch.hear(.free, from: 0, ours: nil, at: moment(1))
+        watch.hear(.free, from: 0, ours: nil, at: moment(milliseconds))
         #expect(watch.backoff == backoff)
     }
 
