@@ -340,6 +340,46 @@ import Testing
         }
     }
 
+    @Test("A number that a lower one confirms later is raised too")
+    func confirmedLater() {
+        play(nodes: 3) { script in
+            let number = Limits.fencingProposal + 7
+            script.acquire(wallClock: 5_000)
+            script.reply(0, .tooLow(number))
+            script.reply(1, .tooLow(number - 1))
+            for node in 0...1 { #expect(script.operations(node).last == .verb(.raise(to: number + 1))) }
+        }
+    }
+
+    @Test("A number beyond any clock needs no witness if it is at most the missed numbers above the proposal")
+    func nearProposal() {
+        let proposed = Limits.fencingProposal + 7
+        let highest = proposed + Limits.fencingNumbersMissed
+        #expect(Rules().isPlausible(number: highest, proposed: proposed, isConfirmed: false))
+        #expect(!Rules().isPlausible(number: highest + 1, proposed: proposed, isConfirmed: false))
+    }
+
+    @Test(
+        "A late reply to an earlier attempt raises the next proposal only if a clock can explain its number",
+        arguments: [0, 1] as [Int64])
+    func lateNumber(excess: Int64) {
+        play(nodes: 3, { $0.nodeTimeout = .seconds(1) }) { script in
+            func awaitAttempt(_ number: Int) {
+                while script.asked[0] < number { script.advance(to: script.nextDeadline) }
+            }
+            script.acquire(wait: .seconds(5), wallClock: 5_000)
+            script.refuse(0...1)
+            script.reply(0...1, .missing)
+            awaitAttempt(2)
+            script.reply(2, .tooLow(Limits.fencingProposal + excess))
+            script.refuse(0...1, for: 1)
+            script.reply(0...1, .missing)
+            awaitAttempt(3)
+            let above = Verb.take(milliseconds: 10_000, .numbered(Limits.fencingProposal + excess + 1))
+            #expect((script.sent(0).last?.verb == above) == (excess == 0))
+        }
+    }
+
     @Test("A number above a confirmed one is still implausible if only one node reports it")
     func unconfirmedNumber() {
         play(nodes: 5) { script in

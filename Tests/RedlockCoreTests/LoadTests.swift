@@ -101,6 +101,38 @@ import Testing
         #expect(window.size == 2)
     }
 
+    @Test("A stall halves the window once, however many commands time out")
+    func oneStall() {
+        play(nodes: 1) { script in
+            var window = Window(2...16)
+            for _ in 0..<14 { window.answered(after: .zero, timeout: .seconds(1)) }
+            var session = NodeSession(window: window)
+            let connection = ConnectionID(number: 1)
+            _ = session.connect(connection, at: script.moment)
+            _ = session.connected(connection, .unknown("denied"), at: script.moment) { _ in true }
+            for _ in 0..<3 { _ = session.submit(.init(Command(asking: .clock), at: script.moment)) }
+            script.pause(for: script.engine.policy.parameters.nodeTimeout)
+            while session.onTimer(at: script.moment, isHolding: false) != nil {}
+            #expect(session.window.size == 8)
+        }
+    }
+
+    @Test("The pace refuses only if the attempts ahead take longer than the wait, and it has measured for that long")
+    func paceOfAttempts() {
+        func takesLonger(_ attempts: Int, than milliseconds: Int64, begun: Int) -> Bool {
+            var pace = Pace()
+            for time: Int64 in [0, 60, 120] {
+                pace.advance(to: Instant(nanoseconds: 0) + .milliseconds(time), nodeTimeout: .milliseconds(100))
+            }
+            for _ in 0..<begun { pace.countAttempt() }
+            return pace.takesLonger(attempts, than: .milliseconds(milliseconds))
+        }
+        #expect(!takesLonger(0, than: 100, begun: 0))
+        #expect(takesLonger(1, than: 119, begun: 0) && !takesLonger(1, than: 120, begun: 0))
+        #expect(takesLonger(3, than: 89, begun: 4) && !takesLonger(3, than: 90, begun: 4))
+        #expect(takesLonger(100, than: 120, begun: 4) && !takesLonger(100, than: 121, begun: 4))
+    }
+
     // MARK: The backlog
 
     @Test("The validity of a lease counts from when its attempt left the backlog, not from its grant")

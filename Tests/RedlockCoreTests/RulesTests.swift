@@ -76,13 +76,16 @@ import Testing
     @Test("A later vote of a node replaces the earlier one")
     func laterVote() {
         var tally = Tally(nodes: 3)
-        let words: [Vote] = [.failed(.timedOut), .granted, .heldByAnother, .missing, .granted, .pending]
-        for word in words {
+        let words: [Vote] = [
+            .failed(.timedOut), .granted, .heldByAnother, .missing, .numberTooLow(7), .notAsked, .pending,
+        ]
+        for word in words.flatMap({ earlier in words.flatMap { [earlier, $0] } }) {
             tally.record(word, of: 1)
             #expect(tally.votes == [.pending, word, .pending])
             #expect(tally.granted.contains(1) == (word == .granted))
             #expect(tally.refused.contains(1) == (word == .heldByAnother || word == .missing))
             #expect(tally.failed.contains(1) == (word == .failed(.timedOut)))
+            #expect(tally.tooLow.contains(1) == (word == .numberTooLow(7)))
         }
     }
 

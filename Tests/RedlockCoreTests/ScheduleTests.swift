@@ -22,6 +22,13 @@ struct ScheduleTests {
         #expect(wrong == nil)
     }
 
+    @Test("The first minute of 1970 is a due time, and no time before it is")
+    func firstMinute() throws {
+        let (midnight, noon) = (try CronSchedule("0 0 * * *"), try CronSchedule("0 12 * * *"))
+        let times = [midnight, noon].map { $0.times(at: 60_000) { _ in 0 } }
+        #expect(times == [DueTimes(last: 0, next: 86_400_000), nil])
+    }
+
     @Test("A job may start early by exactly the skew")
     func skew() {
         let times = DueTimes(last: 0, next: 60_000)

@@ -32,6 +32,19 @@ import Testing
         }
     }
 
+    @Test("the answers of a node have the time of the last one")
+    func times() {
+        play(nodes: 2) { script in
+            let start = script.now
+            let survey = script.survey(.look([key, [1]]))
+            for node in [0, 0, 1, 1] {
+                script.advance(by: .milliseconds(10))
+                script.reply(node, .key(KeyReport()))
+            }
+            #expect(script.answers(survey)?.map(\.at) == [start + .milliseconds(20), start + .milliseconds(40)])
+        }
+    }
+
     @Test(
         "a node that is silent, hangs or is away does not keep the others' answers back for longer than the node timeout"
     )
