@@ -312,6 +312,14 @@ struct ClockWatchTests {
         }
     }
 
+    @Test("A server that fails for a time is not reported as one whose clock cannot be read")
+    func failedReading() {
+        Self.play(nodes: 1) { script in
+            script.reply(0, .failed(.other, "LOADING"))
+            #expect(script.unverified == [])
+        }
+    }
+
     // MARK: The arithmetic
 
     private static let policy = {

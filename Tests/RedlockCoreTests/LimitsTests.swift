@@ -91,6 +91,16 @@ import Testing
         }
     }
 
+    @Test("An unconfirmed release that is dropped at the end of its connection is reported")
+    func droppedWithConnection() {
+        play(nodes: 1) { script in
+            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode + 1)
+            script.disconnect(0)
+            let dropped = script.reports.count { if case .releaseDropped(node: 0) = $0 { true } else { false } }
+            #expect(dropped == 1)
+        }
+    }
+
     @Test("A release is reported as dropped only if its node is owed too many", arguments: [0, 1])
     func droppedRelease(room: Int) {
         play(nodes: 1) { script in

@@ -117,6 +117,15 @@ struct LookTests {
         }
     }
 
+    @Test("A look that is denied after a greeting that was not is reported")
+    func deniedLater() {
+        Self.play(["no": .unknown("INFO: NOPERM")]) { script in
+            script.connected(0, Self.durable("a"))
+            Self.watch(script, for: .seconds(1), look: "no")
+            #expect(script.unverified == ["INFO: NOPERM"])
+        }
+    }
+
     @Test("Without quarantine there are no looks")
     func quarantineOff() {
         Self.play(["a": Self.durable("a")], { $0.quarantine = .zero }) { script in

@@ -35,6 +35,22 @@ struct LostKeyTests {
         script.engine.quarantine(of: node, at: script.now)
     }
 
+    /// Lets this many tenths of a second pass, in which all nodes serve.
+    private static func serve(_ script: Script, tenths: Int) {
+        for _ in 0..<tenths {
+            for node in 0..<script.nodeCount { script.serve(node) }
+            script.advance(by: .milliseconds(100))
+        }
+    }
+
+    /// The node reports its clock if it was asked for that, and then gives this answer.
+    private static func reply(_ script: Script, _ node: Int, _ answer: Answer) {
+        if let command = script.unanswered(node).first, command.operation == .ask(.clock) {
+            script.reply(node, script.execute(command, on: node))
+        }
+        script.reply(node, answer)
+    }
+
     @Test("A node that is barred for a lost key is reported")
     func reported() {
         Self.play { script in
@@ -55,6 +71,47 @@ struct LostKeyTests {
             Self.strobe(script, 0)
             script.serve(0)
             guard case .keyGone = Self.quarantine(script, of: 0)?.reason else { return script.complain("not barred") }
+        }
+    }
+
+    @Test("If clocks are not watched, a key that is gone bars no node")
+    func unwatched() {
+        Self.play(nodes: 3, watchesClocks: false) { script in
+            let lock = script.acquire(wallClock: 1_000)
+            script.reply(0..<3, .tooLow(9_000))
+            script.reply(0, .missing)
+            script.reply(1..<3, .granted)
+            script.extend(lock)
+            script.reply(0..<2, .missing)
+            script.reply(2, .granted)
+            #expect(script.barred == [])
+        }
+    }
+
+    @Test("A node that is barred for a lost key gets the key again, once for each loss, and is reported once")
+    func repairedWhileBarred() {
+        Self.play { script in
+            let lock = Self.hold(script, [0, 1, 2, 3, 4])
+            for losses in 1...2 {
+                Self.strobe(script, 0)
+                script.extend(lock)
+                Self.serve(script, tenths: 30)
+                let sent = script.sent(0).count(where: \.isRepair)
+                let reported = script.reports.count { if case .repaired(lock, node: 0) = $0 { true } else { false } }
+                #expect(script.hasKey(0) && sent == losses && reported == losses)
+            }
+            #expect(script.barred == [0])
+        }
+    }
+
+    @Test("A node that lost the keys of two leases at the same moment is reported once")
+    func twoLostKeys() {
+        Self.play { script in
+            let locks = ["first", "second"].map { Self.hold(script, [0, 1, 2, 3, 4], key: $0) }
+            Self.strobe(script, 0)
+            for lock in locks { script.extend(lock) }
+            Self.serve(script, tenths: 1)
+            #expect(script.barred == [0])
         }
     }
 
@@ -333,6 +390,22 @@ struct LostKeyTests {
         }
     }
 
+    @Test(
+        "A key that refuses a successor counts as that of the lost lease only if its name and its expiry fit",
+        arguments: [([], 5_100, true), ([], 5_101, false), (["resource", "other"], 5_100, false)]
+            as [([String], Int64, Bool)])
+    func keyOfLostLease(names: [String], remaining: Int64, isBarred: Bool) {
+        Self.play(lossMargin: .seconds(5)) { script in
+            _ = Self.hold(script, [0, 1, 2, 3, 4])
+            Self.serve(script, tenths: 50)
+            // The keys end within a ttl and a node timeout after the grant.
+            script.acquire(names: names)
+            Self.reply(script, 0, .granted)
+            Self.reply(script, 1, .refused(milliseconds: remaining))
+            #expect((Self.quarantine(script, of: 0) != nil) == isBarred)
+        }
+    }
+
     // MARK: Looks
 
     @Test("A clock reading precedes every extension")
@@ -404,6 +477,15 @@ struct LostKeyTests {
             guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
             #expect(loss.reason == .clockJumped)
             script.release(lock)
+        }
+    }
+
+    @Test("If clocks are not watched, a negative uptime bars no node")
+    func unwatchedUptime() {
+        Self.play(nodes: 1, watchesClocks: false) { script in
+            Self.awaitDial(script)
+            script.connected(0, .server(NodeFacts(runID: "new", uptime: .seconds(-3_598), durability: .no)))
+            #expect(Self.quarantine(script, of: 0) == nil)
         }
     }
 }

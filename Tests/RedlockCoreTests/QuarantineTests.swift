@@ -139,6 +139,25 @@ struct QuarantineTests {
         }
     }
 
+    @Test("Trust in durable nodes does not cover a node that is not durable")
+    func trustedOnlyIfDurable() {
+        Self.play({ $0.trustsDurableNodes = true }) { script in
+            script.connected(0, Self.facts("a", up: .seconds(1)))
+            #expect(Self.refusal(script)?.reason == .started)
+        }
+    }
+
+    @Test("The quarantine at first sight is the one that a client begins", arguments: [18, 62] as [Int64])
+    func firstSight(uptime: Int64) {
+        Self.play { script in
+            let greeting = Self.facts("a", up: .seconds(uptime))
+            script.connected(0, greeting)
+            let parameters = script.engine.policy.parameters
+            let expected = Quarantine.atFirstSight(of: greeting, dialledAt: script.now, at: script.now, parameters)
+            #expect(Self.refusal(script) == expected)
+        }
+    }
+
     @Test("A node with an unknown fsync policy does not count as durable")
     func unknownPolicy() {
         Self.play { script in
@@ -172,6 +191,30 @@ struct QuarantineTests {
             // Its uptime shows that it was already running while the other server answered.
             Self.reconnect(script, Self.facts("b", up: .seconds(50), .everyWrite))
             #expect(Self.refusal(script)?.reason == .replaced)
+        }
+    }
+
+    @Test("A greeting alone shows that the known server still ran when another one had started")
+    func aliveByGreeting() {
+        Self.play({ $0.trustsDurableNodes = true }) { script in
+            script.connected(0, Self.facts("a", up: .seconds(5_000), .everyWrite))
+            script.advance(by: .seconds(100))
+            Self.reconnect(script, Self.facts("a", up: .seconds(5_105), .everyWrite))
+            Self.reconnect(script, Self.facts("b", up: .seconds(50), .everyWrite))
+            #expect(Self.refusal(script)?.reason == .replaced)
+        }
+    }
+
+    @Test(
+        "After a greeting that names no server, the next server is judged by its uptime, whatever its run ID is",
+        arguments: [Greeting.unknown("INFO: NOPERM"), .malformed("nonsense")], [1, 5_000] as [Int64])
+    func afterNamelessGreeting(greeting: Greeting, uptime: Int64) {
+        Self.play { script in
+            script.connected(0, Self.facts("a", up: .seconds(5_000)))
+            Self.reconnect(script, greeting)
+            script.advance(by: Self.length)
+            Self.reconnect(script, Self.facts("a", up: .seconds(uptime)))
+            #expect(Self.refusal(script)?.reason == (uptime == 1 ? .started : nil))
         }
     }
 
@@ -278,6 +321,14 @@ struct QuarantineTests {
             #expect(Self.refusal(script) == nil)
             Self.reconnect(script, Self.facts("b", up: .zero))
             #expect(Self.refusal(script) == nil)
+        }
+    }
+
+    @Test("Without quarantine, facts that are unknown about a server are not reported")
+    func nothingToVerify() {
+        RedlockCoreTests.play(nodes: 1, connected: false) { script in
+            script.connected(0, .unknown("INFO: NOPERM"))
+            #expect(script.unverified == [])
         }
     }
 
@@ -399,6 +450,19 @@ struct QuarantineTests {
         }
     }
 
+    @Test("A node that is barred after a restart gets no repair")
+    func noRepair() {
+        Self.play(nodes: 3) { script in
+            let lock = Self.hold(script)
+            Self.replace(2, script)
+            script.extend(lock)
+            script.reply(0..<2, .granted)
+            script.reply(2, .missing)
+            script.advance(by: .seconds(3))
+            #expect(script.sent(2).last?.isExtension == true)
+        }
+    }
+
     @Test("A replica that restarts as a primary is another server, although it keeps every write")
     func promotedByRestart() {
         Self.play { script in
@@ -422,4 +486,12 @@ struct QuarantineTests {
             #expect(memory.quarantine(at: script.now) == nil)
         }
     }
+}
+
+extension Script {
+    /// The node of each quarantine that was reported.
+    var barred: [Int] { reports.compactMap { if case .quarantined(let node, _) = $0 { node } else { nil } } }
+
+    /// The reason of each report that a fact about a node is unknown.
+    var unverified: [String] { reports.compactMap { if case .unverified(_, let why) = $0 { why } else { nil } } }
 }

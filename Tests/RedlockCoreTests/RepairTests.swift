@@ -1,4 +1,5 @@
 import NodeModel
+import SeededRandom
 import Testing
 
 @testable import RedlockCore
@@ -260,6 +261,72 @@ import Testing
             script.reply(0..<3, .granted)
             script.advance(by: .milliseconds(2))
             #expect(repairs(script, 3) == [] && repairs(script, 4) == [])
+        }
+    }
+
+    @Test("A node is repaired only after its vote in the last round, whatever it said before", arguments: 0...2)
+    func pendingVote(extensions: Int) {
+        play(nodes: 3, { ($0.nodeTimeout, $0.silenceTimeout) = (.seconds(5), .seconds(60)) }) { script in
+            let lock = script.acquire()
+            script.reply(0..<2, .granted)
+            for _ in 0..<extensions {
+                script.extend(lock)
+                script.reply(0..<2, .granted)
+                script.reply(2, .granted)
+            }
+            script.advance(by: .seconds(1))
+            #expect(repairs(script, 2) == [])
+            script.reply(2, .refused())
+            script.advance(by: .milliseconds(500))
+            #expect(repairs(script, 2).count == 1)
+        }
+    }
+
+    /// A lease on nodes 0 and 1, which node 2 has refused.
+    private func bareHold(_ script: Script) throws -> Hold {
+        let lock = script.acquire()
+        script.reply(0..<2, .granted)
+        script.reply(2, .refused())
+        return try #require(script.machine(of: lock).hold).value
+    }
+
+    @Test(
+        "A repair begins only when it is due, and while the other keys have a millisecond left",
+        arguments: [(0, nil), (9_999_000, 1), (9_999_001, nil)] as [(Int64, Int64?)])
+    func repairTimes(microseconds: Int64, milliseconds: Int64?) throws {
+        try play { script in
+            var hold = try bareHold(script)
+            var moment = Moment(
+                now: script.now + .microseconds(microseconds), policy: script.engine.policy,
+                generator: SplitMix64(seed: 1))
+            let repair = hold.beginRepair(isHeld: true, at: &moment)
+            #expect(repair?.milliseconds == milliseconds)
+        }
+    }
+
+    @Test("News that a key is gone starts an extension only if it is from a guard, and the lease is valid")
+    func checksGuardsOnly() throws {
+        try play { script in
+            let hold = try bareHold(script)
+            func extends(for node: Int, at now: Instant) -> Bool {
+                var hold = hold
+                return hold.check(node, at: Moment(now: now, policy: script.engine.policy)) != nil
+            }
+            #expect(extends(for: 0, at: hold.validUntil - Nanoseconds(1)))
+            #expect(!extends(for: 0, at: hold.validUntil) && !extends(for: 2, at: script.now))
+        }
+    }
+
+    @Test("A barred node stays a guard only if its key outlasts the quarantine")
+    func distrustedGuard() throws {
+        try play { script in
+            let hold = try bareHold(script)
+            func isUnguarded(barring node: Int, for time: Nanoseconds) -> Bool {
+                var hold = hold
+                return hold.distrust(node, .timedOut, endingBefore: script.now + time, script.engine.policy)
+            }
+            #expect(isUnguarded(barring: 0, for: hold.ttl))
+            #expect(!isUnguarded(barring: 0, for: hold.ttl - Nanoseconds(1)) && !isUnguarded(barring: 2, for: hold.ttl))
         }
     }
 

@@ -224,6 +224,16 @@ import Testing
         #expect(names.shared(with: other, at: now + Self.longestTTL) == nil)
     }
 
+    @Test("two nodes that shared several servers are names of one until the last of these is forgotten")
+    func severalShared() {
+        var names = ServerNames()
+        let start = Instant(nanoseconds: 0)
+        names.met("a", at: start, remembering: Self.longestTTL)
+        names.met("b", at: start + .seconds(1), remembering: Self.longestTTL)
+        names.left(at: start + .seconds(2), remembering: Self.longestTTL)
+        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.longestTTL)
+    }
+
     @Test("nodes that do not identify their server keep their votes")
     func unknown() {
         Self.play(twins: false) { script in
