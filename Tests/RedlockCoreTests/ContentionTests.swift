@@ -17,7 +17,7 @@ import Testing
         private var generator: any RandomNumberGenerator = SplitMix64(seed: 1)
         var mayWatch = true
         var isShuttingDown = false
-        private let policy = Policy(Parameters(nodes: 3))
+        var policy = Policy(Parameters(nodes: 3))
 
         mutating func tell(_ event: Contention.Input) -> [Contention.Step] {
             var steps: [Contention.Step] = []
@@ -184,6 +184,49 @@ import Testing
         #expect(scene.state == .vacant(.atOnce(takingOverFrom: nil)))
     }
 
+    @Test("acquiring: after a final refusal that names a free permit, the next in the queue asks at once")
+    func freePermitForNext() {
+        var scene = rivalled()
+        _ = scene.refuse(isFinal: true, hasFreePermit: true)
+        #expect(scene.tell(.advance) == [.attempt(place: 1, approach())])
+    }
+
+    @Test(
+        "acquiring: while nothing is known of the keys, the pause doubles with each refusal, until a grant",
+        arguments: [Contention.Input.granted, .grantedBesideOthers])
+    func growingPauses(grant: Contention.Input) {
+        var parameters = Parameters(nodes: 3)
+        (parameters.retryJitter, parameters.fallbackDelay) = (.zero, .seconds(60))
+        var scene = rivalled()
+        scene.policy = Policy(parameters)
+        for _ in 0..<2 {
+            for factor: Int64 in [1, 2, 4, 8] {
+                _ = scene.refuse()
+                #expect(scene.next - scene.now == parameters.retryDelay * factor)
+                _ = scene.tell(.due)
+            }
+            _ = scene.tell(grant)
+            _ = scene.tell(.released(token()))
+            _ = scene.tell(.advance)
+        }
+    }
+
+    @Test(
+        "acquiring: a grant replaces the refusal before it for the requests in the queue",
+        arguments: [Contention.Input.granted, .grantedBesideOthers])
+    func grantAfterRefusal(grant: Contention.Input) {
+        var scene = rivalled()
+        _ = scene.refuse()
+        _ = scene.tell(.due)
+        _ = scene.tell(grant)
+        _ = scene.tell(.released(token()))
+        _ = scene.tell(.advance)
+        #expect(scene.join(99, until: scene.now).last == .overdue(place: 99))
+        var refusal = Refusal(reason: .heldByAnother, attempts: 1, votes: [])
+        scene.contention.addAhead(&refusal, nil)
+        #expect(refusal.changedHands)
+    }
+
     @Test("acquiring: a request that gives up leaves the front to the next one at once")
     func acquiringLeft() {
         var scene = Scene()
@@ -246,6 +289,42 @@ import Testing
         let until = scene.next
         #expect(scene.tell(.left(place: 1, nil)) == [.vacated])
         #expect(scene.tell(.advance) == [.wait(place: 2, until: until)])
+    }
+
+    @Test("waiting: with lines, the next request asks for its place within the retry delay", arguments: [false, true])
+    func nextTakesPlace(hasLines: Bool) {
+        var parameters = Parameters(nodes: 3)
+        if hasLines { parameters.lines = NodeSet(first: 3) }
+        var scene = rivalled()
+        scene.policy = Policy(parameters)
+        _ = scene.refuse()
+        _ = scene.tell(.due)
+        scene.hearRemaining(.seconds(20))
+        _ = scene.refuse()
+        let planned = scene.next
+        _ = scene.tell(.left(place: 0, nil))
+        _ = scene.tell(.advance)
+        #expect(planned >= scene.now + parameters.fallbackDelay)
+        #expect(scene.next == (hasLines ? scene.now + parameters.retryDelay : planned))
+    }
+
+    @Test("waiting: after an outage, a release does not make the next attempt earlier")
+    func outageIgnoresRelease() {
+        var scene = rivalled()
+        _ = scene.refuse()
+        _ = scene.tell(.due)
+        _ = scene.refuse(.unavailable)
+        let planned = scene.next
+        #expect(scene.tell(.heard(.released, node: 2)) == [.wait(place: 0, until: planned)])
+    }
+
+    @Test("waiting: a node that fails is not the arbiter any more", arguments: 1...2)
+    func failedArbiter(node: Int) {
+        var scene = rivalled()
+        _ = scene.refuse()
+        _ = scene.tell(.announced(by: 2))
+        _ = scene.tell(.voted(.timedOut, node: node, remaining: nil, askedAt: scene.now))
+        #expect(scene.contention.arbiter == (node == 2 ? nil : 2))
     }
 
     // MARK: Held
@@ -422,6 +501,20 @@ import Testing
         _ = scene.tell(.left(place: 1, nil))
         #expect(scene.tell(.advance) == [.attempt(place: 2, approach())])
         #expect(scene.tell(.granted) == [])
+    }
+
+    @Test("An overdue request that leaves the queue, or reaches the front, is not counted as overdue any more")
+    func overdueLeaves() {
+        var scene = Scene()
+        for place in 1...3 { _ = scene.join(place, until: scene.now) }
+        _ = scene.join(4)
+        #expect(scene.contention.overdueCount == 2)
+        _ = scene.tell(.left(place: 4, 2))
+        _ = scene.tell(.left(place: 3, 1))
+        #expect(scene.contention.overdueCount == 1)
+        _ = scene.tell(.left(place: 1, nil))
+        _ = scene.tell(.advance)
+        #expect(scene.contention.overdueCount == 0)
     }
 
     @Test("A request whose wait ends during an attempt is refused with it, also the second time")

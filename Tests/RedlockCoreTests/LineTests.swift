@@ -297,6 +297,24 @@ struct LineTests {
         }
     }
 
+    @Test(
+        "A request that readers keep out asks all nodes next, because readers skip the arbiter",
+        arguments: [false, true])
+    func keptOutByReaders(metReaders: Bool) {
+        let (now, later) = (Instant(nanoseconds: 0), Instant(nanoseconds: 1_000))
+        var line = LineState(place: LinePlace(stay: 1), renewsAt: later)
+        line.planRenewal(hasAskedAll: false, metReaders: metReaders, at: now, Policy(Parameters(nodes: 3)))
+        #expect(line.renewsAt == (metReaders ? now : later))
+    }
+
+    @Test("A request takes a place only if its wait is worth it", arguments: [0, 1] as [Int64])
+    func shortWait(excess: Int64) {
+        play { script in
+            script.acquire(wait: Limits.shortestWatchedWait + Nanoseconds(excess), mode: .shared)
+            #expect((script.sent(0).last?.line?.stay == 0) == (excess == 0))
+        }
+    }
+
     @Test("A request takes no place while failures that come after its refusals leave no quorum")
     func lateOutage() {
         play { script in

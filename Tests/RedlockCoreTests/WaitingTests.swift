@@ -269,6 +269,29 @@ import Testing
         }
     }
 
+    @Test("A node that denied a subscription is asked again on its next connection")
+    func deniedOnce() {
+        waiting { script, _ in
+            for isDenied in [true, false] {
+                script.deafen(0)
+                script.advance(by: .milliseconds(100))
+                script.listening(0, confirming: false)
+                #expect(script.subscriptions(0) == ["resource"])
+                if isDenied { script.push(0, .refused("NOPERM")) }
+            }
+        }
+    }
+
+    @Test("A message over a subscription connection that has ended is ignored")
+    func oldConnection() {
+        waiting { script, _ in
+            let before = attempts(script)
+            script.handle(.pushed(node: 0, ConnectionID(number: 0), .message(.released, key: [UInt8]("resource".utf8))))
+            script.advance(by: .milliseconds(100))
+            #expect(attempts(script) == before)
+        }
+    }
+
     @Test("A new waiter reuses subscriptions that have not ended")
     func reusedSubscription() {
         waiting { script, lock in
