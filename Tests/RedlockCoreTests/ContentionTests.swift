@@ -36,11 +36,11 @@ import Testing
 
         mutating func refuse(
             _ reason: Refusal.Reason = .heldByAnother, isFinal: Bool = false, votes: [Vote]? = nil,
-            hasFreePermit: Bool = false
+            hasFreePermit: Bool = false, presence: Refusal.Presence? = nil
         ) -> [Contention.Step] {
             let votes = votes ?? [Vote](repeating: .heldByAnother, count: 3)
             var refusal = Refusal(reason: reason, attempts: 1, votes: votes)
-            refusal.hasFreePermit = hasFreePermit
+            (refusal.hasFreePermit, refusal.presence) = (hasFreePermit, presence)
             return tell(.refused(refusal, isFinal: isFinal, owned: NodeSet(), askedAt: now))
         }
 
@@ -88,9 +88,12 @@ import Testing
 
     // MARK: Vacant
 
-    @Test("vacant: the first request asks all nodes at once, with a plain SET")
-    func vacantToAcquiring() {
+    @Test("vacant: the first request asks all nodes at once, with a plain SET", arguments: [0, 3])
+    func vacantToAcquiring(lines: Int) {
+        var parameters = Parameters(nodes: 3)
+        parameters.lines = NodeSet(first: lines)
         var scene = Scene()
+        scene.policy = Policy(parameters)
         #expect(scene.join(7) == [.attempt(place: 7, approach())])
         guard case .acquiring(let front, triesFree: false) = scene.state else { return #expect(Bool(false)) }
         #expect(front.place == 7 && front.hasTried)
@@ -138,6 +141,17 @@ import Testing
         #expect(scene.tell(.advance) == [.retire(lingers: true)])
         scene.isShuttingDown = true
         #expect(scene.tell(.advance) == [.retire(lingers: false)])
+    }
+
+    @Test("vacant: a contention that lingers refuses no new request with an old refusal")
+    func oldRefusal() {
+        var scene = Scene()
+        _ = scene.join(1)
+        _ = scene.refuse()
+        _ = scene.tell(.left(place: 1, nil))
+        #expect(scene.tell(.advance) == [.retire(lingers: true)])
+        _ = scene.join(2)
+        #expect(scene.join(3, until: scene.now).last == .overdue(place: 3))
     }
 
     // MARK: Acquiring
@@ -189,6 +203,20 @@ import Testing
         var scene = rivalled()
         _ = scene.refuse(isFinal: true, hasFreePermit: true)
         #expect(scene.tell(.advance) == [.attempt(place: 1, approach())])
+    }
+
+    @Test(
+        "acquiring: a refusal by the lines shows rivals, and a request without a place there retries soon",
+        arguments: [nil, false, true] as [Bool?])
+    func refusedByLines(isOutside: Bool?) {
+        var scene = Scene()
+        _ = scene.join(1)
+        _ = scene.refuse()
+        _ = scene.tell(.due)
+        scene.hearRemaining(.seconds(20))
+        _ = scene.refuse(presence: isOutside.map { Refusal.Presence(isOutside: $0, nextAttempt: .distantFuture) })
+        #expect(scene.contention.hasRivals == (isOutside != nil))
+        #expect((scene.next - scene.now < scene.policy.parameters.fallbackDelay) == (isOutside == true))
     }
 
     @Test(
@@ -318,6 +346,18 @@ import Testing
         #expect(scene.tell(.heard(.released, node: 2)) == [.wait(place: 0, until: planned)])
     }
 
+    @Test("waiting: the release of a lost lease of this process makes the next attempt due soon")
+    func lostLeaseReleased() {
+        var scene = rivalled()
+        for input: Contention.Input in [.granted, .lost, .advance] { _ = scene.tell(input) }
+        _ = scene.refuse()
+        _ = scene.tell(.due)
+        scene.hearRemaining(.seconds(20))
+        _ = scene.refuse()
+        _ = scene.tell(.lostLeaseReleased(NodeSet(first: 3)))
+        #expect(scene.next <= scene.now + .milliseconds(1))
+    }
+
     @Test("waiting: a node that fails is not the arbiter any more", arguments: 1...2)
     func failedArbiter(node: Int) {
         var scene = rivalled()
@@ -400,6 +440,14 @@ import Testing
         _ = scene.refuse(reason)
         useLock(&scene, for: hold)
         #expect(scene.contention.handsOver == (reason == .heldByAnother))
+    }
+
+    @Test("held: a pause after an outage that is cut short does not bring a gap nearer")
+    func outageIsNoGap() {
+        var scene = rivalled()
+        _ = scene.refuse(.unavailable)
+        useLock(&scene, for: .milliseconds(900))
+        #expect(scene.contention.handsOver)
     }
 
     @Test("held: a shutdown hands nothing over")
@@ -485,7 +533,12 @@ import Testing
     @Test("An overdue request is refused only when the front has stopped trying permits that nodes call free")
     func overdueBehindPermits() {
         var scene = Scene()
-        _ = scene.join(1)
+        for place in 0...1 { _ = scene.join(place) }
+        // The tries of an earlier front do not count.
+        _ = scene.refuse(hasFreePermit: true)
+        _ = scene.tell(.due)
+        _ = scene.refuse(isFinal: true, hasFreePermit: true)
+        _ = scene.tell(.advance)
         _ = scene.join(2, until: scene.now)
         for attempt in 1...Limits.permitTries {
             #expect(refused(scene.refuse(hasFreePermit: true)) == (attempt == Limits.permitTries ? [2] : []))
