@@ -205,6 +205,17 @@ import Testing
         #expect(scene.tell(.advance) == [.attempt(place: 1, approach())])
     }
 
+    @Test("acquiring: a permit that is called free is tried at once, and later ones after a pause in a doubling range")
+    func permitPauses() {
+        var scene = rivalled()
+        for range: Int64 in [0, 1, 3, 7] {
+            _ = scene.refuse(hasFreePermit: true)
+            let pause = scene.next - scene.now
+            #expect(pause >= .zero && pause <= .milliseconds(range))
+            _ = scene.tell(.due)
+        }
+    }
+
     @Test(
         "acquiring: a refusal by the lines shows rivals, and a request without a place there retries soon",
         arguments: [nil, false, true] as [Bool?])
@@ -472,6 +483,9 @@ import Testing
         var refusal = Refusal(reason: .heldByAnother, attempts: 1, votes: [])
         scene.contention.addAhead(&refusal, nil)
         #expect(refusal.ahead == .lostHolder && refusal.changedHands)
+        var outage = Refusal(reason: .unavailable, attempts: 1, votes: [])
+        scene.contention.addAhead(&outage, nil)
+        #expect(outage.ahead == nil)
     }
 
     // MARK: The deadline of a wait
@@ -542,6 +556,7 @@ import Testing
         _ = scene.join(2, until: scene.now)
         for attempt in 1...Limits.permitTries {
             #expect(refused(scene.refuse(hasFreePermit: true)) == (attempt == Limits.permitTries ? [2] : []))
+            #expect(scene.contention.overdueCount == (attempt == Limits.permitTries ? 0 : 1))
             _ = scene.tell(.due)
         }
     }
