@@ -47,7 +47,7 @@ enum PostgreSQLStatements: String, CaseIterable {
         case .shorten:
             Self.changeOwn("expires = \(Self.end("$3::bigint"))") + "TABLE changed"
         case .raise:
-            Self.changeOwn("number = $3::bigint", if: "\(Self.highest) < $3") + "TABLE changed"
+            Self.changeOwn("number = $3::bigint", if: "\(Self.lasts) AND \(Self.highest) < $3") + "TABLE changed"
         case .state:
             """
             SELECT (token = $2)::int,
@@ -56,7 +56,7 @@ enum PostgreSQLStatements: String, CaseIterable {
             FROM redlock WHERE \(Self.isOfKey) AND expires > clock_timestamp()
             """
         case .free:
-            Self.changeOwn(Self.freed)
+            Self.changeOwn(Self.freed, if: Self.mayLast)
                 + "SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification()) END FROM changed"
         case .announceTaken:
             "SELECT \(PostgreSQLChannel.notification()) FROM redlock WHERE \(Self.isOfKey) AND token = $2"
@@ -107,9 +107,13 @@ enum PostgreSQLStatements: String, CaseIterable {
     private static let isOfKey = "ctid = \(place(of: "$1::bytea"))"
     private static let isRecord = "ctid = \(place(of: "''"))"
 
-    /// Begins a statement that changes the row of the key `$1` if the token `$2` holds it. Then `changed` has a row.
-    private static func changeOwn(_ assignments: String, if condition: String = "true") -> String {
-        let isOwn = "token = $2::text AND expires > clock_timestamp() AND \(condition)"
+    private static let lasts = "expires > clock_timestamp()"
+    /// For a release: another process with the same ticket may be committing an extension of a key that looks expired.
+    private static let mayLast = "(\(lasts) OR \(changing) IS NOT NULL)"
+
+    /// Begins a statement that changes the row of the key `$1` if it has the token `$2`. Then `changed` has a row.
+    private static func changeOwn(_ assignments: String, if condition: String = lasts) -> String {
+        let isOwn = "token = $2::text AND \(condition)"
         return """
             WITH found AS (UPDATE redlock SET \(assignments) WHERE \(isOwn) AND \(isOfKey) RETURNING 1),
             moved AS (UPDATE redlock SET \(assignments) WHERE \(isOwn) AND resource = $1
@@ -140,11 +144,11 @@ enum PostgreSQLStatements: String, CaseIterable {
         SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND place IS NULL
         ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
         gone AS (UPDATE redlock SET \(freed) FROM asked WHERE ttl = 0 AND ctid = place
-        AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
+        AND token = ours AND \(mayLast) RETURNING asked.*),
         missed AS MATERIALIZED (SELECT * FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone)
         AND ours = (SELECT token FROM redlock WHERE ctid = place)),
         moved AS (UPDATE redlock SET \(freed) FROM missed WHERE resource BETWEEN key AND key
-        AND token = ours AND expires > clock_timestamp() RETURNING missed.*)
+        AND token = ours AND \(mayLast) RETURNING missed.*)
         SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
         UNION ALL SELECT encode(key, 'hex'), ours, CASE WHEN channel = '' THEN 0
         ELSE \(PostgreSQLChannel.notification(name: "channel", message: "message", number: "channel_number")) END
