@@ -1,15 +1,10 @@
 internal import Platform
 internal import RedlockCore
 
-#if !DEBUG
-internal import Synchronization
-#endif
-
 /// The state of a lease that the lease and the coordinator share. The coordinator keeps it while the lock exists,
-/// even after the last reference to the lease is gone.
-final class LeaseState: Sendable {
-    /// Used only under the mutex, as its ``Watchers`` are.
-    struct Values: @unchecked Sendable {
+/// even after the last reference to the lease is gone. Copies share one state.
+struct LeaseState: Sendable {
+    struct Values {
         var validUntil: Instant
         /// The first caller that waits for the end of the release.
         fileprivate var releasing: Suspension?
@@ -49,8 +44,9 @@ final class LeaseState: Sendable {
         }
 
         fileprivate mutating func takeLossHandlers() -> [LossHandler] {
-            defer { storedWatchers?.lossHandlers = [] }
-            return storedWatchers?.lossHandlers ?? []
+            guard let watchers = storedWatchers else { return [] }
+            defer { watchers.lossHandlers = [:] }
+            return watchers.lossHandlers.sorted { $0.key < $1.key }.map(\.value)
         }
     }
 
@@ -61,32 +57,25 @@ final class LeaseState: Sendable {
         var alsoReleasing: [Suspension] = []
         /// Callers that are resumed when the lease is no longer in doubt.
         var doubting: [Suspension] = []
-        var lossHandlers: [LossHandler] = []
+        /// By their numbers, because very many may be removed one by one.
+        var lossHandlers: [UInt64: LossHandler] = [:]
         var lossHandlerCount: UInt64 = 0
     }
 
-    fileprivate struct LossHandler {
-        let id: UInt64
-        let tell: @Sendable (RedlockError?) -> Void
-    }
+    typealias LossHandler = @Sendable (RedlockError?) -> Void
 
-    // The standard library's mutex is 32 bytes smaller, but the thread sanitizer does not understand it.
-    #if DEBUG
     private let values: Locked<Values>
-    #else
-    private let values: Mutex<Values>
-    #endif
 
     init(_ token: Token, validUntil: Instant) {
-        values = .init(Values(validUntil: validUntil, token: token))
+        values = Locked(Values(validUntil: validUntil, token: token))
     }
 
     var token: Token { withLock { $0.token } }
     var validUntil: Instant { withLock { $0.validUntil } }
     var releaseBegun: Bool { withLock { $0.releaseBegun } }
 
-    func withLock<Result: Sendable>(_ body: (inout Values) -> Result) -> Result {
-        values.withLock { body(&$0) }
+    func withLock<Result>(_ body: (inout Values) -> Result) -> Result {
+        values.withLock(body)
     }
 }
 
@@ -96,12 +85,12 @@ extension LeaseState {
     /// Calls a handler once: with the loss, or with nil at the release. If either has already happened, it is called
     /// at once. It may run in a turn, so it must run no code of the user: see ``Lease/cancelAtLoss(_:orRelease:)``.
     @discardableResult
-    func onLoss(_ handler: @escaping @Sendable (RedlockError?) -> Void) -> UInt64 {
+    func onLoss(_ handler: @escaping LossHandler) -> UInt64 {
         let (id, outcome): (UInt64, RedlockError??) = withLock { state in
             if state.loss != nil || state.releaseBegun { return (0, .some(state.loss)) }
             let watchers = state.watchers()
             watchers.lossHandlerCount += 1
-            watchers.lossHandlers.append(LossHandler(id: watchers.lossHandlerCount, tell: handler))
+            watchers.lossHandlers[watchers.lossHandlerCount] = handler
             return (watchers.lossHandlerCount, nil)
         }
         if let outcome { handler(outcome) }
@@ -109,7 +98,7 @@ extension LeaseState {
     }
 
     func removeLossHandler(_ id: UInt64) {
-        withLock { $0.storedWatchers?.lossHandlers.removeAll { $0.id == id } }
+        withLock { $0.storedWatchers?.lossHandlers[id] = nil }
     }
 }
 
@@ -147,7 +136,7 @@ extension LeaseState {
             state.releaseBegun = true
             return (.begun, state.takeLossHandlers())
         }
-        for handler in handlers { handler.tell(nil) }
+        for handler in handlers { handler(nil) }
         return release
     }
 }
@@ -179,7 +168,7 @@ extension LeaseState {
             return (state.takeLossHandlers(), state.endDoubt())
         }
         for caller in callers { caller.resume() }
-        for handler in handlers { handler.tell(loss) }
+        for handler in handlers { handler(loss) }
     }
 
     /// Returns the first caller that waits for the release, and resumes the others.
@@ -192,7 +181,7 @@ extension LeaseState {
             return (state.releasing.take(), others, state.takeLossHandlers())
         }
         for caller in others { caller.resume() }
-        for handler in handlers { handler.tell(nil) }
+        for handler in handlers { handler(nil) }
         return first
     }
 }
