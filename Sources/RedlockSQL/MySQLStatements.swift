@@ -100,9 +100,11 @@ enum MySQLStatements {
                 FROM redlock WHERE resource = \(literal(key)) AND expires > UTC_TIMESTAMP(6)
                 """
             ]
+        case .clear(let key, let token):
+            ["\(freeing) WHERE resource = \(literal(key)) AND token = '\(token)'"]
         case .free(let key, let token, _):
             // A DELETE would cause deadlocks with clients that insert the same key.
-            ["UPDATE redlock SET token = '', expires = '1970-01-01' WHERE \(own(key, token))"]
+            ["\(freeing) WHERE \(own(key, token))"]
         case .holder(let key):
             [
                 """
@@ -158,6 +160,7 @@ enum MySQLStatements {
         "'\(token)', \(end(milliseconds)), \(literal(label.utf8))"
     }
 
+    private static let freeing = "UPDATE redlock SET token = '', expires = '1970-01-01'"
     private static let insert = "INSERT INTO redlock (resource, token, expires, holder)"
 
     /// A key that another token holds is left as it is. The token is assigned first.

@@ -39,6 +39,8 @@ extension SQLStatement {
         case .raise(let key, let token, let number): return own(.raise, key, token, number)
         case .state(let key, let token):
             return [.prepared(.state, [.bytes(key), .text(token.description)])]
+        case .clear(let key, let token):
+            return [.prepared(.clear, [.bytes(key), .text(token.description)])]
         case .free(let key, let token, let notice):
             let channel = notice == .nothing ? nil : PostgreSQLChannel(key).name
             return notifying(.free, key, token.description, channel: channel, notice.message)

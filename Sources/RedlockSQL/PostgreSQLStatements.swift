@@ -9,6 +9,7 @@ enum PostgreSQLStatements: String, CaseIterable {
     case shorten
     case raise
     case state
+    case clear
     case free
     case together
     case announceTaken
@@ -55,8 +56,10 @@ enum PostgreSQLStatements: String, CaseIterable {
             \(Self.highest)
             FROM redlock WHERE \(Self.isOfKey) AND expires > clock_timestamp()
             """
+        case .clear:
+            Self.changeOwn(Self.freed, if: "true") + "TABLE changed"
         case .free:
-            Self.changeOwn(Self.freed, if: Self.mayLast)
+            Self.changeOwn(Self.freed)
                 + "SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification()) END FROM changed"
         case .announceTaken:
             "SELECT \(PostgreSQLChannel.notification()) FROM redlock WHERE \(Self.isOfKey) AND token = $2"
@@ -98,18 +101,15 @@ enum PostgreSQLStatements: String, CaseIterable {
     /// Where the row of a key is; null if it has none.
     ///
     /// While an old snapshot is open, the server keeps every version of a row, and `resource = key` visits all of them. This reads
-    /// the index backwards, so it begins at the end of the table, where the newest usually is. But a change by place misses a row that another transaction moves
-    /// meanwhile. A take is then repeated, and the holder's changes look again by key.
+    /// the index backwards, so it begins at the end of the table, where the newest usually is. But a change by place misses a
+    /// row that another transaction moves meanwhile. A take is then repeated, and the holder's changes look again by key.
     private static func place(of key: String) -> String {
         "(SELECT ctid FROM redlock WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
     }
 
     private static let isOfKey = "ctid = \(place(of: "$1::bytea"))"
     private static let isRecord = "ctid = \(place(of: "''"))"
-
     private static let lasts = "expires > clock_timestamp()"
-    /// For a release: another process with the same ticket may be committing an extension of a key that looks expired.
-    private static let mayLast = "(\(lasts) OR \(changing) IS NOT NULL)"
 
     /// Begins a statement that changes the row of the key `$1` if it has the token `$2`. Then `changed` has a row.
     private static func changeOwn(_ assignments: String, if condition: String = lasts) -> String {
@@ -144,11 +144,11 @@ enum PostgreSQLStatements: String, CaseIterable {
         SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND place IS NULL
         ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
         gone AS (UPDATE redlock SET \(freed) FROM asked WHERE ttl = 0 AND ctid = place
-        AND token = ours AND \(mayLast) RETURNING asked.*),
+        AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
         missed AS MATERIALIZED (SELECT * FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone)
         AND ours = (SELECT token FROM redlock WHERE ctid = place)),
         moved AS (UPDATE redlock SET \(freed) FROM missed WHERE resource BETWEEN key AND key
-        AND token = ours AND \(mayLast) RETURNING missed.*)
+        AND token = ours AND expires > clock_timestamp() RETURNING missed.*)
         SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
         UNION ALL SELECT encode(key, 'hex'), ours, CASE WHEN channel = '' THEN 0
         ELSE \(PostgreSQLChannel.notification(name: "channel", message: "message", number: "channel_number")) END

@@ -74,7 +74,9 @@ extension SQLScript {
             self.init(extending: key, token, milliseconds, after: [take], without: .refused())
         case .release(.nothing):
             let notice = SQLStatement.Notice(command.notice)
-            self.init(key, [.free(key: key, token: token, notifies ? notice : .nothing)]) { results in
+            // While another process with the same ticket commits an extension, the key may look expired.
+            let last: [SQLStatement] = command.isForeign ? [.clear(key: key, token: token)] : []
+            self.init(key, [.free(key: key, token: token, notifies ? notice : .nothing)] + last) { results in
                 guard results[0].changed > 0 else { return .missing }
                 guard notifies else { return .released(subscribers: notice == .nothing ? 0 : nil) }
                 return .released(subscribers: Int(UInt32(clamping: results[0][0] ?? 0)))

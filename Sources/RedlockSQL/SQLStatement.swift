@@ -16,6 +16,8 @@ enum SQLStatement: Hashable, Sendable {
     /// Reads a key: whether it holds the token, for how many more milliseconds, and the highest fencing number. No row if the key
     /// is free.
     case state(key: [UInt8], token: Token)
+    /// Takes the token out of the row of the key, whether or not it has expired. No extension can succeed after that.
+    case clear(key: [UInt8], token: Token)
     /// Frees the key if it holds the token. Returns or changes a row if so, and returns whether no client, one or more (2) are
     /// subscribed to the key, if the server knows. They get the message, if there is one.
     case free(key: [UInt8], token: Token, Notice)

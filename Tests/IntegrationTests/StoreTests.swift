@@ -344,48 +344,39 @@ struct SQLNodeTests {
         await redlock.shutdown()
     }
 
-    /// Executes a statement while another transaction extends the row. Returns whether it had a row as its result.
-    private func execute(
-        _ statement: PostgreSQLStatements, _ arguments: String, columns: String, on server: PostgreSQLServer
-    ) throws -> Bool {
-        let extend = "UPDATE redlock SET expires = now() + interval '1 h' WHERE token = 'other'"
-        let output = try server.administrate(
-            """
-            CREATE EXTENSION dblink;
-            SELECT dblink_connect('holder', '\(server.url)'); SELECT dblink_connect('mover', '\(server.url)');
-            SELECT dblink_exec('mover', $$BEGIN; \(extend)$$);
-            SELECT dblink_exec('holder', $$PREPARE tried AS \(statement.text)$$);
-            SELECT dblink_send_query('holder', $$EXECUTE tried(\(arguments))$$);
-            DO $$BEGIN WHILE dblink_is_busy('holder') = 1 AND NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted)
-            LOOP END LOOP; END$$;
-            SELECT dblink_exec('mover', 'COMMIT');
-            SELECT count(*) || ' changed' FROM dblink_get_result('holder') changed (\(columns))
-            """)
-        return output.hasSuffix("1 changed")
-    }
-
-    @Test("An extension is made although another transaction moves the row meanwhile")
+    @Test("A holder's change is made although another transaction moves the row meanwhile")
     func movedRow() async throws {
         let server = try await PostgreSQLServer.start()
         server.occupy("resource", for: .seconds(3_000))
-        #expect(try execute(.extend, "'resource', 'other', 9e6", columns: "one int", on: server))
-        #expect(server.lifetime(of: "resource") > .seconds(3_600))
+        try server.administrate("CREATE EXTENSION dblink")
+        let extend = "PREPARE extend AS \(PostgreSQLStatements.extend.text); EXECUTE extend('resource', 'other', 9e6)"
+        let output = try server.administrate(
+            """
+            SELECT dblink_connect('holder', '\(server.url)'); SELECT dblink_connect('mover', '\(server.url)');
+            SELECT dblink_exec('mover', $$BEGIN; UPDATE redlock SET holder = '' WHERE token = 'other'$$);
+            SELECT dblink_send_query('holder', $$\(extend)$$);
+            DO $$BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) LOOP END LOOP; END$$;
+            SELECT dblink_exec('mover', 'COMMIT');
+            SELECT FROM dblink_get_result('holder') prepared (status text);
+            SELECT count(*) || ' changed' FROM dblink_get_result('holder') changed (one int)
+            """)
+        #expect(output.hasSuffix("1 changed"), "\(output)")
+        #expect(server.lifetime(of: "resource") > .seconds(3_000))
     }
 
-    @Test(
-        "A release waits for an extension that is being committed, although the key looks expired",
-        arguments: [false, true])
-    func extendedAtItsEnd(isTogether: Bool) async throws {
-        let server = try await PostgreSQLServer.start()
-        server.occupy("resource", for: .seconds(3_000))
-        try server.administrate(Self.release)
-        let lists = #"'{resource}', '{other}', '{0}', '{""}', '{""}', '{""}', '{0}'"#
-        let isFreed =
-            isTogether
-            ? try execute(.together, lists, columns: "key text, token text, subscribers int", on: server)
-            : try execute(.free, "'resource', 'other', '', '', 0", columns: "subscribers int", on: server)
-        #expect(isFreed)
-        #expect(server.keyCount == 0)
+    @Test("The release of a ticket is not lost while an extension is being committed, although the key looks expired")
+    func extendedAtItsEnd() async throws {
+        let server = try await PostgreSQLServer.start(settings: ["-c", "max_prepared_transactions=1"])
+        let redlock = try Redlock.patient([server.url])
+        let ticket = try await redlock.acquire("resource", ttl: Self.ttl).detach()
+        try server.administrate("UPDATE redlock SET expires = 'epoch' WHERE resource = 'resource'")
+        try server.administrate(
+            "BEGIN; UPDATE redlock SET expires = now() + '1 h' WHERE resource = 'resource'; PREPARE TRANSACTION 'slow'")
+        let error = await #expect(throws: RedlockError.self) { try await redlock.release(ticket) }
+        #expect(error?.code == .unavailable)
+        try server.administrate("COMMIT PREPARED 'slow'")
+        #expect(try await redlock.release(ticket) == 1)
+        await redlock.shutdown()
     }
 
     private static let release = "UPDATE redlock SET expires = 'epoch' WHERE token = 'other'"

@@ -34,8 +34,8 @@ package struct Command: Hashable, Sendable {
     /// For a release: nil if it leaves the line alone. For a contended take: nil is the last rank. A plain take ignores
     /// the line, and so does a numbered take with nil; a reserved key still refuses both. A store without lines ignores it.
     package var line: LinePlace?
-    /// Whether another process may have set the key, so that the label in its value is not known. Only a release without a
-    /// notice needs it.
+    /// For a release: whether another process may have set the key. Then the label in its value is not known, and that process
+    /// may be extending it.
     package var isForeign = false
 
     package init(

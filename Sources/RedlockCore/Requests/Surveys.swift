@@ -9,7 +9,9 @@ package struct Survey: Sendable {
 
     /// Deletes the key where it holds this token.
     package static func release(key: [UInt8], _ token: Token) -> Survey {
-        .send([Command(.verb(.release()), key: key, token: token, line: LinePlace())])
+        var command = Command(.verb(.release()), key: key, token: token, line: LinePlace())
+        command.isForeign = true
+        return .send([command])
     }
 
     /// What one node answered.
