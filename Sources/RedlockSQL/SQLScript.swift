@@ -3,7 +3,7 @@ internal import RedlockCore
 
 /// How a SQL server carries out one command: statements of one transaction, and what their results mean.
 struct SQLScript: Sendable {
-    /// Scripts are carried out in the order of their keys, so that two clients never wait for each other.
+    /// Scripts are carried out in the order of their keys, so that two clients rarely wait for each other.
     var key: [UInt8] = []
     var statements: [SQLStatement] = []
     /// Makes the answer from the results, one for each statement.
