@@ -42,20 +42,35 @@ struct Outbox {
     private var deleting = (delifeq: NodeSet(), delex: NodeSet())
     /// The nodes that get a ``Run``.
     private var running = NodeSet()
+    /// The nodes whose last command, a question for their clock, is in no stream yet. The engine asks them one by one. That would
+    /// split their stream, and each later command of the turn would be formatted for each of them.
+    private var askedForClock = NodeSet()
 
     /// - Parameter label: See ``CommandFormatter/init(label:)``.
     init(label: String = "") {
         formatter = CommandFormatter(label: label)
     }
 
-    var isEmpty: Bool { streams.isEmpty }
+    var isEmpty: Bool { streams.isEmpty && askedForClock.isEmpty }
 
     /// Adds a command. It is formatted once for all targets that get the same bytes.
     mutating func add(_ command: Command, for targets: NodeSet) {
+        if case .ask(.clock) = command.operation, askedForClock.intersection(targets).isEmpty {
+            askedForClock = askedForClock.union(targets)
+            return
+        }
+        addClockQuestions()
         let rest = command.isRelease ? addDeletes(for: command, targets) : targets
         guard let form = Run.Form(command) else { return addAlone(command, for: rest) }
         addAlone(command, for: addToRuns(command, form, rest.intersection(running)))
         addAlone(command, for: rest.subtracting(running))
+    }
+
+    @inline(__always)
+    private mutating func addClockQuestions() {
+        guard !askedForClock.isEmpty else { return }
+        addAlone(Command(asking: .clock), for: askedForClock)
+        askedForClock = NodeSet()
     }
 
     @inline(__always)
@@ -128,12 +143,14 @@ struct Outbox {
     /// Drops the bytes for a node. Call it when the node gets a new connection: bytes for the old one must not reach
     /// the new one.
     mutating func drop(_ node: Int) {
+        askedForClock.remove(node)
         for index in streams.indices { streams[index].nodes.remove(node) }
         streams.removeAll { $0.nodes.isEmpty }
     }
 
     /// Passes each node its bytes. Returns the nodes that got some.
     mutating func handOut(_ take: (_ node: Int, _ bytes: [UInt8], [AnswerReader.Expectation]) -> Void) -> NodeSet {
+        addClockQuestions()
         for index in streams.indices { streams[index].endRun(&formatter) }
         var all = NodeSet()
         for stream in streams {

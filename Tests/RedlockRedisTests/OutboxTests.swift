@@ -63,6 +63,32 @@ import Testing
         #expect(taken(from: &outbox) == [first, first, bytes(acquire, release, acquire)])
     }
 
+    @Test("Questions for the clock keep their order, and do not reach a new connection")
+    func clock() {
+        var outbox = Outbox()
+        let clock = Command(asking: .clock)
+        outbox.add(clock, for: NodeSet(0))
+        #expect(!outbox.isEmpty)
+        for node in [0, 1] { outbox.add(clock, for: NodeSet(node)) }
+        outbox.add(acquire, for: NodeSet(first: 2))
+        for node in [1, 2] { outbox.add(clock, for: NodeSet(node)) }
+        outbox.drop(2)
+        #expect(taken(from: &outbox) == [bytes(clock, clock, acquire), bytes(clock, acquire, clock), nil])
+        #expect(outbox.isEmpty)
+    }
+
+    @Test("Nodes that are asked for their clocks one by one still share their bytes")
+    func sharedAfterClock() {
+        var outbox = Outbox()
+        for node in 0..<3 { outbox.add(Command(asking: .clock), for: NodeSet(node)) }
+        outbox.add(acquire, for: NodeSet(first: 3))
+        var buffers: Set<UInt> = []
+        _ = outbox.handOut { _, bytes, _ in
+            unsafe buffers.insert(bytes.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) })
+        }
+        #expect(buffers.count == 1)
+    }
+
     @Test("A node does not get earlier commands of other nodes")
     func laterNode() {
         var outbox = Outbox()
