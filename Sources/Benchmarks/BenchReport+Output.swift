@@ -51,6 +51,7 @@ extension BenchReport {
                 "leases: \(leases.lost) of \(leases.count) lost in \(Self.text(leases.seconds)) s, "
                     + "with \(Self.text(leases.processorShare * 100)) % of a processor",
             ]
+            if let loss = leases.firstLoss { lines.append("the first loss: \(loss)") }
         }
         if let burst {
             lines += ["", "burst: \(burst.count) locks in \(Self.text(burst.seconds)) s, \(burst.refused) refused"]
@@ -240,6 +241,7 @@ extension Crowd.Leases {
         object.add("count", count)
         object.add("seconds", seconds)
         object.add("lost", lost)
+        if let firstLoss { object.add("first_loss", firstLoss) }
         object.add("processor_share", processorShare)
         return object
     }

@@ -17,6 +17,8 @@ struct Crowd: Sendable {
         var count: Int
         var seconds: Double
         var lost: Int
+        /// Why the first of them was lost, with the votes of the nodes; nil if none was.
+        var firstLoss: String?
         /// The share of one processor that this process used while it held them.
         var processorShare: Double
     }
@@ -39,6 +41,7 @@ struct Crowd: Sendable {
             try await Task.sleep(for: time)
             let figures = Leases(
                 count: count, seconds: time.seconds, lost: leases.count { $0.loss != nil },
+                firstLoss: leases.lazy.compactMap(\.loss).first?.description,
                 processorShare: (ProcessUsage.cpuSeconds - before) / time.seconds)
             for start in stride(from: 0, to: count, by: Self.atOnce) {
                 await withTaskGroup { group in
