@@ -6,9 +6,7 @@ internal import RedlockCore
 struct LeaseState: Sendable {
     struct Values {
         var validUntil: Instant
-        /// The first caller that waits for the end of the release.
-        fileprivate var releasing: Suspension?
-        fileprivate var storedWatchers: Watchers?
+        fileprivate var audience: Audience?
         fileprivate let token: Token
         var isAtRisk = false
         /// The lease may be over, and is being checked. It is not valid until it is extended.
@@ -23,6 +21,9 @@ struct LeaseState: Sendable {
         /// The outer call has failed or was cancelled.
         var cancelsJoinedBodies = false
 
+        fileprivate var storedWatchers: Watchers? {
+            if case .watchers(let watchers) = audience { watchers } else { nil }
+        }
         var loss: RedlockError? { storedWatchers?.loss }
 
         /// The tasks of reentrant calls that run under the lease.
@@ -32,9 +33,25 @@ struct LeaseState: Sendable {
         }
 
         fileprivate mutating func watchers() -> Watchers {
-            let watchers = storedWatchers ?? Watchers()
-            storedWatchers = watchers
+            if let storedWatchers { return storedWatchers }
+            let watchers = Watchers()
+            if case .releasing(let caller) = audience { watchers.releasing = [caller] }
+            audience = .watchers(watchers)
             return watchers
+        }
+
+        /// Takes the callers that wait for the end of the release.
+        fileprivate mutating func takeReleasing() -> (first: Suspension?, others: [Suspension]) {
+            switch audience {
+            case nil:
+                return (nil, [])
+            case .releasing(let caller):
+                audience = nil
+                return (caller, [])
+            case .watchers(let watchers):
+                defer { watchers.releasing = [] }
+                return (watchers.releasing.first, Array(watchers.releasing.dropFirst()))
+            }
         }
 
         fileprivate mutating func endDoubt() -> [Suspension] {
@@ -50,11 +67,18 @@ struct LeaseState: Sendable {
         }
     }
 
+    /// Who waits on a lease. It takes one word, because there can be very many leases.
+    fileprivate enum Audience {
+        /// Only the caller of the release, as with most leases.
+        indirect case releasing(Suspension)
+        case watchers(Watchers)
+    }
+
     /// The loss of a lease, and the tasks and handlers that wait on it. Created at first use, because many leases have none.
     fileprivate final class Watchers {
         var loss: RedlockError?
         var joinedBodies: Set<Task<Void, Never>> = []
-        var alsoReleasing: [Suspension] = []
+        var releasing: [Suspension] = []
         /// Callers that are resumed when the lease is no longer in doubt.
         var doubting: [Suspension] = []
         /// By their numbers, because very many may be removed one by one.
@@ -127,10 +151,10 @@ extension LeaseState {
     func beginRelease(of caller: Suspension) -> Release {
         let (release, handlers): (Release, [LossHandler]) = withLock { state in
             if state.isReleased { return (.over, []) }
-            if state.releasing == nil {
-                state.releasing = caller
+            if state.audience == nil {
+                state.audience = .releasing(caller)
             } else {
-                state.watchers().alsoReleasing.append(caller)
+                state.watchers().releasing.append(caller)
             }
             if state.releaseBegun { return (.underWay, []) }
             state.releaseBegun = true
@@ -176,9 +200,8 @@ extension LeaseState {
         let (first, others, handlers) = withLock { state in
             state.isReleased = true
             state.releaseBegun = true
-            defer { state.storedWatchers?.alsoReleasing = [] }
-            let others = (state.storedWatchers?.alsoReleasing ?? []) + state.endDoubt()
-            return (state.releasing.take(), others, state.takeLossHandlers())
+            let (first, others) = state.takeReleasing()
+            return (first, others + state.endDoubt(), state.takeLossHandlers())
         }
         for caller in others { caller.resume() }
         for handler in handlers { handler(nil) }
