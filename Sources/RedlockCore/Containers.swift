@@ -1,23 +1,44 @@
 /// A value on the heap, for which its owner stores one word. Copies share the value until one of them is changed.
 ///
-/// It is an array of one element, because arrays share and copy in this way. Its accessors are inlined: an accessor
-/// that is called, and yields, allocates.
+/// Its accessors are inlined: an accessor that is called, and yields, allocates. Swift does not inline one for an optional chain
+/// (`value.part?.number`), so frequent code calls a method of the value instead.
 struct OnHeap<Value> {
-    private var only: [Value]
+    /// An array of one element would take 16 bytes more.
+    private final class Box {
+        /// Only a unique owner changes it, and the compiler checks the accesses to that owner. Checks at run time would add a tenth
+        /// to a cycle.
+        @safe @exclusivity(unchecked) var value: Value
+
+        init(_ value: consuming Value) {
+            self.value = value
+        }
+    }
+
+    private var box: Box
 
     init(_ value: consuming Value) {
-        only = [consume value]
+        box = Box(value)
     }
 
     var value: Value {
-        @inline(__always) _read { yield only[0] }
-        @inline(__always) _modify { yield &only[0] }
+        @inline(__always) _read { yield box.value }
+        @inline(__always) _modify {
+            if !isKnownUniquelyReferenced(&box) { box = Box(box.value) }
+            yield &box.value
+        }
     }
 }
 
-extension OnHeap: Sendable where Value: Sendable {}
-extension OnHeap: Equatable where Value: Equatable {}
-extension OnHeap: Hashable where Value: Hashable {}
+// A box that is shared never changes.
+extension OnHeap: @unchecked Sendable where Value: Sendable {}
+
+extension OnHeap: Equatable where Value: Equatable {
+    static func == (one: OnHeap, other: OnHeap) -> Bool { one.value == other.value }
+}
+
+extension OnHeap: Hashable where Value: Hashable {
+    func hash(into hasher: inout Hasher) { hasher.combine(value) }
+}
 
 /// A large optional value that is nil in most owners, of which there may be very many. It takes one word there.
 @propertyWrapper

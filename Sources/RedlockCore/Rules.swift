@@ -252,15 +252,15 @@ package struct Rules: Sendable {
     /// Whether attempts and extensions wait in this process while the nodes have no room.
     var keepsToWindows: Bool { defect != .noWindow }
 
-    /// Whether the first extension of the backlog comes before its first attempt. They take turns until the lease has less
-    /// than a third of its ttl left before its loss. If extensions always came first, a process that cannot extend all its
-    /// leases at every third would get no new ones, although it has the time to keep them all.
-    func extendsFirst(left: Nanoseconds, ttl: Nanoseconds, hasExtendedLast: Bool) -> Bool {
+    /// Whether the first extension of the backlog comes before its first attempt. They take turns until half of the time from the
+    /// lease's last round to its loss has passed. So a process gets new leases only while half of its speed would keep the old ones.
+    /// If extensions always came first, a process that cannot extend all its leases at every third would get no new ones.
+    func extendsFirst(passed: Nanoseconds, left: Nanoseconds, hasExtendedLast: Bool) -> Bool {
         switch defect {
         case .acquiresFirst: false
         case .extensionsFirst: true
         case .extensionsNeverUrgent: !hasExtendedLast
-        default: !hasExtendedLast || left < ttl / 3
+        default: !hasExtendedLast || left < passed
         }
     }
 

@@ -150,8 +150,8 @@ import Testing
     }
 
     @Test(
-        "Extensions and attempts take turns, until a lease has less than a third of its ttl before its loss",
-        arguments: [(5_000, ["short", "old", "long", "new"]), (5_100, ["short", "long", "old", "new"])])
+        "Extensions and attempts take turns, until a lease is half-way from its last round to its loss",
+        arguments: [(4_000, ["short", "old", "long", "new"]), (4_002, ["short", "long", "old", "new"])])
     func order(age: Int, expected: [String]) {
         play(nodes: 1, narrow) { script in
             let leases = [hold("long", ttl: 9, script), hold("short", ttl: 8, script)]

@@ -8,7 +8,7 @@ import Testing
     /// Fixed bounds, so that nobody adds a field without thought.
     @Test("What is kept for each held lease does not grow")
     func sizes() {
-        #expect(MemoryLayout<LockMachine>.stride <= 72)
+        #expect(MemoryLayout<LockMachine>.stride <= 64)
         #expect(MemoryLayout<Hold>.stride <= 168)
         #expect(MemoryLayout<LockTable.Place>.stride <= 8)
         #expect(MemoryLayout<Waiting.Member>.stride <= 24)

@@ -126,7 +126,7 @@ extension Schedule {
     }
 
     fileprivate mutating func askBesideLeases() {
-        crowdNodes(service: 140, from: 250, for: 12_000, nodeTimeout: 800)
+        crowdNodes(service: 110, from: 250, for: 12_000, nodeTimeout: 800)
         options.lossMargin = options.ttl / 10
         holdOwn(0..<20)
         acquireOwn(20..<Self.crowd, at: 5_000)

@@ -260,7 +260,6 @@ extension NodeSession {
     ) -> Arrival? {
         guard case .connecting(connection, _) = phase else { return nil }
         phase = .ready(connection)
-        lastHeard = moment.now
         connectedAt = moment.now
         reportedOutage = nil
         if owed.isEmpty { endsWithDebt = 0 }

@@ -22,6 +22,8 @@ extension Hold {
         var nextRepair = Instant.distantFuture
         /// Since when it is known that there is no spare node; the distant future if there is one.
         var bareSince = Instant.distantFuture
+        /// Set by a shutdown: the lease is released when its validity is over, because nobody else will do it.
+        var releasesAtEnd = false
     }
 
     /// Any change gives the lease a copy of its own, even one to the value that it has. So ask ``isAtRest`` first where that is common.
@@ -33,14 +35,41 @@ extension Hold {
         }
     }
 
-    /// Frees the activity if nothing is left of it. After an extension that all nodes granted, no answer is to come.
+    /// Whether an extension is under way, or waits for room.
+    var isExtending: Bool { @inline(__always) get { !isAtRest && activity.isExtending } }
+
+    /// Frees the activity if nothing is left of it.
     mutating func settle(_ policy: Policy) {
-        guard !isAtRest, activity.extending == nil else { return }
-        if activity.guardVotes?.isUnanimous == true {
-            activity.guardVotes = nil
-            activity.unheard = nil
-            if activity.keyAnswers.round == guarding.round { activity.keyAnswers = KeyAnswers() }
+        if !isAtRest, activity.settle(round: guarding.round) { (storedActivity, isAtRest) = (policy.rest, true) }
+    }
+}
+
+// What each vote on an extension does. These are methods for speed; see ``OnHeap``.
+extension Hold.Activity {
+    /// A comparison with nil would copy the round.
+    fileprivate var isExtending: Bool { if case .some = extending { true } else { false } }
+
+    /// Records a vote, and returns its round; nil if that round is not under way.
+    mutating func record(_ vote: Vote, of node: Int, inRound number: UInt32) -> ExtensionRound? {
+        guard extending?.number == number else { return nil }
+        extending?.tally.record(vote, of: node)
+        return extending
+    }
+
+    mutating func keepLateVote(_ vote: Vote, of node: Int, round: UInt32) {
+        if round == lastRound { laterVotes?[node] = vote }
+    }
+
+    mutating func recordGuardVote(_ vote: Vote, of node: Int) { guardVotes?.record(vote, of: node) }
+    mutating func hear(_ node: Int) { unheard?.nodes.remove(node) }
+
+    /// Forgets the round that made the guards if all nodes granted it, because no answer is to come. True if nothing is left.
+    fileprivate mutating func settle(round: UInt32) -> Bool {
+        guard !isExtending, guardVotes?.isUnanimous != false else { return false }
+        if guardVotes.take() != nil {
+            unheard = nil
+            if keyAnswers.round == round { keyAnswers = Hold.KeyAnswers() }
         }
-        if activity == Activity() { (storedActivity, isAtRest) = (policy.rest, true) }
+        return self == Self()
     }
 }

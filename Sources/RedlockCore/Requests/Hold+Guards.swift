@@ -65,7 +65,7 @@ extension Hold {
             guarding.uncounted.remove(node)
         case .pending, .notAsked, .failed: break
         }
-        if !isAtRest, round == guarding.round { activity.unheard?.nodes.remove(node) }
+        if !isAtRest, round == guarding.round { activity.hear(node) }
         planRepair(at: &moment)
     }
 
@@ -73,7 +73,7 @@ extension Hold {
     /// extended is one more guard.
     mutating func countLateExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) {
         keepLateVote(vote, of: node, round: round)
-        if round == guarding.round { activity.guardVotes?.record(vote, of: node) }
+        if round == guarding.round { activity.recordGuardVote(vote, of: node) }
         updateGuard(vote, of: node, round: round, at: &moment)
     }
 
@@ -105,7 +105,7 @@ extension Hold {
     /// Whether the result of every node is known in the round that was won, and no extension is under way.
     private var isGuardKnown: Bool {
         // The short way saves a copy of the votes.
-        isAtRest ? guarding.round > 0 || attempt.tally.isComplete : activity.extending == nil && guardVotes.isComplete
+        isAtRest ? guarding.round > 0 || attempt.tally.isComplete : !isExtending && guardVotes.isComplete
     }
 }
 
@@ -113,10 +113,12 @@ extension Hold {
 
 extension Hold {
     /// When ``beginRepair(isHeld:at:)`` must be called.
+    @inline(__always)
     func repairDeadline(isHeld: Bool, _ policy: Policy) -> Instant {
-        let mayRepair = policy.rules.mayRepair(
-            isHeld: isHeld, isExtending: activity.extending != nil, hasFailed: guarding.isFailing)
-        return mayRepair ? activity.nextRepair : .distantFuture
+        let next = activity.nextRepair
+        guard next < .distantFuture else { return next }
+        let mayRepair = policy.rules.mayRepair(isHeld: isHeld, isExtending: isExtending, hasFailed: guarding.isFailing)
+        return mayRepair ? next : .distantFuture
     }
 
     /// Plans a repair as soon as it is known which nodes are not guards, unless one is planned already.
@@ -243,7 +245,7 @@ extension Hold {
     /// Begins an extension because a node says that its key is gone; nil if the node does not guard the lease, or if an
     /// extension is under way.
     mutating func check(_ node: Int, at moment: borrowing Moment) -> ExtendStep? {
-        guard activity.extending == nil, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
+        guard !isExtending, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
         // Never lower a key's expiry.
         let left = guarding.keys.until - moment.now
         return beginExtension(ttl: extendsItself ? max(left, ttl) : left, callers: [], at: moment)

@@ -96,7 +96,7 @@ extension Hold {
 
     /// Records an answer that came after the decision. It is only evidence for later reports to the holder.
     mutating func keepLateVote(_ vote: Vote, of node: Int, round: UInt32) {
-        if !isAtRest, round == activity.lastRound { activity.laterVotes?[node] = vote }
+        if !isAtRest { activity.keepLateVote(vote, of: node, round: round) }
     }
 }
 
@@ -139,7 +139,7 @@ extension Hold {
         guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else {
             return .refused(refusal(.expired))
         }
-        guard activity.extending == nil else {
+        guard !isExtending else {
             activity.queued = QueuedExtension(
                 ttl: max(activity.queued?.ttl ?? ttl, ttl), callers: (activity.queued?.callers ?? []) + [caller])
             return .wait
@@ -148,7 +148,7 @@ extension Hold {
     }
 
     mutating func beginExtension(ttl: Nanoseconds, callers: [ExtensionID], at moment: borrowing Moment) -> ExtendStep {
-        precondition(activity.extending == nil, "one extension is under way at a time")
+        precondition(!isExtending, "one extension is under way at a time")
         rounds += 1
         activity.extending = ExtensionRound(
             number: rounds, start: moment.now, ttl: ttl, tally: Tally(nodes: moment.parameters.nodes), callers: callers)
@@ -160,15 +160,16 @@ extension Hold {
     /// The lease's own regular extension begins anew: nothing was sent yet, so this start still precedes every command. Any
     /// other keeps its start, because its ttl was meant from then.
     mutating func admitExtension(at now: Instant) -> ExtensionRound? {
-        guard let round = activity.extending else { return nil }
+        guard var round = activity.extending else { return nil }
         precondition(round.tally.locked.isEmpty, "an extension that waits for room has no votes")
-        if extendsItself, round.ttl == ttl, round.callers.isEmpty { activity.extending?.start = now }
-        return activity.extending
+        if extendsItself, round.ttl == ttl, round.callers.isEmpty { round.start = now }
+        activity.extending = round
+        return round
     }
 
     /// Records all failed votes before the first is counted, as for an attempt, so that a refusal lists them all.
     mutating func recordFailures(_ failed: [(node: Int, failure: Vote.Failure)]) {
-        precondition(activity.extending != nil, "failures belong to an extension")
+        precondition(isExtending, "failures belong to an extension")
         for (node, failure) in failed { activity.extending?.tally.record(.failed(failure), of: node) }
     }
 
@@ -178,12 +179,10 @@ extension Hold {
         -> ExtensionOutcome?
     {
         precondition(round <= rounds, "a vote follows its extension")
-        guard activity.extending?.number == round else {
+        guard !isAtRest, let current = activity.record(vote, of: node, inRound: round) else {
             countLateExtension(vote, of: node, round: round, at: &moment)
             return nil
         }
-        activity.extending?.tally.record(vote, of: node)
-        guard let current = activity.extending else { return nil }
         updateGuard(vote, of: node, round: round, at: &moment)
 
         if moment.policy.extensionQuorum.isMet(by: current.tally.granted) {
@@ -253,7 +252,7 @@ extension Hold {
 
     /// Begins the extension that was asked for while another was under way, if there is one.
     mutating func beginQueuedExtension(at moment: borrowing Moment) -> ExtendStep? {
-        guard activity.extending == nil, let queued = activity.queued else { return nil }
+        guard !isExtending, let queued = activity.queued else { return nil }
         activity.queued = nil
         return beginExtension(ttl: queued.ttl, callers: queued.callers, at: moment)
     }
@@ -271,7 +270,7 @@ extension Hold {
     }
 
     /// When the lease extends itself next; never while an extension is under way.
-    var extensionDeadline: Instant { activity.extending == nil ? nextExtension : .distantFuture }
+    var extensionDeadline: Instant { @inline(__always) get { isExtending ? .distantFuture : nextExtension } }
 
     mutating func spreadFirstExtension(group: Int, _ rules: Rules) {
         guard nextExtension < .distantFuture else { return }

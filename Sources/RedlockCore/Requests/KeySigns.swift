@@ -64,9 +64,9 @@ extension Requests {
             case .granted, .numberTooLow: sign = .gone(early: early)
             case .heldByAnother:
                 // With several names, the key that is taken may be that of another name.
-                guard let remaining, remaining < .forever, locks[place].request.mode != .several,
-                    locks[lost].request.mode != .several
-                else { continue }
+                guard let remaining, locks[place].request.mode != .several, locks[lost].request.mode != .several else {
+                    continue
+                }
                 // A key that lives longer may be another's. Or it is ours, after a late command or an extension that failed.
                 guard askedAt + remaining <= latestEnd else { continue }
                 sign = .present

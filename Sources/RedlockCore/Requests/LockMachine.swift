@@ -10,7 +10,7 @@ struct LockMachine: Sendable {
         /// An attempt is being voted on. Can become waiting, held, or ended.
         case acquiring(OnHeap<Attempt>)
         /// It will try again. The last attempt, if there was one, was refused. Can become acquiring, or ended.
-        case waiting(OnHeap<Attempt>?, until: Instant)
+        indirect case waiting(OnHeap<Attempt>?, until: Instant)
         /// A quorum granted. Can become lost, or releasing.
         case held(OnHeap<Hold>)
         /// The loss is reported to the holder. Can become releasing.
@@ -60,8 +60,6 @@ struct LockMachine: Sendable {
     /// When the request came.
     let requestedAt: Instant
     private(set) var state = State.queued(isOverdue: false)
-    /// Set by a shutdown: the machine releases the lease when its validity is over, because nobody else will.
-    private var releasesAtEnd = false
 
     init(request: AcquireRequest, at now: Instant = Instant(nanoseconds: 0)) {
         self.request = request
@@ -123,7 +121,7 @@ struct LockMachine: Sendable {
         case .held:
             return changeHeld { $0.deadline(policy) } ?? .distantFuture
         case .lost(let hold, _):
-            let end = releasesAtEnd ? hold.value.validUntil : .distantFuture
+            let end = hold.value.activity.releasesAtEnd ? hold.value.validUntil : .distantFuture
             return min(end, changeHold { $0.repairDeadline(isHeld: false, policy) } ?? .distantFuture)
         case .releasing(let hold, let releases):
             return releases.isLeaving ? hold.value.activity.leaving?.nextTry ?? .distantFuture : .distantFuture
@@ -500,17 +498,19 @@ extension LockMachine {
             return refuse(.expired, at: moment).map { .acquire($0) }
         case .waiting:
             return .beginAttempt
-        case .held(let hold):
-            guard moment.now < hold.value.lossInstant(moment.policy) else {
-                return lose(hold.value.lossReason(at: moment.now)).map { .lost($0) }
+        case .held:
+            // Read in place: a copy of the hold that is still in use would be copied again by the change.
+            let now = moment.now
+            if let reason = changeHeld({ now < $0.lossInstant(moment.policy) ? nil : $0.lossReason(at: now) }) {
+                return lose(reason).map { .lost($0) }
             }
-            if hold.value.extensionDeadline <= moment.now {
+            if changeHeld({ $0.extensionDeadline <= now }) == true {
                 return changeHeld { $0.beginExtension(ttl: $0.ttl, callers: [], at: moment) }.map {
                     .extend($0)
                 }
             }
         case .lost(let hold, _):
-            if releasesAtEnd, hold.value.validUntil <= moment.now { return .release }
+            if hold.value.activity.releasesAtEnd, hold.value.validUntil <= moment.now { return .release }
         case .releasing:
             return continueRelease(at: moment)
         case .ended:
@@ -563,7 +563,7 @@ extension LockMachine {
     /// Reports the lease as lost, because the engine shuts down. The holder keeps its keys until it releases them or
     /// validity is over: to release them now would give the lock away while its work still goes on.
     mutating func shutDown() -> Loss? {
-        releasesAtEnd = true
+        changeHold { $0.activity.releasesAtEnd = true }
         return lose(.shutDown)
     }
 

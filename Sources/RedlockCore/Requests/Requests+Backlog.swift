@@ -13,9 +13,7 @@ extension Requests {
     mutating func admitNext(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) -> Bool {
         guard nodes.hasRoom(policy, waitsForStalled: true) else { return false }
         if let (due, place) = backlog.firstExtension,
-            backlog.firstAttempt == nil
-                || policy.rules.extendsFirst(
-                    left: due - batch.now, ttl: locks[place].request.ttl, hasExtendedLast: backlog.hasExtendedLast)
+            backlog.firstAttempt == nil || extendsFirst(place, due: due, at: batch.now)
         {
             backlog.hasExtendedLast = true
             admitExtension(place, due: due, &nodes, &waiting, &batch)
@@ -30,6 +28,11 @@ extension Requests {
         return true
     }
 
+    private func extendsFirst(_ place: Int, due: Instant, at now: Instant) -> Bool {
+        let start = locks[place].readHold(\.guarding.keys.start) ?? now
+        return policy.rules.extendsFirst(passed: now - start, left: due - now, hasExtendedLast: backlog.hasExtendedLast)
+    }
+
     /// Takes a request out of the backlog if it has nothing to send any more.
     mutating func pruneBacklog(_ place: Int) {
         if backlog.hasAttempt(place) || backlog.hasExtension(place), !needsRoom(place) { backlog.remove(place) }
@@ -39,7 +42,7 @@ extension Requests {
     func needsRoom(_ place: Int) -> Bool {
         if backlog.hasAttempt(place) { return locks[place].isUndecided }
         return backlog.hasExtension(place) && locks[place].isHeld
-            && locks[place].readHold { $0.activity.extending != nil } == true
+            && locks[place].readHold(\.isExtending) == true
     }
 
     private mutating func reportOverload(_ batch: inout Batch) {
