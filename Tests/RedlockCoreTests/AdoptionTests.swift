@@ -134,4 +134,17 @@ import Testing
             #expect(!script.operations(0).contains(.verb(.release())))
         }
     }
+
+    @Test("an extension that is under way is refused when its lease is detached")
+    func detachedDuringExtension() {
+        play { script in
+            let lock = held(script)
+            script.extend(lock)
+            script.detach(lock)
+            let reasons = script.told.compactMap {
+                if case .notExtended(_, let refusal, _) = $0 { refusal.reason } else { nil }
+            }
+            #expect(reasons == [.released])
+        }
+    }
 }

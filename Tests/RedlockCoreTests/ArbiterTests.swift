@@ -246,4 +246,63 @@ import Testing
         forecast.voted(.heldByAnother, of: 0, remaining: .seconds(1), askedAt: now, at: Instant(nanoseconds: 9))
         #expect(forecast.freeAt[0] > Instant(nanoseconds: 9))
     }
+
+    @Test("An attempt ends at once if the nodes after the arbiter cannot be asked")
+    func othersAway() {
+        play { script in
+            let lock = script.acquire(wait: .seconds(60))
+            script.refuse(0..<3)
+            for node in 0..<3 {
+                script.serve(node)
+                script.listening(node)
+            }
+            script.advance(by: .milliseconds(10))
+            while let node = (0..<3).first(where: { !script.unanswered($0).isEmpty }) { script.refuse(node) }
+            wake(script, over: 2)
+            #expect((0..<3).map { script.unanswered($0).count } == [0, 0, 1])
+            for node in 0..<2 { script.disconnect(node) }
+            script.reply(2, .granted)
+            #expect(!script.machine(of: lock).isAcquiring)
+        }
+    }
+
+    @Test("No node announces the release of a lease that is over if the next request of this process takes over")
+    func lapsedHandOver() {
+        play { script in
+            let lock = script.hold()
+            script.acquire(wait: .seconds(60))
+            script.pause(for: .milliseconds(9_950))
+            script.release(lock)
+            #expect(script.sent(0).last(where: \.isRelease)?.notice == .nothing)
+        }
+    }
+
+    @Test("Rivals that a release reports are noted for a request that has come since")
+    func rivalsOfSuccessor() {
+        play { script in
+            script.release(script.hold())
+            script.reply(0..<2, .granted)
+            script.acquire()
+            script.reply(2, .released(subscribers: 1))
+            #expect(script.engine.waiting.counts == (all: 1, watched: 0, rivalled: 1))
+        }
+    }
+
+    @Test("A subscription lingers from the last use of its resource")
+    func lingering() {
+        play(nodes: 1) { script in
+            for _ in 0..<2 {
+                let lock = script.acquire(wait: .seconds(60))
+                script.advance(by: .milliseconds(10))
+                while !script.unanswered(0).isEmpty { script.refuse(0) }
+                script.listening(0)
+                script.cancel(lock)
+                while !script.unanswered(0).isEmpty { script.refuse(0) }
+                script.advance(by: .milliseconds(600))
+            }
+            #expect(script.subscriptions(0) == ["resource"])
+            script.advance(by: .milliseconds(400))
+            #expect(script.subscriptions(0) == [])
+        }
+    }
 }

@@ -138,4 +138,23 @@ struct ClientClocksTests {
             script.release(lock)
         }
     }
+
+    @Test("A gain is measured exactly after a long time without a reading")
+    func exactGain() {
+        var clocks = ClientClocks()
+        let (policy, start) = (Policy(Parameters(nodes: 1)), Instant(nanoseconds: 0))
+        _ = clocks.detectGain(wall: 0, at: Moment(now: start, policy: policy))
+        let gain = clocks.detectGain(wall: 120_000_000, at: Moment(now: start + .seconds(100), policy: policy))
+        #expect(gain == .seconds(20))
+    }
+
+    @Test("After a second, small gain, a lease is valid only if it was valid after the first", arguments: [1, 20])
+    func twoGains(first: Int) {
+        Self.play { script, _ in
+            let end = script.now + .milliseconds(8_898)
+            Self.gain(script, .seconds(Int64(first)))
+            Self.gain(script, .seconds(1))
+            #expect(script.doubts.last == (first == 1 ? end - .seconds(2) : script.now))
+        }
+    }
 }

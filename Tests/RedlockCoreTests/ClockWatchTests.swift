@@ -450,4 +450,27 @@ struct ClockWatchTests {
     func allowedGain(drift: Int64, gain: Int64) {
         #expect(Rules().clockGain(partsPerMillion: drift) == gain)
     }
+
+    @Test("A server that does not say which it is may be another one")
+    func unknownRun() {
+        var watch = ClockWatch()
+        let start = Instant(nanoseconds: 0)
+        _ = watch.met(.server(NodeFacts(runID: "a", uptime: .seconds(1), durability: .no)), at: start)
+        #expect(watch.isSameRun(as: start))
+        _ = watch.met(.unknown("denied"), at: start + .seconds(1))
+        #expect(!watch.isSameRun(as: start))
+    }
+
+    @Test("A jump is forgotten after the longest ttl")
+    func oldJump() {
+        var watch = ClockWatch()
+        let policy = Policy(Parameters(nodes: 1))
+        func isJump(at seconds: Int64, ahead: Int64) -> Bool {
+            let now = Instant(nanoseconds: 0) + .seconds(seconds)
+            let wall = Nanoseconds.seconds(seconds + ahead)
+            return watch.detectJump(wall: wall, sentAt: now, at: Moment(now: now, policy: policy)) != nil
+        }
+        #expect(!isJump(at: 0, ahead: 0))
+        #expect([1, 60, 61].map { isJump(at: $0, ahead: 3_600) } == [true, true, false])
+    }
 }

@@ -644,4 +644,10 @@ import Testing
         let rules = Policy(Parameters(nodes: 3)).rules
         #expect(rules.highestPlausible(among: [number, other], spare: 1) == (beyond == 0 ? number : other))
     }
+
+    @Test("A reading of the wall clock advances with the boot clock")
+    func laterReading() {
+        let reading = WallClockReading(microseconds: 5, at: Instant(nanoseconds: 0))
+        #expect(reading.microseconds(at: reading.at + .seconds(1)) == 1_000_005)
+    }
 }

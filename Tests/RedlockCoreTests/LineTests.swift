@@ -587,6 +587,80 @@ struct LineTests {
             #expect(script.isGranted(locks[3]) == (hold == 300))
         }
     }
+
+    @Test("A leader asks for no line if its subscription is refused, and does not listen without lines")
+    func leaderWithoutSubscription() {
+        play { script in
+            script.acquire(stepsDown: true)
+            for node in 0..<3 { script.serve(node) }
+            script.listening(0, confirming: false)
+            script.push(0, .refused("NOPERM"))
+            #expect(!script.operations(0).contains(.ask(.key)))
+        }
+        RedlockCoreTests.play { script in
+            script.acquire(stepsDown: true)
+            script.reply(0..<3, .granted)
+            #expect(!script.isBeingListenedTo(0))
+        }
+    }
+
+    @Test(
+        "A leader steps down for a higher priority only, and if the reports are at most half a fallback delay apart",
+        arguments: [(2, 500, true), (2, 501, false), (1, 0, false)] as [(UInt8, Int64, Bool)])
+    func challengeBounds(priority: UInt8, gap: Int64, stepsDown: Bool) {
+        play { script in
+            let lock = script.acquire(stepsDown: true, priority: 1)
+            for node in 0..<3 { script.serve(node) }
+            var report = KeyReport()
+            report.line = [LineEntry(rank: Rank(priority: priority, arrival: .seconds(1)), want: .whole)]
+            for node in 0..<2 {
+                if node == 1 { script.advance(by: .milliseconds(gap)) }
+                script.listening(node)
+                script.reply(node, .key(report))
+            }
+            #expect(script.steppingDown == (stepsDown ? [lock] : []))
+        }
+    }
+
+    @Test("A request that has no fresh clocks asks for its rank after the longest retry delay")
+    func rankSoon() {
+        RedlockCoreTests.play({ $0.lines = NodeSet(first: $0.nodes) }) { script in
+            let lock = script.acquire(wait: .seconds(600), mode: .shared)
+            #expect(script.machine(of: lock).attempt?.line?.ranksAt == script.now + .milliseconds(200))
+        }
+    }
+
+    @Test("Each attempt but the last takes a place", arguments: [1, 2])
+    func lastAttempt(attempts: Int) {
+        play { script in
+            script.acquire(wait: .seconds(600), attempts: attempts, mode: .shared)
+            #expect((script.sent(0).last?.line?.stay == 0) == (attempts == 1))
+        }
+    }
+
+    @Test("A refusal says whether the request stands outside of the lines", arguments: [false, true])
+    func outside(isOutage: Bool) {
+        play { script in
+            script.acquire(wait: .seconds(600), mode: .shared)
+            script.reply(0..<3, isOutage ? .error("OOM") : .refused(milliseconds: 60_000))
+            let presences = script.reports.compactMap {
+                if case .refused(_, let refusal, _, _) = $0 { refusal.presence?.isOutside } else { nil }
+            }
+            #expect(presences == [isOutage])
+        }
+    }
+
+    @Test("A clock is read for a rank again after exactly one interval")
+    func sampleInterval() {
+        RedlockCoreTests.play(nodes: 1, { $0.lines = NodeSet(0) }) { script in
+            for name in ["a", "b"] {
+                script.acquire(name, mode: .shared)
+                script.serve(0)
+                script.advance(by: Nodes.sampleInterval)
+            }
+            #expect(script.operations(0).count { $0 == .ask(.clock) } == 2)
+        }
+    }
 }
 
 extension Script {

@@ -425,6 +425,7 @@ import Testing
             let later = script.now + .seconds(1)
             let round = lease.admitExtension(at: later)
             #expect(round?.start == (extendsItself ? later : script.now))
+            #expect(lease.activity.extending == round)
         }
     }
 
@@ -435,6 +436,25 @@ import Testing
             var batch = Batch(moment: script.moment)
             let isAdmitted = engine.requests.admitNext(&engine.nodes, &engine.waiting, &batch)
             #expect(!isAdmitted)
+        }
+    }
+
+    @Test("Each backlog begins with an extension, and reports its own overload")
+    func secondBacklog() {
+        play(nodes: 1, narrow) { script in
+            let lease = hold("lease", script)
+            for round in 1...2 {
+                for key in ["sent", "new"] { script.acquire("\(key) \(round)") }
+                script.extend(lease)
+                script.serve(0)
+                #expect(names(script.sent(0)).suffix(2) == ["lease", "new \(round)"])
+            }
+            for round in 1...2 {
+                for key in ["late", "refused"] { script.acquire("\(key) \(round)") }
+                script.advance(by: .milliseconds(400))
+                script.serve(0)
+                #expect(overloads(script) == round)
+            }
         }
     }
 }

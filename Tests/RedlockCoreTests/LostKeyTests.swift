@@ -1,4 +1,5 @@
 import NodeModel
+import SeededRandom
 import Testing
 
 @testable import RedlockCore
@@ -486,6 +487,45 @@ struct LostKeyTests {
             Self.awaitDial(script)
             script.connected(0, .server(NodeFacts(runID: "new", uptime: .seconds(-3_598), durability: .no)))
             #expect(Self.quarantine(script, of: 0) == nil)
+        }
+    }
+
+    @Test("A key that refuses a successor does not count as that of a lost lease of several names")
+    func lostLeaseOfSeveralNames() {
+        Self.play(lossMargin: .seconds(5)) { script in
+            script.acquire(names: ["other", "resource"])
+            Self.serve(script, tenths: 50)
+            script.acquire()
+            Self.reply(script, 0, .granted)
+            Self.reply(script, 1, .refused(milliseconds: 5_000))
+            #expect(script.engine.lostLeases == 1 && script.barred == [])
+        }
+    }
+
+    @Test(
+        "A raise that finds no key bars no node if no other node has the key, or if it may have expired",
+        arguments: [(1, 0), (3, 9_898)])
+    func raiseWithoutEvidence(nodes: Int, age: Int) {
+        Self.play(nodes: nodes) { script in
+            script.acquire(wallClock: 1_000)
+            script.reply(0..<nodes, .tooLow(9_000))
+            script.pause(for: .milliseconds(Int64(age)))
+            script.reply(0, .missing)
+            #expect(script.barred == [])
+        }
+    }
+
+    @Test("The votes of a lease include those that come after a guard was distrusted")
+    func voteAfterDistrust() throws {
+        try Self.play { script in
+            let lock = script.acquire()
+            for node in 0..<4 { script.serve(node) }
+            var lease = try #require(script.machine(of: lock).hold).value
+            var moment = script.moment
+            moment.generator = SplitMix64(seed: 1)
+            _ = lease.distrust(0, .timedOut, endingBefore: .distantFuture, moment.policy)
+            lease.countLateVote(.granted, of: 4, at: &moment)
+            #expect(lease.lastVotes == .counts((.timedOut, 1), (.granted, 4)))
         }
     }
 }

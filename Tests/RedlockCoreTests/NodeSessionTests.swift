@@ -278,6 +278,56 @@ import Testing
             #expect(script.engine.nodes.firstDialsDeadline == nil)
         }
     }
+
+    @Test("A closed session is not dialled, and has nothing due")
+    func closed() {
+        let moment = Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 2)))
+        var session = NodeSession()
+        session.twin = Twin(first: 1, until: moment.now)
+        session.close()
+        let isDue = session.onTimer(at: moment, isHolding: false) != nil
+        let isDialled = session.connect(ConnectionID(number: 1), at: moment)
+        #expect(!isDue && !isDialled)
+    }
+
+    @Test("The answer to an owed release is no vote")
+    func owedRelease() {
+        play { script in
+            let lock = script.hold()
+            script.disconnect(0)
+            script.release(lock)
+            script.advance(by: .milliseconds(10))
+            script.connected(0)
+            script.reply(0..<2, .granted)
+            #expect(script.news() == [])
+            script.reply(2, .granted)
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("A command that is sent again gets the time of a late write back")
+    func lateResend() {
+        play(nodes: 1) { script in
+            script.extend(script.hold())
+            script.pause(for: .milliseconds(10))
+            let start = script.now
+            script.reply(0, .error("NOSCRIPT"))
+            script.pause(for: .milliseconds(50))
+            script.wroteLate(since: start)
+            #expect(script.nextDeadline == script.now + .milliseconds(100))
+        }
+    }
+
+    @Test("A late write does not end the silence of a node that has older commands")
+    func silentBesideLateWrite() {
+        play(nodes: 1) { script in
+            script.acquire()
+            script.advance(by: .milliseconds(1_500))
+            script.wroteLate(since: script.now)
+            script.advance(by: .milliseconds(500))
+            #expect(!script.isUp(0))
+        }
+    }
 }
 
 // MARK: - Reports of an outage

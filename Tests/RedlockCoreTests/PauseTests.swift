@@ -291,4 +291,23 @@ import Testing
             #expect(report.votes == .counts((.pending, 3)))
         }
     }
+
+    @Test("An attempt that begins when a pause ends has its votes")
+    func votesFromEndOfPause() {
+        var attempt = Attempt(
+            number: 1, token: Token(number: 1), start: Instant(nanoseconds: 5), tally: Tally(nodes: 1))
+        attempt.tally.record(.granted, of: 0)
+        #expect([5, 6].map { attempt.votes(on: Instant(nanoseconds: $0)) } == [[.granted], [.pending]])
+    }
+
+    @Test("The caller of an extension that finds the keys gone after a pause learns of the pause")
+    func takenAfterPause() {
+        play { script in
+            let lock = script.hold(extendsItself: true)
+            script.pause(for: .seconds(6))
+            script.extend(lock)
+            script.reply(0..<3, .missing)
+            #expect(failedExtension(script)?.pause == .seconds(6) - .seconds(10) / 3)
+        }
+    }
 }

@@ -112,6 +112,22 @@ import Testing
             #expect(script.engineDueParts == ["a lock"])
         }
     }
+
+    @Test("Nodes and subscriptions are named when they are due")
+    func dueNodes() {
+        play(nodes: 2) { script in
+            script.acquire()
+            script.reply(0, .granted)
+            script.pause(until: script.nextDeadline)
+            #expect(script.engineDueParts == ["node 1"])
+        }
+        play(nodes: 1) { script in
+            script.acquire(wait: .seconds(60))
+            script.refuse(0)
+            script.pause(until: script.engine.nodes.subscriptionsDeadline)
+            #expect(script.engineDueParts.contains("a subscription"))
+        }
+    }
 }
 
 extension Script {

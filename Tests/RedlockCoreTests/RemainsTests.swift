@@ -274,4 +274,30 @@ import Testing
             #expect(permits[0] != nil && permits[1] == nil)
         }
     }
+
+    @Test("The holder learns that a minimum hold was given up before its end")
+    func minimumHoldGivenUp() {
+        play { script in
+            let lock = hold(script, .exclusive, atLeast: Self.hour)
+            script.beginWork(lock)
+            for node in 0..<3 { script.disconnect(node) }
+            script.release(lock)
+            script.advance(by: .seconds(10))
+            #expect(script.remembered == [false])
+        }
+    }
+
+    @Test("An earlier refusal of a marker does not count while the node is asked again")
+    func askedAgain() {
+        play { script in
+            script.finish(hold(script), .succeeded, remembered: Self.hour)
+            for (node, answer) in [Answer.granted, .refused(), .error("OOM")].enumerated() {
+                script.reply(node, answer)
+            }
+            script.advance(by: .milliseconds(100))
+            script.reply([2, 2], .refused())
+            script.reply([1, 1], .granted)
+            #expect(script.remembered == [true])
+        }
+    }
 }

@@ -341,6 +341,17 @@ import Testing
             #expect(script.machine(of: lock).hold?.value.keys(on: 2) == nil)
         }
     }
+
+    @Test("Only a repair that sets the key is reported", arguments: [Answer.granted, .refused()])
+    func reported(answer: Answer) {
+        play(nodes: 5, connected: false) { script in
+            _ = holdWithoutNode4(script)
+            script.connected(4)
+            while repairs(script, 4).isEmpty { script.advance(to: script.nextDeadline) }
+            script.reply(4, answer)
+            #expect(script.reports.contains { if case .repaired = $0 { true } else { false } } == (answer == .granted))
+        }
+    }
 }
 
 // MARK: - The end of a repair

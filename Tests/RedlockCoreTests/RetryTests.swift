@@ -1,3 +1,4 @@
+import NodeModel
 import Testing
 
 @testable import RedlockCore
@@ -222,6 +223,18 @@ import Testing
                 Issue.record("not granted")
                 return
             }
+        }
+    }
+
+    @Test("The obstacle in a late answer does not count for the next attempt")
+    func lateObstacle() {
+        play({ ($0.retryDelay, $0.retryJitter) = (.milliseconds(10), .zero) }) { script in
+            let lock = script.acquire(wait: .seconds(60))
+            script.reply(0..<2, .error("OOM"))
+            script.advance(by: .milliseconds(50))
+            script.reply(2, .refused(.readers))
+            let attempt = script.machine(of: lock).attempt
+            #expect(attempt?.number == 2 && attempt?.remarks.metReaders == false)
         }
     }
 }

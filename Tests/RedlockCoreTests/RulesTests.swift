@@ -70,6 +70,22 @@ import Testing
         #expect(!rules.mayExtend(validUntil: end, now: end))
         #expect(!rules.mayExtend(validUntil: end, now: end + Nanoseconds(1)))
     }
+
+    @Test("A place lasts for two fallback delays, but not beyond the wait")
+    func stay() {
+        let stays = [60, 1].map { rules.stay(fallback: .seconds(1), grace: .milliseconds(200), left: .seconds($0)) }
+        #expect(stays == [.milliseconds(2_400), .milliseconds(1_200)])
+    }
+
+    @Test(
+        "An extension is too late with less than a node timeout, and less than a tenth of the ttl, before the loss",
+        arguments: [(10_000, 100), (500, 50)] as [(Int64, Int64)])
+    func tooLate(ttl: Int64, bound: Int64) {
+        let verdicts = [bound - 1, bound].map {
+            rules.isTooLate(left: .milliseconds($0), ttl: .milliseconds(ttl), .milliseconds(100))
+        }
+        #expect(verdicts == [true, false])
+    }
 }
 
 @Suite struct VoteTests {

@@ -247,4 +247,16 @@ import Testing
         script.start()
         #expect(script.dials(0) == 0)
     }
+
+    @Test("A connection that ends in the batch of the shutdown is not reported")
+    func endInSameBatch() {
+        play { script in
+            _ = script.hold()
+            script.together {
+                script.shutdown()
+                script.disconnect(0)
+            }
+            #expect(!script.reports.contains { if case .disconnected = $0 { true } else { false } })
+        }
+    }
 }

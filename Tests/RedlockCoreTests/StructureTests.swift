@@ -79,4 +79,18 @@ import Testing
             #expect(found { engine, _ in engine.nodes = dialling.nodes } == .subscriptions)
         }
     }
+
+    @Test("The table of requests follows up changes in their order, and knows no other places")
+    func lockTable() throws {
+        var table = LockTable()
+        #expect(table.place(of: LockID(generation: 0, place: 0)) == nil)
+        for _ in 0..<2 {
+            let lock = table.newLock()
+            table.begin(try #require(lock), .none)
+        }
+        let moment = Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1)))
+        var places: [Int] = []
+        while let (place, _) = table.nextChange(at: moment) { places.append(place) }
+        #expect(places == [0, 1])
+    }
 }

@@ -116,4 +116,12 @@ import Testing
         #expect(report.state == state)
         if nodes == "aabbb" { #expect(Array(report.nodes) == [2, 3, 4]) }
     }
+
+    @Test("A resource is free when it is free in a second list of one node too")
+    func freeInListOfOne() {
+        var parameters = Parameters(nodes: 4)
+        parameters.lists = [NodeSet(first: 3), NodeSet(3)]
+        let instants = [1, 2, 3, 4].map { Instant(nanoseconds: $0) }
+        #expect(Policy(parameters).quorum.freeAt(instants) == instants[3])
+    }
 }
