@@ -21,11 +21,9 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .fencingOrder, .outOfOrderWrite: self == .numbers || self == .oneNodeList
         // A holder that relied on a node that lost its data lacks its key too.
         case .clockGuard: self == .memory || self == .uptime
-        case .falseAlarm: self == .clockRates || self == .bootClocks
         case .limits, .fencingRange, .ownership, .repair, .tokenReuse, .resurrection, .answers, .durations, .orphanKey,
             .liveness, .livelock, .lostWakeUp, .polling, .order, .overtaking, .idle, .minimumHold, .once, .work,
-            .allOrNone, .passing,
-            .load, .progress, .canary:
+            .allOrNone, .passing, .falseAlarm, .load, .progress, .canary:
             false
         }
     }

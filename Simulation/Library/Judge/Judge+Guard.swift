@@ -49,8 +49,10 @@ extension Judge {
     /// Judges that a client has barred a node for its clock or for a lost key. If a majority is barred, nobody gets a lock for
     /// the longest ttl.
     mutating func judgeSuspicion(of node: Int, by client: Int) {
-        // Clocks that run apart end keys early.
-        guard excuse(for: .falseAlarm) == nil else { return }
+        // Clocks that ran apart stay apart. The client sees it at its next prompt reading, however late that is.
+        guard clients[client].stoppedAt == Clock.never,
+            !findings.breaches.contains(where: { $0.assumption == .clockRates })
+        else { return }
         judged(.falseAlarm)
         guard nodes[node].doubtfulUntil == -Clock.never else { return }
         violate(.falseAlarm, "client \(client) barred node \(node), and nothing had happened to its clock or its keys")

@@ -107,7 +107,7 @@ struct ClientScene: Sendable {
     var delay: String?
     /// How much the wall clock gained on the boot clock since the process acted last, in nanoseconds.
     var gain: Int64 = 0
-    /// When its clocks were stopped; never while they run.
+    /// When its clocks were last stopped.
     var stoppedAt = Clock.never
     /// The last stop since the process acted last.
     var unseenStop: (at: Int64, length: Int64)?
