@@ -67,7 +67,7 @@ struct LeaseState: Sendable {
         }
     }
 
-    /// Who waits on a lease. It takes one word, because there can be very many leases.
+    /// The callers and handlers that wait on a lease. The enum takes one word, because there can be very many leases.
     fileprivate enum Audience {
         /// Only the caller of the release, as with most leases.
         indirect case releasing(Suspension)
