@@ -128,6 +128,8 @@ extension Schedule {
         faults = []
         options.clients = 5
         options.workersPerClient = 2
+        // With a client that does not stand in line, most seeds show a reader that passes a writer.
+        options.foreignClients = 1
         options.think = 1_000
         options.fallbackDelay = min(options.fallbackDelay, WorldOptions.milliseconds(1_000))
         options.wait = max(options.wait, options.livenessBound * 8)
