@@ -2,7 +2,7 @@ import HostSystem
 import Platform
 import RedlockSimulation
 
-/// A program that may notice a mutation: one suite of tests, or one command of the simulator.
+/// A program that may notice a mutation: one suite of tests, one test, or one command of the simulator.
 struct MutationCheck: Sendable {
     let name: String
     private let command: [String]
@@ -11,13 +11,22 @@ struct MutationCheck: Sendable {
     /// The mutations that change a value or a step of its run. It cannot notice others.
     private(set) var reached: Set<Int> = []
 
+    /// The tests of a suite, each alone.
+    private var parts: [MutationCheck] = []
+
+    /// What a run costs, for the order of the checks. A mutation often makes a test of the API hang until its time limit.
+    var cost: Duration { name.hasPrefix("RedlockCoreTests.") ? time : time + .seconds(2) }
+
     /// The suites of the core and of the API that need no servers.
     static func suites() throws -> [MutationCheck] {
         let program = [MutatedCore.tests, "--testing-library", "swift-testing"]
-        let names = try ChildProcess.run(program + ["--list-tests"]).lines.map { String($0.prefix { $0 != "/" }) }
-        return Set(names).sorted().map {
-            MutationCheck(name: $0, command: program + ["--no-parallel", "--filter", "^\\Q\($0)\\E/"])
+        func check(_ name: String, parts: [String] = []) -> MutationCheck {
+            let command = program + ["--no-parallel", "--filter", "^\\Q\(name)\\E(/|$)"]
+            return MutationCheck(name: name, command: command, parts: parts.map { check($0) })
         }
+        let tests = try ChildProcess.run(program + ["--list-tests"]).lines
+        let suites = Dictionary(grouping: tests) { String($0.prefix { $0 != "/" }) }
+        return suites.sorted { $0.key < $1.key }.map { check($0.key, parts: $0.value) }
     }
 
     static var simulations: [MutationCheck] {
@@ -29,7 +38,9 @@ struct MutationCheck: Sendable {
     }
 
     /// Runs it without a mutation, to learn its time and what it reaches.
-    func measured() throws -> MutationCheck {
+    ///
+    /// Returns its tests in place of a slow suite, because a suite goes on after a failure.
+    func measured() throws -> [MutationCheck] {
         let folder = try TemporaryFolder()
         var check = self
         let start = ContinuousClock.now
@@ -37,17 +48,22 @@ struct MutationCheck: Sendable {
         guard status == .exited(0) else { throw File.Failure(description: "'\(name)' fails without a mutation") }
         check.time = start.duration(to: .now)
         check.reached = Set((folder.text(of: "log") ?? "").split(separator: "\n").compactMap { Int($0) })
-        return check
+        return check.time > .seconds(1) && !parts.isEmpty ? try parts.flatMap { try $0.measured() } : [check]
     }
 
-    /// Whether it fails, crashes or hangs with this mutation.
-    func notices(_ number: Int) throws -> Bool {
-        try run("\(Mutation.switchVariable)=\(number)", seconds: 10 + time.components.seconds * 5) != .exited(0)
+    /// Whether it fails, crashes or hangs with these mutations.
+    func notices(_ numbers: ArraySlice<Int>) throws -> Bool {
+        let list = numbers.map(String.init).joined(separator: ",")
+        return try run("\(Mutation.switchVariable)=\(list)", seconds: 2 + (time * 4).components.seconds) != .exited(0)
     }
 
+    /// - Parameter seconds: The limit of its processor time. It may wait for three seconds more.
     private func run(_ variable: String, seconds: Int64) throws -> ChildProcess.Status {
         // A mutation may loop and allocate. A backtrace of a crash takes seconds.
-        let limits = ["timeout", "--signal=KILL", "\(seconds)", "prlimit", "--data=\(4 << 30)", "--core=0"]
+        let limits = [
+            "timeout", "--signal=KILL", "\(seconds + 3)", "prlimit", "--cpu=\(seconds)", "--data=\(4 << 30)",
+            "--core=0",
+        ]
         return try ChildProcess(limits + ["env", variable, "SWIFT_BACKTRACE=enable=no"] + command).wait()
     }
 }

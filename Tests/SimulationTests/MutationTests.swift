@@ -53,6 +53,23 @@ struct MutationTests {
         #expect(sample.filter { $0.line <= 25 }.allSatisfy(kept.contains))
     }
 
+    @Test(
+        "a group test finds each member that fails alone", arguments: [[], [0], [999], [31, 32, 33], Array(0..<1_000)])
+    func groups(failing: [Int]) {
+        var runs = 0
+        let found = GroupTest.failing(of: Array(0..<1_000)[...]) { group in
+            runs += 1
+            return group.contains(where: Set(failing).contains)
+        }
+        #expect(found == failing)
+        #expect(runs <= 50 + failing.count)
+    }
+
+    @Test("a group test blames no member for a failure of two together")
+    func together() {
+        #expect(GroupTest.failing(of: Array(0..<100)[...]) { $0.contains(3) && $0.contains(20) } == [])
+    }
+
     @Test("each mutation that is argued to be equivalent exists, and has a reason")
     func equivalents() throws {
         let text = try #require(Folder.text(of: "\(Self.root)/\(Equivalents.path)"))

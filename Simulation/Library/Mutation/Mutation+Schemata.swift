@@ -1,7 +1,7 @@
 // The copy of the core in which each mutation is behind a switch.
 
 extension Mutation {
-    /// The variable with the number of the mutation that is switched on.
+    /// The variable with the numbers of the mutations that are switched on, separated by commas.
     package static let switchVariable = "REDLOCK_MUTATION"
     /// The variable with the path of a file. A program appends the number of each mutation that would have changed something.
     package static let logVariable = "REDLOCK_MUTATION_LOG"
@@ -82,16 +82,25 @@ extension Mutation {
         """
         import Glibc
 
-        private let chosen = getenv("\(switchVariable)").flatMap { Int(String(cString: $0)) } ?? -1
-        private let log = getenv("\(logVariable)").map { open($0, O_WRONLY | O_CREAT | O_APPEND, 0o644) }
-        nonisolated(unsafe) private let isLogged = calloc(\(mutations.count + 1), 1).assumingMemoryBound(to: Bool.self)
+        private enum Switch { case off, on, unlogged }
+        private let log = getenv("\(logVariable)").map { open($0, O_WRONLY | O_CREAT | O_APPEND, 0o644) } ?? -1
+        nonisolated(unsafe) private let switches = {
+            let switches = UnsafeMutablePointer<Switch>.allocate(capacity: \(mutations.count))
+            switches.initialize(repeating: log < 0 ? .off : .unlogged, count: \(mutations.count))
+            let chosen = getenv("\(switchVariable)").map { String(cString: $0) } ?? ""
+            for number in chosen.split(separator: ",") { switches[Int(number)!] = .on }
+            return switches
+        }()
 
         func isMutated(_ number: Int, differs: @autoclosure () -> Bool = true) -> Bool {
-            if let log, !isLogged[number], differs() {
-                isLogged[number] = true
+            switch switches[number] {
+            case .on: return true
+            case .unlogged where differs():
+                switches[number] = .off
                 _ = write(log, "\\(number)\\n", "\\(number)\\n".utf8.count)
+                return false
+            case .off, .unlogged: return false
             }
-            return number == chosen
         }
         func forced(_ number: Int, to value: Bool, _ condition: Bool) -> Bool {
             isMutated(number, differs: condition != value) ? value : condition
