@@ -86,6 +86,53 @@ import Testing
         steps.compactMap { if case .refuse(let place, _) = $0 { place } else { nil } }
     }
 
+    // MARK: The watch
+
+    /// A front that was refused, and watches the resource.
+    private func watching() -> Scene {
+        var scene = Scene()
+        _ = scene.join(1)
+        _ = scene.refuse()
+        return scene
+    }
+
+    @Test("a contention that is made late is as if it had been there from the start")
+    func madeLate() {
+        var scene = Scene()
+        _ = scene.join(1)
+        #expect(Contention(key: scene.contention.key, tryingFor: 1, deadline: Self.later).state == scene.state)
+    }
+
+    @Test("a grant lets the arbiter be asked first again")
+    func arbiterAfterGrant() {
+        var scene = watching()
+        for node in 0..<3 { _ = scene.tell(.subscribed(node: node)) }
+        for _ in 0..<Limits.arbiterRefusals {
+            _ = scene.refuse()
+            _ = scene.tell(.heard(.released, node: 2))
+            _ = scene.tell(.due)
+        }
+        #expect(scene.contention.watch?.value.mayAskArbiterFirst == false)
+        _ = scene.tell(.granted)
+        #expect(scene.contention.watch?.value.mayAskArbiterFirst == true)
+    }
+
+    @Test("a call of another request takes the node, unless the front still needs a rank", arguments: [false, true])
+    func callOfAnother(isHeld: Bool) {
+        var scene = watching()
+        if isHeld { _ = scene.tell(.due) + scene.tell(.granted) }
+        _ = scene.tell(.heard(.turn(Rank(arrival: .seconds(1)), .seconds(1), isEverywhere: false), node: 0))
+        #expect((scene.contention.watch?.value.forecast.freeAt[0] == scene.now) == !isHeld)
+    }
+
+    @Test("a confirmed subscription does not cut the back-off for a free resource short")
+    func confirmedWhileFree() {
+        var scene = watching()
+        _ = scene.tell(.heard(.released, node: 0))
+        for node in 0..<3 { _ = scene.tell(.subscribed(node: node)) }
+        #expect(scene.next > scene.now)
+    }
+
     // MARK: Vacant
 
     @Test("vacant: the first request asks all nodes at once, with a plain SET", arguments: [0, 3])

@@ -35,6 +35,78 @@ struct LineTests {
         return nil
     }
 
+    @Test(
+        "A take names the grace time, and has no rank if the clocks were not read lately", arguments: [0, 3] as [Int64])
+    func firstTake(age: Int64) {
+        play { script in
+            script.pause(for: .seconds(age))
+            script.acquire(wait: .seconds(60), mode: .shared)
+            let place = script.sent(0).last?.line
+            #expect(place?.grace == 200 && (place?.rank == .last) == (age > 0))
+        }
+    }
+
+    @Test("A take that asks for no place is sent as a digest")
+    func digestWithoutPlace() {
+        play { script in
+            script.acquire(wait: .seconds(60), attempts: 2)
+            #expect(stand(script) { _ in .refused() }?.stay == 0)
+            #expect(script.sent(0).allSatisfy { $0.spelling == .digest })
+        }
+    }
+
+    @Test("A position in the line is reported once")
+    func samePosition() {
+        play { script in
+            script.acquire(wait: .seconds(60))
+            for _ in 0..<3 { _ = stand(script) { _ in .refused(.line(ahead: 1), milliseconds: 60_000) } }
+            #expect(script.reports.count { if case .queued = $0 { true } else { false } } == 1)
+        }
+    }
+
+    @Test("A release looks for the line that its take consulted, without a rank if no place is left")
+    func releaseWithoutPlace() {
+        play { script in
+            let lock = script.acquire(wait: .seconds(60), mode: .shared)
+            script.reply(0..<3, .granted)
+            script.release(lock)
+            #expect(script.sent(0).last?.line == LinePlace())
+        }
+    }
+
+    @Test("A detached lease leaves a line with a token that deletes no key")
+    func leavesWithOtherToken() {
+        play { script in
+            let lock = script.acquire(wait: .seconds(60), mode: .shared)
+            script.reply(0..<2, .granted)
+            script.detach(lock)
+            let commands = script.sent(2).suffix(2)
+            #expect(commands.map(\.isRelease) == [false, true] && Set(commands.map(\.token)).count == 2)
+        }
+    }
+
+    @Test("A request without a place plans no renewal")
+    func noRenewal() {
+        var line = LineState()
+        let now = Instant(nanoseconds: 0)
+        line.renewsAt = now
+        line.planRenewal(hasAskedAll: true, metReaders: false, at: now, Policy(Parameters(nodes: 3)))
+        #expect(line.renewsAt == .distantFuture)
+    }
+
+    @Test("Only a leader reads lines, and only of nodes that keep them", arguments: [false, true], [0, 3])
+    func readsLines(stepsDown: Bool, lines: Int) {
+        play(nodes: 3, { $0.lines = NodeSet(first: lines) }) { script in
+            let lock = script.acquire(stepsDown: stepsDown)
+            script.reply(0..<3, .granted)
+            var nodes = script.engine.nodes
+            var batch = Batch(moment: script.moment)
+            script.engine.requests.checkChallenge(to: Int(lock.place), by: nil, on: nodes.all, &nodes, &batch)
+            let asks = !batch.directives.isEmpty
+            #expect(asks == (stepsDown && lines > 0))
+        }
+    }
+
     @Test("A rank has 16 digits, and one that arrives beyond all clocks is still before the last")
     func ranks() {
         #expect(Rank("ff") == nil && Rank("ff00000000000001") != nil)

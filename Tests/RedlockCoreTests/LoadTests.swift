@@ -20,6 +20,80 @@ import Testing
         return lock
     }
 
+    // MARK: Stalled nodes, and the end of a wait for room
+
+    @Test("A stall refuses a new request at once, but not those that wait for room")
+    func stallAndBacklog() {
+        play(nodes: 1, { $0.window = 4...4 }) { script in
+            script.acquire("a")
+            script.advance(by: .milliseconds(100))
+            #expect(script.refusal(of: script.acquire("b"))?.reason == .unavailable)
+        }
+        play(nodes: 1, { $0.window = 4...4 }) { script in
+            let last = ["a", "b", "c", "d", "e"].map { script.acquire($0) }[4]
+            script.advance(by: .milliseconds(100))
+            for _ in 0..<3 { script.reply(0, .granted) }
+            script.reply(0, .granted)
+            #expect(script.refusal(of: last) == nil)
+        }
+    }
+
+    @Test("A request that gets no room is refused with the votes of all nodes")
+    func votesWithoutRoom() {
+        play(nodes: 3, narrow) { script in
+            script.acquire("a")
+            let lock = script.acquire("b")
+            script.advance(by: .milliseconds(400))
+            #expect(script.refusal(of: lock)?.votes == .counts((.failed(.stalled), 3)))
+        }
+    }
+
+    @Test("A front waits only briefly for room if a request behind it is overdue, and so does its successor")
+    func hurried() {
+        play(nodes: 1, narrow) { script in
+            func wait(_ lock: LockID) -> Nanoseconds { script.engine.requests.deadlines[Int(lock.place)] - script.now }
+            script.acquire("other")
+            let (first, second) = (script.acquire(wait: .seconds(60)), script.acquire(wait: .seconds(60)))
+            #expect(wait(first) == .seconds(60))
+            script.acquire()
+            script.cancel(first)
+            #expect(wait(second) == .milliseconds(400))
+        }
+    }
+
+    @Test("A release takes the extension of its lease out of the backlog")
+    func releasedInBacklog() {
+        play(nodes: 1, narrow) { script in
+            let lock = hold("a", script)
+            script.acquire("b")
+            script.extend(lock)
+            script.release(lock)
+            #expect(script.engine.requests.backlog.isEmpty)
+        }
+    }
+
+    @Test("The end of the maximum hold is no overload, although an extension waits for room")
+    func maximumHoldInBacklog() {
+        play(nodes: 1, { ($0.window, $0.nodeTimeout, $0.silenceTimeout) = (1...1, .seconds(60), .seconds(60)) }) {
+            script in
+            let lock = script.hold(maximumHold: .seconds(5))
+            script.acquire("b")
+            script.extend(lock)
+            script.advance(by: .seconds(5))
+            #expect(script.machine(of: lock).lossReason == .maximumHold && overloads(script) == 0)
+        }
+    }
+
+    @Test("First extensions are spread as soon as the leases fill the least window")
+    func firstSpread() {
+        play(nodes: 1, narrow) { script in
+            let times = ["a", "b"].map {
+                script.machine(of: hold($0, extendsItself: true, script)).readHold(\.nextExtension)
+            }
+            #expect(times[0] == script.now + .seconds(3) && times[1] != times[0])
+        }
+    }
+
     // MARK: The window
 
     @Test("Attempts wait until a quorum has room, and the slowest node does not set the pace")

@@ -49,6 +49,54 @@ import Testing
         #expect(report("aa---", seconds: [5, 4]).remaining == .seconds(5))
     }
 
+    private func readers(_ labels: [String] = ["r"], waiting: [Want] = [], count: Int = 0) -> KeyReport {
+        var key = KeyReport(value: .rows(.share, labels.map { .init(token: Token(number: 1), label: $0) }))
+        key.line = waiting.enumerated().map { LineEntry(rank: Rank(arrival: .seconds(Int64($0))), want: $1) }
+        key.rowCount = count
+        return key
+    }
+
+    @Test("a writer keeps new readers out if it waits on so many nodes that the others are no quorum")
+    func waitingWriter() {
+        let (free, writer, reader) = (readers(), readers(waiting: [.whole]), readers(waiting: [.share]))
+        let cases = [[writer, writer, free], [writer, free, free], [reader, reader, reader], [free, nil, nil]]
+        #expect(cases.map { LockReport($0).hasWaitingWriter } == [true, false, false, false])
+        #expect(!report("aaa").hasWaitingWriter)
+    }
+
+    @Test("the count of a node stands for the holders only if its list is cut, and the line is cut at its limit")
+    func cutLists() {
+        let counts = [0, 1].map { LockReport([readers(count: Limits.reportedRows + $0)]).holderCount }
+        #expect(counts == [1, Limits.reportedRows + 1])
+        let long = readers(waiting: Array(repeating: .share, count: Limits.reportedLine + 1))
+        #expect(LockReport([long]).line.count == Limits.reportedLine)
+    }
+
+    @Test("a node has one say in the label of a holder, and the first of two equal clients is named")
+    func ties() {
+        let report = LockReport([readers(["x", "x", "x"]), readers(["y"]), readers(["y"])])
+        #expect(report.value?.owner?.label == "y")
+        #expect(Array(self.report("aabb-").nodes) == [0, 1])
+    }
+
+    @Test("a break needs digits that name one token, or a whole token if the list of holders is cut")
+    func breaking() throws {
+        func made(_ keys: [KeyReport], _ digits: String) throws -> Break? {
+            try Break([1], keys, lists: [], digits: digits)
+        }
+        let two = [1, 2].map { KeyReport(value: .lock(Token(number: $0), label: "holder \($0)")) }
+        #expect(throws: Break.AmbiguousToken.self) { try made(two, "0") }
+        #expect(try made(two, "\(Token(number: 2))")?.label == "holder 2")
+        let unlisted = try [0, 1].map { try made([readers(count: Limits.reportedRows + $0)], "\(Token(number: 9))") }
+        #expect(unlisted.map { $0 != nil } == [false, true])
+    }
+
+    @Test("a marker without time left is not carried over")
+    func expiredMarker() {
+        let key = KeyReport(value: .done(Token(number: 1), label: ""))
+        #expect(CarryOver([1], [key], lists: [], longestTTL: .seconds(1)) == .nothing)
+    }
+
     @Test("a key without an expiry lasts for ever")
     func forever() {
         let key = KeyReport(value: .other([1]), remaining: .forever)

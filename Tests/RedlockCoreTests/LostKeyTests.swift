@@ -52,6 +52,18 @@ struct LostKeyTests {
         script.reply(node, answer)
     }
 
+    @Test("A successor bars no node if a quorum has lost the keys of the lease before it")
+    func successorOfTakenLease() {
+        Self.play { script in
+            script.extend(Self.hold(script, [0, 1, 2, 3, 4]))
+            for node in 0..<5 { Self.reply(script, node, node < 3 ? .missing : .error("ERR busy")) }
+            script.acquire()
+            script.reply(3, .granted)
+            script.reply(4, .refused(milliseconds: 1_000))
+            #expect(script.barred == [])
+        }
+    }
+
     @Test("A node that is barred for a lost key is reported")
     func reported() {
         Self.play { script in

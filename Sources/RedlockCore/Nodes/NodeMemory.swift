@@ -93,7 +93,6 @@ struct NodeMemory: Sendable {
     /// Notes a server that is not asked for locks. If it is a replica, it may be promoted, and is another server then.
     mutating func metUnfit(_ greeting: Greeting, dialledAt: Instant) {
         guard case .server(let facts) = greeting else { return }
-        if facts.runID != server?.runID { aliveAt = dialledAt }
         server = facts
         record = nil
         heard(fromAfter: dialledAt)
@@ -163,7 +162,6 @@ extension NodeMemory {
         } else {
             record = DurableRecord(since: moment.now, seenAt: sentAt)
         }
-        if facts.runID != server?.runID { aliveAt = sentAt }
         server = facts
         heard(fromAfter: sentAt)
     }

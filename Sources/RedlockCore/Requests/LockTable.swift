@@ -14,6 +14,8 @@ struct LockTable: Sendable {
 
     /// The last request of a place. After it the place stays empty, because a name that came twice could release another lease.
     var lastGeneration = UInt32.max
+    /// The most places. Only tests change it.
+    var capacity = Limits.locks
     private var machines: [LockMachine] = []
     private var places: [Place] = []
     private var free: [Int32] = []
@@ -87,7 +89,7 @@ extension LockTable {
             places[Int(place)].generation += 1
             return lock(in: Int(place))
         }
-        guard places.count < Limits.locks else { return nil }
+        guard places.count < capacity else { return nil }
         places.append(Place())
         machines.append(.none)
         return lock(in: places.count - 1)

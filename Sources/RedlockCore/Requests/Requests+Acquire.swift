@@ -212,9 +212,8 @@ extension Requests {
         _ batch: inout Batch
     ) {
         guard let place = locks.place(of: lock) else { return }
-        let isQueued = locks[place].isQueued
         guard var refusal = locks[place].abandon(reason, policy) else { return }
-        if isQueued { waiting.addAhead(&refusal, place) }
+        waiting.addAhead(&refusal, place)
         refuse(place, refusal, &nodes, &batch)
     }
 

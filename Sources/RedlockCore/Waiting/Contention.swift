@@ -276,9 +276,8 @@ extension Contention {
         guard case .vacant(let succession) = state else { return }
         guard let ends = queue.ends else { return retire(context) }
         let next = moment.rules.next(oldest: Int(ends.oldest), newest: Int(ends.newest))
-        var waiter = queue.remove(WaiterQueue.Index(next))
+        let waiter = queue.remove(WaiterQueue.Index(next))
         if waiter.isOverdue { overdueCount -= 1 }
-        waiter.isOverdue = false
         promote(waiter, succession, context, at: &moment)
     }
 
@@ -307,7 +306,6 @@ extension Contention {
     private mutating func retire(_ context: Context) {
         guard lostLeases == 0 else { return }
         (latestRefusal, handsOverSince) = (nil, .distantFuture)
-        state = .vacant(.atOnce(takingOverFrom: nil))
         steps.append(.retire(lingers: !context.isShuttingDown && (isWatched || hasRivals)))
     }
 
@@ -560,8 +558,6 @@ extension Contention {
         self.watch = OnHeap(watch)
         steps.append(.watch)
     }
-
-    mutating func endWatch() { watch = nil }
 
     mutating func markSubscribing(_ node: Int) {
         precondition(isWatched, "only a watched resource is subscribed to")

@@ -122,7 +122,7 @@ struct ContentionTable: Sendable {
 
     mutating func markSubscribing(_ index: Int, _ node: Int) { entries[index].contention.markSubscribing(node) }
 
-    mutating func endWatch(_ index: Int) {
+    private mutating func endWatch(_ index: Int) {
         let position = entries[index].watchedIndex
         guard position >= 0 else { return }
         if entries[index].contention.key.isList { removeLists(index) }
@@ -131,8 +131,6 @@ struct ContentionTable: Sendable {
             watched[position] = last
             entries[last].watchedIndex = position
         }
-        entries[index].watchedIndex = -1
-        entries[index].contention.endWatch()
     }
 
     // MARK: Lists of names

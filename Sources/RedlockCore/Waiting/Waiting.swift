@@ -48,7 +48,7 @@ struct Waiting: Sendable {
     /// only, because the order of a dictionary differs between runs.
     private var loners: [Int32: Int32] = [:]
     /// How long an attempt usually takes from its start to its decision.
-    private var roundTrip = Nanoseconds.milliseconds(1)
+    private(set) var roundTrip = Nanoseconds.milliseconds(1)
     /// The steps that follow from the last input, the next one last, and the index of their contention.
     private var steps: [Contention.Step] = []
     private var stepping = 0
