@@ -39,10 +39,10 @@ private final class Scene: Sendable {
     @discardableResult
     func queue(
         _ process: Int, as place: Int, _ resource: Resource = "r", _ kind: LockKind = .exclusive,
-        ttl: Duration = .seconds(10)
+        ttl: Duration = .seconds(10), wait: Duration = .seconds(600)
     ) async -> Task<Void, any Error> {
         let task = Task {
-            let lease = try await processes[process].acquire(resource, kind, ttl: ttl, waitingUpTo: .seconds(600))
+            let lease = try await processes[process].acquire(resource, kind, ttl: ttl, waitingUpTo: wait)
             grants.withLock { $0.append(process) }
             await lease.release()
         }
@@ -52,6 +52,7 @@ private final class Scene: Sendable {
             await clock.advance(by: .milliseconds(50))
         }
         await nodes.wait { $0.allSatisfy { $0.lineLength(of: resource.all[0]) == place } }
+        // Two requests of the same moment may draw the same rank, and would share one place.
         await clock.advance(by: .milliseconds(1))
         return task
     }
@@ -212,14 +213,15 @@ struct LineTests {
         let scene = try Scene(processes: 4)
         let b = try await scene.hold(0, "b")
         let both = await scene.queue(1, as: 1, ["a", "b"])
-        let singles = [2, 3].map { process in
-            Task { try await scene.processes[process].acquire("a", ttl: .seconds(1), waitingUpTo: .seconds(20)) }
-        }
-        await scene.nodes.wait { $0.allSatisfy { $0.lineLength(of: "a") == 3 } }
+        // The leases outlast the test: one that ends before its task runs is acquired anew.
+        let first = await scene.queue(2, as: 2, "a", ttl: .seconds(60), wait: .seconds(20))
+        let second = await scene.queue(3, as: 3, "a", ttl: .seconds(60), wait: .seconds(20))
+        await scene.clock.advance(by: .seconds(11))
+        try await first.value
         // The one that passes first does not make the other wait anew.
-        await scene.clock.advance(by: .seconds(15))
-        #expect(try await scene.processes[0].status(of: "a").line.count == 1)
-        for single in singles { await (try await single.value).release() }
+        await scene.clock.advance(by: .seconds(3))
+        try #require(scene.nodes.lineLength(of: "a") == 1)
+        try await second.value
         both.cancel()
         await b.release()
         try await scene.end()
