@@ -17,18 +17,19 @@ package final class BlockingClient {
 
     package struct ConnectError: Error {}
 
-    /// How long connecting or an answer may take, in nanoseconds.
-    private static let patience: Int64 = 2_000_000_000
-
+    /// In nanoseconds.
+    private let patience: Int64
     private var connection: BlockingConnection
     /// Whether a command was not answered. A late answer would be taken for the answer to a later command.
     private var hasFailed = false
 
-    package init(port: UInt16) throws(ConnectError) {
+    /// - Parameter seconds: How long connecting or an answer may take.
+    package init(port: UInt16, waitingSeconds seconds: Int64 = 2) throws(ConnectError) {
+        patience = seconds * 1_000_000_000
         do {
             let address = try NodeAddress("redis://127.0.0.1:\(port)")
             connection = try BlockingConnection(
-                to: address, until: BootClock.nanoseconds + Self.patience, expecting: .anything)
+                to: address, until: BootClock.nanoseconds + patience, expecting: .anything)
         } catch {
             throw ConnectError()
         }
@@ -55,7 +56,7 @@ package final class BlockingClient {
 
     private func answer(_ ask: (inout BlockingConnection) throws(BlockingConnection.Failure) -> [Reply]) -> Answer? {
         guard !hasFailed else { return nil }
-        connection.deadline = BootClock.nanoseconds + Self.patience
+        connection.deadline = BootClock.nanoseconds + patience
         guard let reply = try? ask(&connection)[0] else {
             hasFailed = true
             return nil

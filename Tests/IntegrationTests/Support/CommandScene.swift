@@ -24,7 +24,16 @@ extension LocalCluster {
         try await start(script).expect(exit: code, parts, sourceLocation: sourceLocation)
     }
 
-    func onAll(_ words: String...) { for node in nodes { node.command(words) } }
+    /// Runs a command on each node, and waits until it is done: a script that plants many keys takes seconds on a busy machine.
+    func onAll(_ words: String..., sourceLocation: SourceLocation = #_sourceLocation) {
+        for node in nodes {
+            switch try? BlockingClient(port: node.port, waitingSeconds: 120).command(words) {
+            case nil: Issue.record("\(words[0]) got no answer", sourceLocation: sourceLocation)
+            case .error(let text): Issue.record("\(words[0]): \(text)", sourceLocation: sourceLocation)
+            default: break
+            }
+        }
+    }
 }
 
 extension Conversation {
