@@ -38,6 +38,20 @@ import Testing
         }
     }
 
+    @Test("The backlog waits until a stalled node has answered all that timed out, although its window has room before")
+    func roomDuringStall() {
+        play(nodes: 1, { $0.window = 4...4 }) { script in
+            for key in ["a", "b", "c", "d", "e"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
+            // Four attempts time out, and then their releases.
+            script.advance(by: .milliseconds(250))
+            for _ in 0..<4 { script.reply(0, .refused()) }
+            for _ in 0..<3 { script.reply(0, .missing) }
+            #expect(script.unanswered(0).count == 1 && !script.engine.requests.backlog.isEmpty)
+            script.reply(0, .missing)
+            #expect(names(script.unanswered(0)) == ["e"])
+        }
+    }
+
     @Test("A request that gets no room is refused with the votes of all nodes")
     func votesWithoutRoom() {
         play(nodes: 3, narrow) { script in
@@ -53,7 +67,9 @@ import Testing
         play(nodes: 1, narrow) { script in
             func wait(_ lock: LockID) -> Nanoseconds { script.engine.requests.deadlines[Int(lock.place)] - script.now }
             script.acquire("other")
+            let cancelled = script.acquire(wait: .seconds(60))
             let (first, second) = (script.acquire(wait: .seconds(60)), script.acquire(wait: .seconds(60)))
+            script.cancel(cancelled)
             #expect(wait(first) == .seconds(60))
             script.acquire()
             script.cancel(first)
