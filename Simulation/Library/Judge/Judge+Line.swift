@@ -12,6 +12,8 @@ struct Turns: Sendable {
     var unreservedUntil: Int64 = 0
     /// Until when a request for several names may miss its call: a lease of several names was over at its release.
     var unorderedUntil: Int64 = 0
+    /// Until when a request may lack its place at a node: the last holder lacked that node, which called requests in vain.
+    var passedOverUntil: Int64 = 0
 }
 
 extension Judge {
@@ -94,7 +96,8 @@ extension Judge {
     /// Records the beginning of a release.
     mutating func recordHandOver(by caller: Int) {
         guard isCalm, callers[caller].hold >= 0 else { return }
-        let length = now - holders.all[callers[caller].hold].grantedAt
+        let hold = holders.all[callers[caller].hold]
+        let length = now - hold.grantedAt
         let isBrief =
             length <= Limits.briefHold.count * 11 / 10 && callers[caller].attempts == 1
             && !callers[caller].request.mode.hasRows
@@ -105,6 +108,10 @@ extension Judge {
         if !callers[caller].wasValid, callers[caller].request.mode == .several {
             turns[callers[caller].resource].unorderedUntil = now + handOverBound
         }
+        // A request that is called keeps its place for two node timeouts.
+        if hold.attempt >= 0, attempts[Int(hold.attempt)].wasRefused, length > options.nodeTimeout {
+            turns[callers[caller].resource].passedOverUntil = now + handOverBound
+        }
     }
 
     /// Judges a grant: no caller that it excludes may have come earlier, and have had the time to stand in all lines.
@@ -112,7 +119,7 @@ extension Judge {
         let (winner, resource) = (callers[caller], callers[caller].resource)
         // Permits go out in order, but several at a time. Keys that expire are not reserved.
         guard isCalm, options.use(of: resource) != .kept, options.use(of: resource) != .permits,
-            now > turns[resource].unorderedUntil,
+            now > turns[resource].unorderedUntil, now > turns[resource].passedOverUntil,
             winner.askedAt > turns[resource].unreservedUntil
                 || winner.askedAt < turns[resource].unreservedUntil - 2 * handOverBound,
             !callers.contains(where: { $0.phase == .held && $0.client != winner.client && excludes($0, winner) })

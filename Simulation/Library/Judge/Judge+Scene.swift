@@ -198,6 +198,8 @@ struct AttemptScene: Sendable {
     var keysUntil: Instant
     /// The nodes that set its key.
     var setOn = NodeSet()
+    /// Whether a node refused to set its key.
+    var wasRefused = false
     /// The nodes that answered that they no longer have the key, and when the first of them did.
     var goneFrom = NodeSet()
     var goneSince: Int64 = -1
@@ -326,6 +328,7 @@ extension Judge {
         recordClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
         if case .verb(.release(let remains)) = operation, remains != .nothing { judgeRemains(remains, effect, attempt) }
+        if case .verb(.take) = operation, effect == .none, attempt >= 0 { attempts[Int(attempt)].wasRefused = true }
         guard isPlain(resource) else { return recordUse(effect, attempt, node, resource) }
         judgeOwnership(effect, operation, attempt, node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {
