@@ -108,7 +108,7 @@ extension Judge {
         if !callers[caller].wasValid, callers[caller].request.mode == .several {
             turns[callers[caller].resource].unorderedUntil = now + handOverBound
         }
-        // A request that is called keeps its place for two node timeouts.
+        // A request that is called keeps its place for two node timeouts, of which one may pass before the grant.
         if hold.attempt >= 0, attempts[Int(hold.attempt)].wasRefused, length > options.nodeTimeout {
             turns[callers[caller].resource].passedOverUntil = now + handOverBound
         }
