@@ -77,6 +77,17 @@ import Testing
         }
     }
 
+    @Test("An extension that waited for room asks the nodes for its own ttl, by which its validity is counted")
+    func ttlInBacklog() {
+        play(nodes: 1, narrow) { script in
+            let lock = hold("a", script)
+            script.acquire("b")
+            script.extend(lock, ttl: .seconds(20))
+            script.serve(0)
+            #expect(script.operations(0).contains(.verb(.extend(milliseconds: 20_000))))
+        }
+    }
+
     @Test("A release takes the extension of its lease out of the backlog")
     func releasedInBacklog() {
         play(nodes: 1, narrow) { script in

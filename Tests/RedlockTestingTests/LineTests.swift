@@ -214,10 +214,13 @@ struct LineTests {
         let b = try await scene.hold(0, "b")
         let both = await scene.queue(1, as: 1, ["a", "b"])
         // The leases outlast the test: one that ends before its task runs is acquired anew.
-        let first = await scene.queue(2, as: 2, "a", ttl: .seconds(60), wait: .seconds(20))
+        let first = Task { try await scene.processes[2].acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(20)) }
+        await scene.nodes.wait { $0.allSatisfy { $0.lineLength(of: "a") == 2 } }
+        await scene.clock.advance(by: .milliseconds(1))
         let second = await scene.queue(3, as: 3, "a", ttl: .seconds(60), wait: .seconds(20))
         await scene.clock.advance(by: .seconds(11))
-        try await first.value
+        try #require(scene.nodes.isHeld("a"))
+        try await first.value.release()
         // The one that passes first does not make the other wait anew.
         await scene.clock.advance(by: .seconds(3))
         try #require(scene.nodes.lineLength(of: "a") == 1)
