@@ -86,15 +86,8 @@ struct RepairTests {
         let cluster = try await startCluster()
         let (redlock, events) = try Redlock.observed(cluster.urls)
         await events.nodesConnected(5)
-        // A first lock, so that the nodes know the scripts.
-        let first = try await redlock.acquire("resource", ttl: .seconds(60))
-        // Otherwise a node without the key may not have executed anything yet.
-        try await eventually("all keys") { !cluster.values(of: "resource").contains(nil) }
-        try await first.extend()
-        await first.release()
-        // Which of them releases a lease depends on how long it was held.
-        for script in [Script.release, Script.locks] { cluster.onAll("SCRIPT", "LOAD", script) }
-        try await eventually("all have executed the release") { !cluster.hasKey("resource") }
+        // A first lock would not teach them to every node: a command is not sent again after its lease has ended.
+        for script in [Script.extend, Script.release, Script.locks] { cluster.onAll("SCRIPT", "LOAD", script) }
         for node in cluster.nodes { node.command("CONFIG", "RESETSTAT") }
 
         for turn in 0..<50 {
@@ -118,8 +111,7 @@ struct RepairTests {
             }
             let deletes = calls("delifeq") + calls("delex")
             #expect(calls("set") == 51)
-            // A server with a delete command gets the release script only when it first announces.
-            #expect(calls("eval") <= min(deletes, 1))
+            #expect(calls("eval") == 0)
             // One more extension may have begun when the body ended.
             let extra = calls("evalsha") + deletes - 51 - extensions
             #expect(extra == 0 || extra == 1, "\(extensions) extensions, \(statistics)")
