@@ -150,6 +150,21 @@ struct ClockWatchTests {
         }
     }
 
+    @Test("A grant with a higher number is taken back too, so no number is raised")
+    func withdrawnNumber() {
+        RedlockCoreTests.play(nodes: 5, { ($0.watchesClocks, $0.nodeTimeout) = (true, .seconds(3)) }) { script in
+            Self.settle(script)
+            _ = Self.hold(script, ttl: .seconds(50))
+            script.setNumber(9_000, on: 0, key: "fenced")
+            script.acquire("fenced", wallClock: 1_000)
+            for node in 0..<2 { script.serve(node) }
+            script.setClock(0, by: .seconds(30))
+            script.advance(by: .milliseconds(1_100))
+            for node in 0..<3 { script.serve(node) }
+            #expect(script.number(on: 1, key: "fenced") == 1_000)
+        }
+    }
+
     @Test("A clock jump that leaves a quorum does not end the lease")
     func quorumLeft() {
         Self.play { script in
@@ -461,8 +476,8 @@ struct ClockWatchTests {
         #expect(!watch.isSameRun(as: start))
     }
 
-    @Test("A jump is forgotten after the longest ttl")
-    func oldJump() {
+    @Test("A jump is forgotten after the longest ttl, and the same sample can show the next", arguments: [false, true])
+    func oldJump(jumpsAgain: Bool) {
         var watch = ClockWatch()
         let policy = Policy(Parameters(nodes: 1))
         func isJump(at seconds: Int64, ahead: Int64) -> Bool {
@@ -471,6 +486,7 @@ struct ClockWatchTests {
             return watch.detectJump(wall: wall, sentAt: now, at: Moment(now: now, policy: policy)) != nil
         }
         #expect(!isJump(at: 0, ahead: 0))
-        #expect([1, 60, 61].map { isJump(at: $0, ahead: 3_600) } == [true, true, false])
+        #expect([1, 60].allSatisfy { isJump(at: $0, ahead: 3_600) })
+        #expect(isJump(at: 61, ahead: jumpsAgain ? 7_200 : 3_600) == jumpsAgain)
     }
 }

@@ -82,6 +82,8 @@ struct LookTests {
             #expect(Self.looks(script) == 1)
             script.advance(by: .seconds(30))
             #expect(Self.looks(script) == 1, "without locks there is no traffic")
+            for _ in 1...5 { Self.use(script, look: "a") }
+            #expect(Self.looks(script) == 2, "looks are not made up for")
         }
     }
 
@@ -153,6 +155,8 @@ struct LookTests {
     @Test("After a restart, the node is barred until locks from before the first look have expired")
     func beforeFirstLook() {
         Self.play(["a": Self.durable("a")]) { script in
+            // The server may have become durable while the greeting was under way.
+            script.advance(by: .milliseconds(500))
             script.connected(0, Self.durable("a"))
             let since = script.now
             Self.watch(script, for: .seconds(20), look: "a")
@@ -171,6 +175,22 @@ struct LookTests {
             script.advance(by: .milliseconds(3_001))
             Self.restart(script, after: .milliseconds(500), as: Self.durable("b", up: .zero))
             #expect(Base.refusal(script)?.until == script.now + Base.length)
+        }
+    }
+
+    @Test("A look that is read late confirms durability only up to when it was sent")
+    func lateLook() {
+        Self.play(["a": Self.durable("a")]) { script in
+            script.connected(0, Self.durable("a"))
+            Self.watch(script, for: Base.length, look: "a")
+            script.advance(by: .seconds(1))
+            script.acquire()
+            script.pause(for: .seconds(2))
+            Self.answer("a", script)
+            script.reply(0, .refused())
+            script.pause(for: .milliseconds(1_001))
+            Self.restart(script, after: .zero, as: Self.durable("b", up: .zero))
+            #expect(script.engine.quarantine(of: 0, at: script.now)?.until == script.now + Base.length)
         }
     }
 

@@ -540,4 +540,72 @@ struct LostKeyTests {
             #expect(lease.lastVotes == .counts((.timedOut, 1), (.granted, 4)))
         }
     }
+
+    @Test("After an extension by another ttl, the drift of that ttl counts")
+    func driftOfExtension() {
+        Self.play { script in
+            let lock = Self.hold(script, [0, 1, 2, 3, 4])
+            script.extend(lock, ttl: .seconds(60))
+            for node in 0..<5 { script.serve(node) }
+            Self.strobe(script, 0)
+            script.extend(lock)
+            for node in 0..<5 { script.serve(node) }
+            #expect(Self.quarantine(script, of: 0)?.reason == .keyGone(early: .milliseconds(59_398)))
+        }
+    }
+
+    @Test("A lease that was asked for before the nodes were connected also reveals a lost key")
+    func firstLease() {
+        RedlockCoreTests.play(connected: false, { $0.watchesClocks = true }) { script in
+            let lock = script.acquire()
+            script.advance(by: .milliseconds(10))
+            for node in 0..<3 { script.connected(node) }
+            Self.serve(script, tenths: 1)
+            Self.strobe(script, 0)
+            script.extend(lock)
+            Self.serve(script, tenths: 1)
+            #expect(script.barred == [0])
+        }
+    }
+
+    @Test("The expiry in a refusal that is read late is counted from when the successor asked")
+    func lateRefusalOfSuccessor() {
+        Self.play(lossMargin: .seconds(5)) { script in
+            _ = Self.hold(script, [0, 1, 2, 3, 4])
+            Self.serve(script, tenths: 50)
+            script.acquire()
+            Self.reply(script, 0, .granted)
+            script.pause(for: .milliseconds(200))
+            Self.reply(script, 1, .refused(milliseconds: 5_000))
+            #expect(script.barred == [0])
+        }
+    }
+
+    @Test("A key that refused an earlier attempt of a successor may have been deleted since, and bars no node")
+    func refusalOfEarlierAttempt() {
+        Self.play(lossMargin: .seconds(5)) { script in
+            _ = Self.hold(script, [0, 1, 2, 3, 4])
+            Self.serve(script, tenths: 50)
+            script.acquire(wait: .seconds(4))
+            for node in 0..<4 { script.serve(node) }
+            while script.asked[0] < 3 { script.advance(to: script.nextDeadline) }
+            Self.reply(script, 4, .refused(milliseconds: 1_000))
+            Self.reply(script, 0, .granted)
+            #expect(script.barred == [])
+        }
+    }
+
+    @Test("A node that restarts between its grant and the raise is not barred for a lost key")
+    func restartBeforeRaise() {
+        Self.play(nodes: 3) { script in
+            script.acquire(wallClock: 1_000)
+            script.reply(0, .tooLow(9_000))
+            script.disconnect(0)
+            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+            script.connected(0, .server(NodeFacts(runID: "new", uptime: .zero, durability: .no)))
+            script.reply(1, .tooLow(9_000))
+            Self.reply(script, 0, .missing)
+            #expect(script.barred == [])
+        }
+    }
 }

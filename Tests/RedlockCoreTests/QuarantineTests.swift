@@ -218,6 +218,18 @@ struct QuarantineTests {
         }
     }
 
+    @Test("An answer that is read late does not show that the server still ran when the next one started")
+    func lateAnswerBeforeRestart() {
+        Self.play(nodes: 1, { $0.trustsDurableNodes = true }) { script in
+            script.connected(0, Self.facts("a", up: .seconds(5_000), .everyWrite))
+            script.acquire()
+            script.pause(for: .seconds(5))
+            script.reply(0, .granted)
+            Self.reconnect(script, Self.facts("b", up: .seconds(9), .everyWrite))
+            #expect(script.barred == [])
+        }
+    }
+
     @Test("A restarted durable node votes at once if the client trusts durable nodes")
     func trustedRestart() {
         Self.play({ $0.trustsDurableNodes = true }) { script in

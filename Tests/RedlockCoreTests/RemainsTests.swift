@@ -300,4 +300,17 @@ import Testing
             #expect(script.remembered == [true])
         }
     }
+
+    @Test("A marker that is owed to a node ends together with the others")
+    func owedMarker() {
+        play { script in
+            let lock = hold(script)
+            script.disconnect(2)
+            script.finish(lock, .succeeded, remembered: Self.hour)
+            script.reply(0..<2, .granted)
+            script.advance(by: .milliseconds(700))
+            script.connected(2)
+            #expect(script.operations(2).last == .verb(.release(leaving: .marker(milliseconds: 3_599_300))))
+        }
+    }
 }

@@ -434,4 +434,34 @@ extension RepairTests {
             #expect(repairs(script, 2).count == 1)
         }
     }
+
+    @Test("Nodes that were repaired one after the other all get the release")
+    func releaseAfterTwoRepairs() {
+        play(nodes: 5) { script in
+            for node in 3..<5 { script.disconnect(node) }
+            let lock = script.acquire()
+            script.reply(0..<3, .granted)
+            for node in 3..<5 {
+                while script.connection(node) == nil { script.advance(to: script.nextDeadline) }
+                script.connected(node)
+                while repairs(script, node).isEmpty { script.advance(to: script.nextDeadline) }
+                script.serve(node)
+            }
+            script.release(lock)
+            #expect((3..<5).allSatisfy { script.sent($0).last?.isRelease == true })
+        }
+    }
+
+    @Test("A node that granted is a guard, even if it fails to raise its number")
+    func guardWithoutRaise() {
+        play(nodes: 5) { script in
+            script.acquire(wallClock: 1_000)
+            script.reply(0..<5, .tooLow(9_000))
+            script.reply(3, .error("OOM"))
+            script.reply(0..<3, .granted)
+            script.reply(4, .error("OOM"))
+            script.advance(by: .seconds(3))
+            #expect(repairs(script, 3) + repairs(script, 4) == [])
+        }
+    }
 }

@@ -257,4 +257,15 @@ import Testing
             #expect(script.engine.nodes.isUsable(2, at: script.now))
         }
     }
+
+    @Test("without a quarantine too, a second name has no vote while keys of the first may exist")
+    func withoutQuarantine() {
+        RedlockCoreTests.play(connected: false) { script in
+            script.connected(0, Self.server("a"))
+            script.disconnect(0)
+            script.advance(by: .milliseconds(100))
+            script.connected(1, Self.server("a"))
+            #expect(Self.pairs(script) == [[1, 0]])
+        }
+    }
 }

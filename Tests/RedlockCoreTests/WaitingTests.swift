@@ -427,4 +427,30 @@ import Testing
             #expect(script.asked[0] == before + 1)
         }
     }
+
+    @Test("A subscription of this process that is not confirmed yet is no rival")
+    func unconfirmedIsNoRival() {
+        play(nodes: 1) { script in
+            let lock = script.acquire(wait: .seconds(60))
+            while !script.unanswered(0).isEmpty { script.refuse(0) }
+            script.listening(0, confirming: false)
+            while script.asked == [1] { script.advance(to: script.nextDeadline) }
+            script.reply(0, .granted)
+            script.release(lock)
+            script.reply(0, .released(subscribers: 1))
+            #expect(script.engine.waiting.counts.rivalled == 0)
+        }
+    }
+
+    @Test("A subscription that was never confirmed is ended too")
+    func unconfirmedIsEnded() {
+        play(nodes: 1) { script in
+            let lock = script.acquire(wait: .seconds(60))
+            while !script.unanswered(0).isEmpty { script.refuse(0) }
+            script.listening(0, confirming: false)
+            script.cancel(lock)
+            script.advance(by: .seconds(60))
+            #expect(script.unsubscriptions(0) == 1)
+        }
+    }
 }
