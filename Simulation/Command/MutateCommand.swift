@@ -11,6 +11,7 @@ enum MutateCommand {
         options: [
             .init("count", .text("N"), "number of mutations (420)"),
             .init("seed", .text("N"), "which sample of all mutations (0)"),
+            .init("values", "read the wrong variable, in place of the other changes"),
             .init("only", .text("TEXT"), "run only mutations with TEXT in their name; repeatable"),
             .init("again", "run only mutations that the last run has left, also if it was interrupted"),
             .init("tests-only", "do not build and run the simulator"),
@@ -31,7 +32,7 @@ enum MutateCommand {
         let seed = try arguments.number("seed", 0...Int.max, otherwise: 0)
         let jobs = try RedlockSim.jobs(arguments)
         let core = try MutatedCore()
-        let all = core.mutations
+        let all = arguments.has("values") ? core.wrongValues : core.mutations
         let sample = Mutation.sample(count, of: all, seed: UInt64(seed))
         let only = arguments.values("only")
         var chosen = sample.indices.filter { only.isEmpty || only.contains(where: sample[$0].name.contains) }

@@ -10,7 +10,7 @@ struct MutatedCore {
     static let tests = "\(folder)/debug/redlockPackageTests.xctest"
     static let simulator = "\(folder)/release/redlock-sim"
     /// The most builds that may fail because of mutations that do not compile.
-    private static let tries = 12
+    private static let tries = 20
 
     /// The text of each file, by its path below the folder of the core.
     private var texts: [(file: String, text: String)] = []
@@ -24,10 +24,11 @@ struct MutatedCore {
         }
     }
 
+    var mutations: [Mutation] { mutable.flatMap { Mutation.all(in: $0.text, file: $0.file) } }
+    var wrongValues: [Mutation] { Mutation.wrongValues(in: mutable) }
+
     /// The check of the engine is itself a test.
-    var mutations: [Mutation] {
-        texts.filter { $0.file != "Engine+Check.swift" }.flatMap { Mutation.all(in: $0.text, file: $0.file) }
-    }
+    private var mutable: [(file: String, text: String)] { texts.filter { $0.file != "Engine+Check.swift" } }
 
     /// Builds the core with these mutations. Returns the numbers of those that do not compile and are left out.
     func build(with mutations: [Mutation]) throws -> Set<Int> {
@@ -45,7 +46,7 @@ struct MutatedCore {
             }
             let output = try Self.swift("--target", "RedlockCore", "-Xswiftc", "-continue-building-after-errors")
             guard output.status != .exited(0) else { return Set(mutations.indices).subtracting(kept) }
-            let blamed = output.lines.flatMap { Self.blame(kept.map { mutations[$0] }, for: $0) }
+            let blamed = Set(output.lines).flatMap { Self.blame(kept, of: mutations, for: $0) }
             guard !blamed.isEmpty else { throw Self.failure(output) }
             refused.formUnion(blamed.map(\.name))
             try File.write(refused.sorted().joined(separator: "\n"), to: memory)
@@ -68,11 +69,16 @@ struct MutatedCore {
     /// The names of a module's files are unique.
     private static func flat(_ file: String) -> Substring { file.split(separator: "/").last ?? "" }
 
-    /// The mutations on the line that is nearest to an error of the compiler.
-    private static func blame(_ mutations: [Mutation], for message: String) -> [Mutation] {
+    /// The wrong values at an error of the compiler, or else the mutations on the line that is nearest to it.
+    private static func blame(_ kept: [Int], of mutations: [Mutation], for message: String) -> [Mutation] {
         let parts = message.split(separator: ":")
-        guard parts.count > 3, parts[3] == " error", let line = Int(parts[1]) else { return [] }
-        let inFile = mutations.filter { flat($0.file) == flat(String(parts[0])) }
+        guard parts.count > 3, parts[3] == " error", let line = Int(parts[1]), let column = Int(parts[2]) else {
+            return []
+        }
+        let lines = (Folder.text(of: String(parts[0])) ?? "").split(separator: "\n", omittingEmptySubsequences: false)
+        let swaps = Mutation.swaps(at: column - 1, of: lines.dropFirst(line - 1).first ?? "")
+        guard swaps.isEmpty else { return swaps.map { mutations[$0] } }
+        let inFile = kept.map { mutations[$0] }.filter { flat($0.file) == flat(String(parts[0])) }
         let nearest = inFile.map { abs($0.line - line) }.min()
         return inFile.filter { abs($0.line - line) == nearest }
     }

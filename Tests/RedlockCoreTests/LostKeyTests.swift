@@ -587,8 +587,9 @@ struct LostKeyTests {
             _ = Self.hold(script, [0, 1, 2, 3, 4])
             Self.serve(script, tenths: 50)
             script.acquire(wait: .seconds(4))
-            for node in 0..<4 { script.serve(node) }
-            while script.asked[0] < 3 { script.advance(to: script.nextDeadline) }
+            for node in [0, 1, 2, 3, 0, 1] { script.serve(node) }
+            script.advance(by: .milliseconds(200))
+            #expect(script.asked[0] == 3)
             Self.reply(script, 4, .refused(milliseconds: 1_000))
             Self.reply(script, 0, .granted)
             #expect(script.barred == [])

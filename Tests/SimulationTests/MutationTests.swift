@@ -7,7 +7,11 @@ struct MutationTests {
     private static let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
 
     private func changes(in body: String) -> [String] {
-        Mutation.all(in: "func f() {\n\(body)\n}", file: "F.swift").map { mutation in
+        changes(Mutation.all(in: "func f() {\n\(body)\n}", file: "F.swift"))
+    }
+
+    private func changes(_ mutations: [Mutation]) -> [String] {
+        mutations.map { mutation in
             String(mutation.name.drop { $0 != "⟦" }.dropFirst().prefix { $0 != "⟧" })
         }
     }
@@ -29,6 +33,37 @@ struct MutationTests {
         ])
     func leftAlone(body: String) {
         #expect(changes(in: body) == [])
+    }
+
+    @Test(
+        "a value that is read is exchanged for another of its type",
+        arguments: [
+            ("use(sentAt)", ["sentAt → moment.now"]),
+            ("use(at: keys.wonAt)", ["keys.wonAt → keys.until", "keys.wonAt → moment.now", "keys.wonAt → wonAt"]),
+            ("use(round.ttl)", ["round.ttl → ttl"]), ("use(a[b].ttl.count)", ["a[b].ttl → ttl"]),
+            ("keys.wonAt = x", []), ("let (until, a) = x", []), ("use(&sentAt, until: x)", []), ("a?.wonAt.b()", []),
+        ])
+    func wrongValues(line: String, expected: [String]) {
+        let text = """
+            struct Moment {
+                var now: Instant
+            }
+            struct Keys {
+                var until: Instant
+                var wonAt: Instant
+                var ttl = Nanoseconds.zero
+                func f(since sentAt: Instant, at moment: Moment) {
+                    \(line)
+                }
+            }
+            """
+        #expect(changes(Mutation.wrongValues(in: [("F.swift", text)])) == expected)
+    }
+
+    @Test("an error of the compiler is laid on the wrong value that it points to")
+    func blame() {
+        let line: Substring = "a = swapped(7, b.c, swapped(6, d, e)) + swapped(8, f, g)"
+        #expect([17, 31, 34, 0].map { Mutation.swaps(at: $0, of: line) } == [[7], [6], [7, 6], [7, 6, 8]])
     }
 
     @Test("mutations of one line nest in the rewritten text")
@@ -76,9 +111,11 @@ struct MutationTests {
         let reasons = Equivalents(text).reasons
         let names = text.split(separator: "\n").filter { $0.contains("⟦") }.map { String($0) }
         #expect(Set(names) == Set(reasons.keys))
-        for (file, names) in Dictionary(grouping: names, by: { String($0.prefix { $0 != "," }) }) {
-            let source = Folder.text(of: "\(Self.root)/Sources/RedlockCore/\(file)") ?? ""
-            #expect(Set(names).subtracting(Mutation.all(in: source, file: file).map(\.name)) == [])
+        let core = "\(Self.root)/Sources/RedlockCore/"
+        let texts = try ChildProcess.run(["find", core, "-name", "*.swift"]).lines.sorted().map {
+            (file: String($0.dropFirst(core.count)), text: Folder.text(of: $0) ?? "")
         }
+        let mutations = texts.flatMap { Mutation.all(in: $0.text, file: $0.file) } + Mutation.wrongValues(in: texts)
+        #expect(Set(names).subtracting(mutations.map(\.name)) == [])
     }
 }

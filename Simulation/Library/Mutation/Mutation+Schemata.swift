@@ -17,6 +17,18 @@ extension Mutation {
         return String(decoding: [UInt8](lines.joined(separator: [0x0a])), as: UTF8.self)
     }
 
+    /// The numbers of the wrong values that an error at this place of a rewritten line may come from.
+    ///
+    /// - Parameter column: Counted from 0.
+    package static func swaps(at column: Int, of line: Substring) -> [Int] {
+        let column = line.utf8.index(line.startIndex, offsetBy: column, limitedBy: line.endIndex) ?? line.endIndex
+        let swaps = line.matches(of: /swapped\((\d+), ([^,]+),\s/)
+        let inside = swaps.filter { $0.range.contains(column) }
+        // Otherwise it is the right value that cannot be read here, such as the left side of an assignment.
+        let before = swaps.filter { $0.range.upperBound <= column && !line[$0.range.upperBound..<column].contains(")") }
+        return ([inside, before, swaps].first { !$0.isEmpty } ?? []).compactMap { Int($0.1) }
+    }
+
     private struct Edit {
         let columns: Range<Int>
         let text: String
@@ -37,6 +49,7 @@ extension Mutation {
         case .condition(let value): around("forced(\(number), to: \(value), ", ")")
         case .number: around("raised(\(number), ", ")")
         case .truth: around("flipped(\(number), ", ")")
+        case .value(let other): around("swapped(\(number), \(other), ", ")")
         case .dropped: around("if !isMutated(\(number)) { ", " }")
         }
     }
@@ -73,7 +86,7 @@ extension Mutation {
         case .operation(let one, let other):
             return "infix operator \(name): ComparisonPrecedence\n"
                 + function("<T: Comparable>(a: T, b: T) -> Bool", "a \(one) b", "a \(other) b", differs: "a == b")
-        case .condition, .number, .truth, .dropped: return ""
+        case .condition, .number, .truth, .dropped, .value: return ""
         }
     }
 
@@ -107,6 +120,9 @@ extension Mutation {
         }
         func raised<T: BinaryInteger>(_ number: Int, _ value: T) -> T { isMutated(number) ? value + 1 : value }
         func flipped(_ number: Int, _ value: Bool) -> Bool { value != isMutated(number) }
+        func swapped<T: Equatable>(_ number: Int, _ other: T, _ value: T) -> T {
+            isMutated(number, differs: other != value) ? other : value
+        }
 
         """ + mutations.indices.map { mutations[$0].declaration($0) }.joined()
     }

@@ -17,6 +17,8 @@ package struct Mutation: Hashable, Sendable {
         case truth
         /// A call or an assignment is left out.
         case dropped
+        /// Another variable of the same type is read.
+        case value(String)
     }
 
     package let change: Change
@@ -34,7 +36,7 @@ package struct Mutation: Hashable, Sendable {
         let text = String(decoding: line.bytes[columns], as: UTF8.self)
         let words =
             switch change {
-            case .operation(_, let other), .extreme(_, let other): other
+            case .operation(_, let other), .extreme(_, let other), .value(let other): other
             case .condition(let value): "\(value)"
             case .number: "\(text) + 1"
             case .truth: "!\(text)"
