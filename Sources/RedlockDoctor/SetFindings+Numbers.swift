@@ -22,12 +22,10 @@ extension SetFindings {
         var findings: [Finding] = []
         for (node, server) in found {
             let seen: String
-            var isRising = false
             switch server.numbers[index] {
             case .missing: continue
             case .number(let number):
                 if number <= plausible { continue }
-                isRising = Rules().mayBeRising(number)
                 seen = "the fencing number of '\(resource)' is \(number), which no clock can have proposed"
             case .malformed(let what):
                 seen = "the fencing number of '\(resource)' is not a number: \(what)"
@@ -36,11 +34,10 @@ extension SetFindings {
                 continue
             }
             let command = plausible > 0 ? "SET \(key.shellWord) \(plausible)" : "DEL \(key.shellWord)"
-            var rest = found.count < reports.count ? " Before that, run the doctor again when all nodes answer." : ""
-            if isRising {
-                rest +=
-                    " Before that, run the doctor again after the longest ttl: a client may be raising this number now."
-            }
+            // An attempt under way may rest on what this node had, and not have reached the others yet.
+            let rest =
+                " Before that, run the doctor again after the longest ttl\(found.count < reports.count ? ", when all nodes answer" : ""),"
+                + " and take the number from there."
             findings.append(
                 Finding(
                     .problem, .badNumber, seen: "\(seen)",

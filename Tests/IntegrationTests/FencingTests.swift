@@ -250,8 +250,7 @@ struct FencingTests {
             let node = "127.0.0.1:\(cluster.nodes[1].port)"
             #expect(line.contains("\"code\":\"badNumber\",\"nodes\":[\"\(node)\"]"), "\(line)")
             #expect(line.contains("redis-cli SET '{lock:r}:fencing' \(token)\""), "\(line)")
-            // It may be a number that a client is raising.
-            #expect(line.contains("again after the longest ttl") == (bad == "4503599627370497"), "\(line)")
+            #expect(line.contains("again after the longest ttl"), "\(line)")
         }
         cluster.nodes[1].command("SET", "{lock:r}:fencing", String(token))
         cluster.nodes[2].command("SET", "redlock:fencing-floor", "9007199254740990")
