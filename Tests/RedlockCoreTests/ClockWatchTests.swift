@@ -489,4 +489,26 @@ struct ClockWatchTests {
         #expect([1, 60].allSatisfy { isJump(at: $0, ahead: 3_600) })
         #expect(isJump(at: 61, ahead: jumpsAgain ? 7_200 : 3_600) == jumpsAgain)
     }
+
+    @Test("A slow answer is no sign of a jump, and a jump bars the node from when it is seen")
+    func slowSamples() {
+        Self.play(nodes: 1) { script in
+            // The node reads its clock at once, and the answer is slow.
+            func answerSlowly() {
+                let answer = script.execute(Command(asking: .clock), on: 0)
+                script.advance(by: .milliseconds(90))
+                script.reply(0, answer)
+            }
+            answerSlowly()
+            _ = Self.hold(script)
+            script.advance(by: .milliseconds(910))
+            script.serve(0)
+            #expect(script.barred == [])
+            script.setClock(0, by: .seconds(3_600))
+            script.advance(by: .seconds(1))
+            answerSlowly()
+            let quarantine = script.engine.quarantine(of: 0, at: script.now)
+            #expect(quarantine?.since == script.now && quarantine?.until == script.now + .seconds(60))
+        }
+    }
 }

@@ -498,4 +498,18 @@ extension ExtensionTests {
             #expect(script.news() == [.lost(lock, loss)])
         }
     }
+
+    @Test("A lease extends itself a third of the ttl after the last round began, however late that was won")
+    func slowRounds() {
+        play(nodes: 1) { script in
+            script.acquire(ttl: .seconds(9), extendsItself: true)
+            for extensions in 1...2 {
+                let start = script.now
+                script.advance(by: .milliseconds(50))
+                script.reply(0, .granted)
+                script.advance(to: start + .seconds(3))
+                #expect(script.sent(0).count(where: \.isExtension) == extensions)
+            }
+        }
+    }
 }

@@ -609,4 +609,35 @@ struct LostKeyTests {
             #expect(script.barred == [])
         }
     }
+
+    @Test("A key that is missing after a restart bars no node if the lease was extended before, either")
+    func restartAfterExtension() {
+        Self.play { script in
+            let lock = Self.hold(script, [0, 1, 2, 3, 4])
+            script.extend(lock)
+            Self.serve(script, tenths: 1)
+            script.disconnect(0)
+            script.advance(by: .milliseconds(50))
+            script.connected(0, .server(NodeFacts(runID: "another", uptime: .zero, durability: .no)))
+            Self.strobe(script, 0)
+            script.extend(lock)
+            Self.serve(script, tenths: 1)
+            #expect(script.barred == [])
+        }
+    }
+
+    @Test("A node that has restarted since a lease was lost is not barred for granting its successor")
+    func restartBeforeSuccessor() {
+        Self.play(lossMargin: .seconds(5)) { script in
+            _ = Self.hold(script, [0, 1, 2, 3, 4])
+            Self.serve(script, tenths: 50)
+            script.disconnect(0)
+            script.advance(by: .milliseconds(50))
+            script.connected(0, .server(NodeFacts(runID: "another", uptime: .zero, durability: .no)))
+            script.acquire()
+            Self.reply(script, 0, .granted)
+            Self.reply(script, 1, .refused(milliseconds: 4_000))
+            #expect(script.barred == [])
+        }
+    }
 }

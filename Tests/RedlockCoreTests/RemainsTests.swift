@@ -313,4 +313,18 @@ import Testing
             #expect(script.operations(2).last == .verb(.release(leaving: .marker(milliseconds: 3_599_300))))
         }
     }
+
+    @Test(
+        "A marker also goes to a node that the lease never asked, and a minimum hold does not",
+        arguments: [true, false])
+    func neverAsked(isMarker: Bool) {
+        play { script in
+            script.disconnect(2)
+            let lock = script.acquire(mode: isMarker ? .once : .exclusive, minimumHold: isMarker ? nil : Self.hour)
+            script.reply(0..<2, .granted)
+            script.beginWork(lock)
+            if isMarker { script.finish(lock, .succeeded, remembered: Self.hour) } else { script.release(lock) }
+            #expect(script.engine.nodes.owedReleases(of: 2) == (isMarker ? 1 : 0))
+        }
+    }
 }

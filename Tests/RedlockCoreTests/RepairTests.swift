@@ -464,4 +464,17 @@ extension RepairTests {
             #expect(repairs(script, 3) + repairs(script, 4) == [])
         }
     }
+
+    @Test("After a slow extension, a repaired key still expires no later than the others")
+    func repairAfterSlowExtension() {
+        play { script in
+            script.extend(script.hold())
+            let end = script.now + .seconds(10)
+            script.advance(by: .milliseconds(50))
+            script.reply(2, .missing)
+            script.reply(0..<2, .granted)
+            for _ in 0..<5 where repairs(script, 2).isEmpty { script.advance(to: script.nextDeadline) }
+            #expect(repairs(script, 2).map { script.now + .milliseconds($0) <= end } == [true])
+        }
+    }
 }
