@@ -349,6 +349,8 @@ struct LineTests {
             while refuse().map({ $0.admission != .patience }) == true {}
             let line = script.machine(of: lock).attempt?.line
             #expect(line?.passesAt == script.machine(of: lock).attempt?.start)
+            let later = (1...2).map { _ in stand(script) { _ in .refused(milliseconds: 60_000) }?.admission }
+            #expect(later == [.patience, nil], "it does not pass the line behind an ordinary holder")
         }
     }
 

@@ -178,6 +178,18 @@ struct LookTests {
         }
     }
 
+    @Test("After a gap in the looks, durability counts from the next look")
+    func lookAfterGap() {
+        Self.play(["a": Self.durable("a")]) { script in
+            script.connected(0, Self.durable("a"))
+            script.advance(by: Base.length)
+            Self.use(script, look: "a")
+            let since = script.now
+            Self.restart(script, after: .milliseconds(500), as: Self.durable("b", up: .zero))
+            #expect(Base.refusal(script)?.until == since + Base.length)
+        }
+    }
+
     @Test("A look that is read late confirms durability only up to when it was sent")
     func lateLook() {
         Self.play(["a": Self.durable("a")]) { script in
@@ -312,6 +324,20 @@ struct LookTests {
             let quarantine = try #require(Base.refusal(script))
             #expect(quarantine.reason == .replaced)
             #expect(quarantine.until == script.now + Base.length)
+        }
+    }
+
+    @Test("A second promotion between two looks is detected too")
+    func secondPromotion() {
+        func promoted(_ present: String, from earlier: String) -> Greeting {
+            Base.facts("a", up: .seconds(5_000), lineage: NodeFacts.Lineage(present: present, beforePromotion: earlier))
+        }
+        Self.play(["again": promoted("z", from: "y")]) { script in
+            script.connected(0, promoted("y", from: "x"))
+            script.advance(by: Base.length)
+            script.acquire()
+            Self.answer("again", script)
+            #expect(script.barred == [0, 0])
         }
     }
 

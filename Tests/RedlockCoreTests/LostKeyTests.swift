@@ -640,4 +640,16 @@ struct LostKeyTests {
             #expect(script.barred == [])
         }
     }
+
+    @Test("The grant that reveals a lost key does not count for the successor")
+    func revealingGrant() {
+        Self.play(lossMargin: .seconds(5)) { script in
+            _ = Self.hold(script, [0, 1, 2, 3, 4])
+            Self.serve(script, tenths: 50)
+            let successor = script.acquire()
+            Self.reply(script, 1, .refused(milliseconds: 4_000))
+            Self.reply(script, 0, .granted)
+            #expect(script.barred == [0] && script.machine(of: successor).attempt?.tally.granted == NodeSet())
+        }
+    }
 }

@@ -477,4 +477,19 @@ extension RepairTests {
             #expect(repairs(script, 2).map { script.now + .milliseconds($0) <= end } == [true])
         }
     }
+
+    @Test("A late grant of an earlier extension makes no guard, because its key ends earlier")
+    func grantOfEarlierRound() {
+        play { script in
+            let lock = script.hold()
+            for _ in 1...2 {
+                script.extend(lock)
+                script.reply(0..<2, .granted)
+            }
+            script.reply(2, .granted)
+            script.reply(2, .error("OOM"))
+            script.advance(by: .seconds(1))
+            #expect(repairs(script, 2).count == 1)
+        }
+    }
 }
