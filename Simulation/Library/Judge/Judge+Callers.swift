@@ -96,7 +96,7 @@ extension Judge {
     }
 
     /// Must be called when a resource begins or ceases to be wanted or held.
-    private mutating func changed(_ resource: Int) {
+    mutating func changed(_ resource: Int) {
         if evidence == .everything { tallyWait(resource) }
     }
 

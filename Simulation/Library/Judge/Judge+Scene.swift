@@ -473,6 +473,7 @@ extension Judge {
         }
         for resource in 0..<options.resources {
             endAttempt(Int(latestAttempt[client * options.resources + resource]))
+            changed(resource)
         }
         for node in nodes.indices { links[linkIndex(client, node)].book = NodeBook() }
     }
