@@ -169,7 +169,7 @@ extension LiveRun {
         case .nodeSlow: for client in clients { client.proxy.change(node) { $0.service -= fault.amount } }
         case .fsyncStall: nodes[node].stallSync(by: -fault.amount)
         case .nodeErrors: nodes[node].endErrors(fault.text)
-        case .nodeBadNumber: mendNumbers(node)
+        case .nodeBadNumber: correctNumbers(node, after: fault)
         case .nodeReplica:
             loseKeys(of: node, isSeen: true)
             nodes[node].promote()
@@ -199,17 +199,14 @@ extension LiveRun {
         trace(node, "clock set by \(Format.length(amount))")
     }
 
-    /// Repairs bad numbers as the doctor advises: a bad number becomes the highest plausible one, unless a client may be raising
-    /// it.
-    private func mendNumbers(_ node: Int) {
+    /// Corrects the numbers that `fault` wrote, as far as the doctor advises it.
+    private func correctNumbers(_ node: Int, after fault: Fault) {
         for resource in 0..<options.resources {
             let numbers = nodes.map { $0.number(of: resource) }
-            let spare = options.nodes - Rules().quorum(of: options.nodes)
-            let highest = Rules().highestPlausible(among: numbers, spare: spare)
-            let number = nodes[node].number(of: resource)
-            if number > highest, !Rules().mayBeRising(number) {
-                nodes[node].setNumber(of: resource, to: String(highest))
+            guard let number = fault.correction(on: node, of: numbers, among: schedule.faults, options) else {
+                continue
             }
+            nodes[node].setNumber(of: resource, to: String(number))
         }
     }
 

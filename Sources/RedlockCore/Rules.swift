@@ -317,23 +317,15 @@ package struct Rules: Sendable {
 
     /// The highest plausible number, given one number of each node. A number above it is bad.
     ///
-    /// A bad number is replaced by this one. That loses nothing, unless the number ``mayBeRising(_:)``. A number that a
-    /// quorum accepted together with the bad node is also on the other nodes of that quorum, and the bad number is a witness
-    /// for its replacement.
+    /// A bad number is replaced by this one, once it has been the same for the longest ttl. Then every attempt that the bad
+    /// node voted for is over. So a number that a quorum accepted together with it is also on the other nodes of that
+    /// quorum, and the bad number is a witness for its replacement.
     package func highestPlausible(among numbers: [Int64], spare: Int) -> Int64 {
         numbers.filter { number in
             let witnesses = numbers.count { $0 >= number - Limits.fencingNumbersMissed }
             return number < Limits.fencingNumber
                 && isPlausible(number: number, proposed: 0, isConfirmed: witnesses > spare)
         }.max() ?? 0
-    }
-
-    /// Whether a bad number may be one that a client is raising just now. Other nodes may accept it in a moment, and a quorum
-    /// with them. So it is corrected only when that attempt is over, after the longest ttl.
-    ///
-    /// A client raises the highest plausible number by one. A number far above those of clocks was never raised.
-    package func mayBeRising(_ number: Int64) -> Bool {
-        number <= Limits.fencingProposal + Limits.fencingNumbersMissed
     }
 
     /// The fencing token of a grant: the number that a quorum accepted, and no other.

@@ -37,7 +37,7 @@ extension SetFindings {
             // An attempt under way may rest on what this node had, and not have reached the others yet.
             let rest =
                 " Before that, run the doctor again after the longest ttl\(found.count < reports.count ? ", when all nodes answer" : ""),"
-                + " and take the number from there."
+                + " and go on with its command only if the bad number is still the same."
             findings.append(
                 Finding(
                     .problem, .badNumber, seen: "\(seen)",

@@ -28,12 +28,6 @@ import Testing
         }
     }
 
-    @Test("A number that a client can have raised to may be rising, and a higher one may not")
-    func rising() {
-        let highest = Limits.fencingProposal + Limits.fencingNumbersMissed
-        #expect(Rules().mayBeRising(highest) && !Rules().mayBeRising(highest + 1))
-    }
-
     @Test("The acquire itself proposes the time of the wall clock as the number")
     func proposal() {
         play(nodes: 3) { script in

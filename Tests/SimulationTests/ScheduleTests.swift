@@ -234,4 +234,18 @@ struct ScheduleTests {
         #expect(Format.count(1_234, "grant") == "1,234 grants")
         #expect(Explanation.verdict(Outcome(), of: Schedule(seed: 1)).first?.contains("0 grants") == true)
     }
+
+    @Test("an operator corrects a bad number only if it has been the same for the longest ttl")
+    func correction() {
+        let (options, bad) = (WorldOptions(), Schedule.badNumbers[0])
+        var fault = Fault(.nodeBadNumber, at: 0, nodes: [0]).with(amount: bad)
+        func correction(of number: Int64, also others: [Fault] = []) -> Int64? {
+            fault.correction(on: 0, of: [number, 7, 7, 8, 0], among: [fault] + others, options)
+        }
+        fault.duration = options.ttl - 1
+        #expect(correction(of: bad) == nil)
+        fault.duration = options.ttl
+        #expect(correction(of: bad) == 8 && correction(of: bad - 1) == nil)
+        #expect(correction(of: bad, also: [Fault(.nodeBadNumber, at: 1, nodes: [0])]) == nil)
+    }
 }

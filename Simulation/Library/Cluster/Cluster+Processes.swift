@@ -138,16 +138,12 @@ extension Cluster {
         timeline.record(.key(node: node, resource: resource, nodes[node].keys[resource].map { $0.record }, cause))
     }
 
-    /// Repairs bad numbers as the doctor advises: a bad number becomes the highest plausible one, unless a client may be raising
-    /// it.
-    mutating func mendNumbers(_ node: Int, _ timeline: inout Timeline) {
+    /// Corrects the numbers that `fault` wrote, as far as the doctor advises it.
+    mutating func correctNumbers(_ node: Int, after fault: Fault, among faults: [Fault], _ timeline: inout Timeline) {
         for resource in nodes[node].numbers.indices {
-            let spare = options.nodes - Rules().quorum(of: options.nodes)
-            let plausible = Rules().highestPlausible(among: nodes.map { $0.stored.highest(resource) }, spare: spare)
-            let number = nodes[node].numbers[resource]
-            if number > plausible, !Rules().mayBeRising(number) {
-                nodes[node].change(at: timeline.now) { $0.setNumber(resource, to: plausible) }
-            }
+            let numbers = nodes.map { $0.stored.highest(resource) }
+            guard let number = fault.correction(on: node, of: numbers, among: faults, options) else { continue }
+            nodes[node].change(at: timeline.now) { $0.setNumber(resource, to: number) }
         }
     }
 

@@ -102,6 +102,8 @@ extension Schedule {
         if kind.unit == .time { fault.amount = Self.microseconds(fault.amount) }
         // With fewer than three nodes no node may fail, so none may have a bad number.
         if kind == .nodeBadNumber, options.nodes < 3 { return }
+        // The operator waits for the longest ttl before correcting it.
+        if kind == .nodeBadNumber { fault.duration += Self.microseconds(options.ttl) }
         if kind == .nodeErrors { fault.text = random.choose(Self.errors) }
         if kind == .nodeSettings { fault.text = random.choose(Self.settings).rawValue }
         if kind == .nodeMemory { fault.text = random.choose(Fault.EvictionPolicy.allCases).rawValue }

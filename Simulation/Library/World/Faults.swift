@@ -178,7 +178,7 @@ extension Faults {
         case .nodeSlow: cluster.nodes[node].serviceTime -= fault.amount
         case .fsyncStall: cluster.nodes[node].fsyncTime -= fault.amount
         case .nodeErrors: cluster.nodes[node].stored.errors.removeFirst(where: { $0 == fault.text })
-        case .nodeBadNumber: cluster.mendNumbers(node, &timeline)
+        case .nodeBadNumber: cluster.correctNumbers(node, after: fault, among: faults, &timeline)
         case .nodeReplica: cluster.promote(node, &timeline)
         case .nodeSettings: cluster.setPersistence(node, options.persistence, &timeline)
         case .nodeInfoDenied: cluster.nodes[node].silences -= 1

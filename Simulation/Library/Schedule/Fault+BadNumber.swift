@@ -1,0 +1,23 @@
+import RedlockCore
+
+extension Fault {
+    /// What an operator sets a node's fencing number to at the end of this fault, a bad number; nil to leave it.
+    ///
+    /// The operator does as the doctor advises, and corrects only a number that has been the same for the longest ttl.
+    /// Until then, an attempt may rest on a number that only this node has accepted so far.
+    ///
+    /// - Parameters:
+    ///   - numbers: The highest number of each node for the resource.
+    ///   - faults: All faults of the schedule.
+    package func correction(
+        on node: Int, of numbers: [Int64], among faults: [Fault], _ options: WorldOptions
+    ) -> Int64? {
+        let wasJustWritten = faults.contains {
+            $0.kind == .nodeBadNumber && $0.nodes.contains(node) && $0.at <= end && end - $0.at < options.ttl
+        }
+        guard numbers[node] == amount, !wasJustWritten else { return nil }
+        let spare = options.nodes - Rules().quorum(of: options.nodes)
+        let plausible = Rules().highestPlausible(among: numbers, spare: spare)
+        return amount > plausible ? plausible : nil
+    }
+}
