@@ -41,6 +41,8 @@ struct MutationTests {
             ("use(sentAt)", ["sentAt → moment.now"]),
             ("use(at: keys.wonAt)", ["keys.wonAt → keys.until", "keys.wonAt → moment.now", "keys.wonAt → wonAt"]),
             ("use(round.ttl)", ["round.ttl → ttl"]), ("use(a[b].ttl.count)", ["a[b].ttl → ttl"]),
+            ("let now = moment.now\n            use(now)", ["moment.now → sentAt"]),
+            ("switch defect {\ncase .a: use(sentAt)\ncase .b: use(keys.wonAt)\n}", []),
             ("keys.wonAt = x", []), ("let (until, a) = x", []), ("use(&sentAt, until: x)", []), ("a?.wonAt.b()", []),
         ])
     func wrongValues(line: String, expected: [String]) {

@@ -6,8 +6,7 @@ extension Mutation {
         let lines = SourceLine.lines(of: text)
         return lines.indices.flatMap { index -> [Mutation] in
             let line = lines[index]
-            // A line about a defect is there for the mutants.
-            guard !line.isPrecondition, !line.words.contains("defect") else { return [] }
+            guard !line.isPrecondition, !line.isAboutDefect else { return [] }
             var changes = operations(in: line) + constants(in: line) + conditions(in: line)
             if lines.indices.contains(index - 1), lines.indices.contains(index + 1),
                 isDroppable(line, after: lines[index - 1], before: lines[index + 1])

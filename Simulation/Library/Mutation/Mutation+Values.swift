@@ -12,20 +12,24 @@ extension Mutation {
         let paths = lines.map { Path.all(in: $0, names) }
         let variables = Set(paths.joined().map(\.text))
         var mutations: [Mutation] = []
-        var (declaration, seen) = ("", [Path]())
+        // Aliases: pairs of a constant and the variable that it is a copy of.
+        var (declaration, seen, aliases) = ("", [Path](), Set<Set<String>>())
         for (line, paths) in zip(lines, paths) {
-            if line.declaration != declaration { (declaration, seen) = (line.declaration, []) }
+            if line.declaration != declaration { (declaration, seen, aliases) = (line.declaration, [], []) }
             for path in paths where path.isRead {
-                if !line.isPrecondition, !line.words.contains("defect") {
+                if !line.isPrecondition, !line.isAboutDefect {
                     // A property that reads itself would never return.
                     let rivals = rivals(of: path, after: seen, variables, names).filter {
-                        $0 != declaration && !line.text.contains("var \($0):")
+                        $0 != declaration && !line.text.contains("var \($0):") && !aliases.contains([$0, path.text])
                     }
                     mutations += rivals.map { Mutation(.value($0), path.columns, of: line, in: file) }
                 }
                 seen.append(path)
             }
             seen += paths.filter { !$0.isRead }
+            if let copy = line.text.wholeMatch(of: /let (\w+) = ([\w.]+)/) {
+                aliases.insert([String(copy.1), String(copy.2)])
+            }
             // Whoever has the moment has the present time at hand.
             seen += ["moment", "batch"].filter { line.text.contains("\($0): ") }.map { Path(text: "\($0).now") }
         }
