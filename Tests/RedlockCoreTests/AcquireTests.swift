@@ -171,4 +171,27 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
             #expect(script.news() == [.refused(lock, Refusal(reason: .expired, attempts: 1, votes: [.granted]))])
         }
     }
+
+    @Test("A refusal is reported with the time that the request has waited, and only nodes that were asked are counted")
+    func waitedForRefusal() {
+        play { script in
+            script.disconnect(2)
+            script.acquire()
+            #expect(script.engine.nodes.commands == 2)
+            script.advance(by: .milliseconds(5))
+            script.refuse(0)
+            let times = script.reports.compactMap { if case .refused(_, _, _, let waited) = $0 { waited } else { nil } }
+            #expect(times == [.milliseconds(5)])
+        }
+    }
+
+    @Test("An attempt that was answered during a pause counts as one node timeout in the usual round trip")
+    func roundTripAfterPause() {
+        play(nodes: 1) { script in
+            script.acquire()
+            script.pause(for: .seconds(5))
+            script.reply(0, .granted)
+            #expect(script.engine.waiting.roundTrip == .milliseconds(1) + .milliseconds(99) / 8)
+        }
+    }
 }

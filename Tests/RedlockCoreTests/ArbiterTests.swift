@@ -305,4 +305,30 @@ import Testing
             #expect(script.subscriptions(0) == [])
         }
     }
+
+    @Test("An attempt that asks all nodes at once releases the key of the arbiter too")
+    func releasesArbiter() {
+        playWaiter(attempts: 3) { script, _ in
+            script.tell(0, .released)
+            script.advance(by: .milliseconds(10))
+            script.reply(0, .granted)
+            script.refuse(1..<4)
+            #expect(script.unanswered(0).map(\.isRelease) == [true])
+        }
+    }
+
+    @Test("A late grant to an earlier attempt does not make its node seem free")
+    func lateGrantIsNoForecast() {
+        playWaiter { script, _ in
+            for round in 0..<2 {
+                for node in 0..<3 { script.tell(node) }
+                script.advance(by: .milliseconds(20))
+                if round == 1 { script.reply(3..<5, .granted) }
+                for node in 0..<3 { while !script.unanswered(node).isEmpty { script.refuse(node) } }
+            }
+            script.tell(2)
+            script.advance(by: .milliseconds(20))
+            #expect(script.asked[0] == 4)
+        }
+    }
 }

@@ -86,6 +86,62 @@ import Testing
         steps.compactMap { if case .refuse(let place, _) = $0 { place } else { nil } }
     }
 
+    // MARK: Pauses
+
+    @Test(
+        "pauses that the fallback delay limits are drawn, so that waiters do not come together",
+        arguments: [false, true])
+    func drawnFallback(isOutage: Bool) {
+        var parameters = Parameters(nodes: 3)
+        parameters.retryDelay = .seconds(60)
+        var scene = Scene()
+        scene.policy = Policy(parameters)
+        _ = scene.join(1)
+        _ = scene.refuse()
+        let pauses = (0..<5).map { _ in
+            _ = scene.tell(.due)
+            scene.hearRemaining(.seconds(60))
+            _ = scene.refuse(isOutage ? .unavailable : .heldByAnother)
+            return scene.next
+        }
+        #expect(Set(pauses).count == 5)
+    }
+
+    @Test("a request that misses a free permit again and again pauses before the next try")
+    func permitPause() {
+        var scene = Scene()
+        _ = scene.join(1)
+        for _ in 0..<5 {
+            _ = scene.tell(.due)
+            _ = scene.refuse(hasFreePermit: true)
+        }
+        #expect(scene.next > scene.now)
+    }
+
+    @Test("a new front takes its place in the lines after the retry delay")
+    func newFrontInLines() {
+        var parameters = Parameters(nodes: 3)
+        (parameters.lines, parameters.retryDelay) = (NodeSet(first: 3), .milliseconds(70))
+        var scene = Scene()
+        scene.policy = Policy(parameters)
+        for place in 1...2 { _ = scene.join(place) }
+        _ = scene.refuse()
+        _ = scene.tell(.left(place: 1, nil))
+        _ = scene.tell(.advance)
+        #expect(scene.next == scene.now + .milliseconds(70))
+    }
+
+    @Test("the time that a key has left counts from the vote, and not from the question")
+    func remainingFromVote() {
+        var scene = watching()
+        let askedAt = scene.now
+        scene.now = scene.now + .milliseconds(8)
+        for node in 0..<3 {
+            _ = scene.tell(.voted(.heldByAnother, node: node, remaining: .milliseconds(20), askedAt: askedAt))
+        }
+        #expect(scene.contention.watch?.value.freeAt(scene.policy.quorum) == askedAt + .milliseconds(30))
+    }
+
     // MARK: The watch
 
     /// A front that was refused, and watches the resource.

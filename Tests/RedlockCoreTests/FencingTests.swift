@@ -14,6 +14,55 @@ import Testing
         return refusal
     }
 
+    // MARK: Later raises
+
+    /// Four of five nodes grant, and report a higher number again and again. The last raise is not answered yet.
+    private func raise(times: Int64, _ script: Script) {
+        script.acquire(wallClock: 1_000)
+        for round in 1...times { script.reply(0..<4, .tooLow(round * 10_000)) }
+    }
+
+    @Test("A node that lacks the script of a second raise is sent it again")
+    func secondRaiseResent() {
+        play(nodes: 5) { script in
+            raise(times: 2, script)
+            script.reply(0, .error("NOSCRIPT"))
+            #expect(
+                script.unanswered(0).map(\.spelling) == [.source]
+                    && script.unanswered(0).last?.verb == .raise(to: 20_001))
+        }
+    }
+
+    @Test("Nodes confirm each other's numbers in a second raise too")
+    func confirmedInSecondRaise() {
+        play(nodes: 5) { script in
+            raise(times: 2, script)
+            script.reply(0..<3, .tooLow(Limits.fencingProposal + 7))
+            #expect(script.sent(0).last?.verb == .raise(to: Limits.fencingProposal + 8))
+        }
+    }
+
+    @Test("A node that has failed a raise is not offered the next one")
+    func failedRaise() {
+        play(nodes: 5) { script in
+            raise(times: 1, script)
+            script.reply(3, .error("OOM"))
+            script.reply(0..<3, .tooLow(20_000))
+            #expect([0, 3].map { script.sent($0).last?.verb } == [.raise(to: 20_001), .raise(to: 10_001)])
+        }
+    }
+
+    @Test("The last raise is not lost while a quorum can still accept it")
+    func lastRaise() {
+        play(nodes: 5) { script in
+            raise(times: Int64(Limits.fencingRaises), script)
+            script.reply(0..<2, .granted)
+            script.reply(2, .tooLow(90_000))
+            script.reply(3, .granted)
+            #expect(token(script.news()) == Int64(Limits.fencingRaises) * 10_000 + 1)
+        }
+    }
+
     // MARK: One round trip
 
     @Test("A late node that has the raised number already is not offered it")

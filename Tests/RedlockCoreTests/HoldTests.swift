@@ -45,6 +45,117 @@ import Testing
         _ = hold.extend(ExtensionID(number: 1), ttl: .seconds(seconds), at: at(1_000))
     }
 
+    // MARK: Rounds that take time
+
+    /// All nodes but the arbiter.
+    private let others = NodeSet(1).union(NodeSet(2))
+
+    /// A request that asked the arbiter at the start, and the other nodes when it granted, after 40 ms.
+    private func afterArbiter(_ change: (inout AcquireRequest) -> Void = { _ in }) -> LockMachine {
+        var request = AcquireRequest(key: [1], ttl: .seconds(9), deadline: Self.start + .seconds(1))
+        change(&request)
+        var machine = LockMachine(request: request)
+        var start = at(0)
+        var later = at(40)
+        machine.beginAttempt(at: &start, fresh: Token(number: 1), heldBack: others)
+        _ = machine.count(.granted, of: 0, attempt: 1, at: &later)
+        return machine
+    }
+
+    @Test("All times of a lease count from when the arbiter was asked, because its key is the oldest")
+    func timesAfterArbiter() throws {
+        func hold(atMost seconds: Int64) throws -> Hold {
+            var machine = afterArbiter { ($0.extendsItself, $0.maximumHold) = (true, .seconds(seconds)) }
+            #expect(machine.attemptGranted(by: 0, endingBefore: at(9_000).now) == 1)
+            var now = at(80)
+            _ = machine.count(.granted, of: 1, attempt: 1, at: &now)
+            let hold = machine.hold
+            return try #require(hold).value
+        }
+        let long = try hold(atMost: 60)
+        #expect([long.end, long.guarding.keys.until, long.nextExtension] == [60_000, 9_000, 3_000].map { at($0).now })
+        #expect(long.votesAskedAt == at(40).now)
+        #expect(try hold(atMost: 1).lossInstant(policy) == at(500).now)
+    }
+
+    @Test("An arbiter that says that the work is done does not decide alone")
+    func arbiterObjects() {
+        var attempt = Attempt(
+            number: 1, token: Token(number: 1), start: Self.start, tally: Tally(nodes: 3), heldBack: others)
+        attempt.record(.done, remaining: .seconds(60), of: 0, .once)
+        #expect(attempt.count(.heldByAnother, of: 0, at: at(1)) == .ask(others))
+    }
+
+    @Test("A node that fails an extension is still known to have its older key, and one that extended is not")
+    func keysOfUnheard() throws {
+        var hold = try hold()
+        let before = hold.guarding.keys
+        extend(&hold)
+        count([.timedOut, .granted, .granted], &hold)
+        #expect(hold.keys(on: 0)?.until == before.until && hold.keys(on: 1)?.wonAt == at(1_000).now)
+        _ = hold.distrust(1, .timedOut, endingBefore: .distantFuture, policy)
+        #expect(hold.keys(on: 1) == nil)
+    }
+
+    @Test("A failed extension is tried again a twentieth to a tenth of the ttl after the failure")
+    func retryAfterFailure() throws {
+        var hold = try hold { $0.extendsItself = true }
+        extend(&hold)
+        count([.timedOut, .timedOut, .timedOut], &hold)
+        #expect((at(1_500).now...at(2_000).now).contains(hold.nextExtension))
+    }
+
+    @Test("A lease in doubt that extends itself asks for its whole ttl")
+    func doubtWithWholeTTL() throws {
+        var hold = try hold { $0.extendsItself = true }
+        #expect(hold.doubt(gain: .seconds(1), at: at(3_000)) == .broadcast(round: 1, ttl: .seconds(10)))
+    }
+
+    @Test("A short lease gives repairs a tenth of its ttl and one node timeout")
+    func shortRepairTime() throws {
+        var hold = try hold(grants: 2) { $0.ttl = .milliseconds(800) }
+        var now = at(0)
+        hold.countLateVote(.timedOut, of: 2, at: &now)
+        _ = hold.updateRisk(at: now)
+        #expect(hold.riskDeadline(policy) == at(180).now)
+    }
+
+    /// A request whose release leaves a minimum hold of 20 s.
+    private func leaving() throws -> LockMachine {
+        var machine = machine(grants: 3)
+        machine.changeHold { $0.hasWorked = true }
+        let hold = machine.hold
+        let leaving = Leaving(
+            try #require(hold).value, minimumHold: .seconds(20), isValid: true, remembered: nil, at: at(0))
+        _ = machine.beginRelease(leaving)
+        return machine
+    }
+
+    @Test("A release names the nodes that keep what it leaves")
+    func marked() throws {
+        var machine = try leaving()
+        let outcomes = (0..<2).map { machine.countRelease(.granted, of: $0, nil, policy) }
+        #expect(outcomes.map(\.marked) == [nil, NodeSet(first: 2)])
+    }
+
+    @Test(
+        "A release that is given up misses its minimum hold only if that is not over",
+        arguments: [19_999, 20_000] as [Int64])
+    func givenUp(time: Int64) throws {
+        var machine = try leaving()
+        var now = at(time)
+        let outcome = LockMachine.ReleaseOutcome(wonAt: Self.start, marked: time < 20_000 ? NodeSet() : nil)
+        #expect(machine.onTimer(at: &now) == .endRelease(outcome))
+    }
+
+    @Test("A release that leaves something is repeated after the retry delay")
+    func repeatedAfterRetryDelay() throws {
+        var parameters = Parameters(nodes: 3)
+        parameters.retryDelay = .milliseconds(70)
+        let now = Moment(now: Self.start, policy: Policy(parameters))
+        #expect(Leaving(try hold(), isValid: true, remembered: .seconds(60), at: now)?.nextTry == at(70).now)
+    }
+
     // MARK: Attempts
 
     @Test("A grant is taken back only from its node, and only if its key ends within the quarantine")

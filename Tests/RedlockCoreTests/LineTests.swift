@@ -698,9 +698,11 @@ struct LineTests {
 
     @Test("A request that has no fresh clocks asks for its rank after the longest retry delay")
     func rankSoon() {
-        RedlockCoreTests.play({ $0.lines = NodeSet(first: $0.nodes) }) { script in
-            let lock = script.acquire(wait: .seconds(600), mode: .shared)
-            #expect(script.machine(of: lock).attempt?.line?.ranksAt == script.now + .milliseconds(200))
+        RedlockCoreTests.play({ ($0.lines, $0.retryJitter) = (NodeSet(first: $0.nodes), .milliseconds(30)) }) {
+            script in
+            script.acquire(wait: .seconds(600), mode: .shared)
+            for node in 0..<2 { while !script.unanswered(node).isEmpty { script.refuse(node) } }
+            #expect(script.lastRefusal?.presence?.nextAttempt == script.now + .milliseconds(130))
         }
     }
 
@@ -733,6 +735,95 @@ struct LineTests {
                 script.advance(by: Nodes.sampleInterval)
             }
             #expect(script.operations(0).count { $0 == .ask(.clock) } == 2)
+        }
+    }
+
+    @Test(
+        "A first place lasts for two fallback delays and two grace times, and is renewed after the shorter delay",
+        arguments: [(70, 70), (5_000, 1_000)] as [(Int64, Int64)])
+    func firstRenewal(retryDelay: Int64, renewal: Int64) {
+        play({ $0.retryDelay = .milliseconds(retryDelay) }) { script in
+            let line = script.machine(of: script.acquire(wait: .seconds(600), mode: .shared)).attempt?.line
+            #expect(line?.place.stay == 2_400 && line?.renewsAt == script.now + .milliseconds(renewal))
+        }
+    }
+
+    @Test("A node counts as failing until it has granted or refused")
+    func failingUntilAnswer() {
+        play(nodes: 5, { ($0.retryDelay, $0.retryJitter) = (.milliseconds(5), .zero) }) { script in
+            let lock = script.acquire(wait: .seconds(600), mode: .shared)
+            script.reply(3..<5, .error("OOM"))
+            for attempt in 1...2 {
+                if attempt == 2 { script.serve(3) }
+                for node in 0..<3 { while !script.unanswered(node).isEmpty { script.refuse(node) } }
+                script.advance(by: .milliseconds(10))
+            }
+            #expect(script.machine(of: lock).attemptNumber == 3)
+            #expect(script.machine(of: lock).attempt?.line?.failing == NodeSet(4))
+        }
+    }
+
+    @Test("After an outage a request is outside the lines, although a reservation kept it out before")
+    func outsideAfterReservation() {
+        play { script in
+            script.acquire(wait: .seconds(600))
+            _ = stand(script) { _ in .refused(.line(ahead: 1, isReserved: true), milliseconds: 60_000) }
+            _ = stand(script) { _ in .error("LOADING") }
+            #expect(script.lastRefusal?.presence?.isOutside == true)
+        }
+    }
+
+    @Test("A request that ends after only the arbiter was asked leaves the lines of all nodes")
+    func leavesAllLines() throws {
+        try play { script in
+            let second = Answer.refused(.line(ahead: 1), milliseconds: 60_000)
+            let lock = script.acquire(wait: .seconds(600))
+            _ = stand(script) { _ in second }
+            for node in 0..<3 { script.listening(node) }
+            let rank = try #require(stand(script) { _ in second }).rank
+            script.tell(2, .turn(rank, .seconds(1), isEverywhere: true))
+            script.cancel(lock)
+            #expect(
+                (0..<3).allSatisfy { script.sent($0).last?.isRelease == true && script.sent($0).last?.line?.stay == 0 })
+        }
+    }
+
+    @Test("The release of a lease has its rank while a node that did not grant may keep its place")
+    func releaseWithPlace() {
+        play { script in
+            let lock = script.acquire(wait: .seconds(60), mode: .shared)
+            let rank = script.sent(2).last?.line?.rank
+            script.reply(0..<2, .granted)
+            script.release(lock)
+            #expect(rank != .last && script.sent(2).last?.line?.rank == rank)
+        }
+    }
+
+    @Test("Clocks are read again for a rank if they are old now, although they were fresh when the request came")
+    func oldClocks() {
+        play { script in
+            let requestedAt = script.now
+            script.pause(for: .seconds(3))
+            var nodes = script.engine.nodes
+            var batch = Batch(moment: script.moment)
+            _ = nodes.wallClock(at: requestedAt, &batch)
+            #expect(batch.directives.count == 3)
+        }
+    }
+
+    @Test("After reports that came too far apart, a leader counts anew from the last one")
+    func challengeAnew() {
+        play { script in
+            let lock = script.acquire(stepsDown: true, priority: 1)
+            for node in 0..<3 { script.serve(node) }
+            var report = KeyReport()
+            report.line = [LineEntry(rank: Rank(priority: 2, arrival: .seconds(1)), want: .whole)]
+            for node in 0..<3 {
+                if node == 1 { script.advance(by: .milliseconds(501)) }
+                script.listening(node)
+                script.reply(node, .key(report))
+            }
+            #expect(script.steppingDown == [lock])
         }
     }
 }

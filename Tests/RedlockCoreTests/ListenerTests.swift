@@ -49,4 +49,14 @@ import Testing
         let pause = fail(&listener, at: 22)
         #expect(pause <= Limits.firstReconnectDelay)
     }
+
+    @Test("A connection for subscriptions is given up after the connect timeout")
+    func connectTimeout() {
+        playWaiter(listening: 0..<4) { script, _ in
+            script.advance(by: .milliseconds(997))
+            #expect(script.isBeingListenedTo(4))
+            script.advance(by: .milliseconds(1))
+            #expect(!script.isBeingListenedTo(4))
+        }
+    }
 }

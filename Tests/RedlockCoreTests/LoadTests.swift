@@ -341,11 +341,26 @@ import Testing
         }
     }
 
-    @Test("A pause of this process is no overload")
-    func pauseInBacklog() {
+    @Test("An older request enters the backlog ahead of younger ones, and is not refused for them")
+    func olderRequest() {
+        play(nodes: 1, narrow) { script in
+            let holder = hold("a", script)
+            script.acquire("a", wait: .milliseconds(900))
+            script.advance(by: .milliseconds(1))
+            crowd(granting: 10, script)
+            script.release(holder)
+            for _ in 0..<2 { script.reply(0, .granted) }
+            #expect(names(script.unanswered(0).filter(\.isTake)) == ["a"])
+        }
+    }
+
+    @Test("A pause of this process is no overload", arguments: [0, 1])
+    func pauseInBacklog(answersAfter: Int) {
         play(nodes: 1, narrow) { script in
             crowd(granting: 1, script)
             script.pause(for: .seconds(3))
+            script.reply(0..<answersAfter, .granted)
+            _ = script.news()
             script.acquire("a")
             #expect(script.news().isEmpty)
         }

@@ -39,6 +39,7 @@ import Testing
     func heldFor() {
         #expect(report("aaaaa", seconds: [1, 2, 3, 4, 5]).remaining == .seconds(3))
         #expect(report("aaa--", seconds: [3, 2, 4]).remaining == .seconds(2))
+        #expect(report("aaabb", seconds: [1, 2, 3, 9, 9]).remaining == .seconds(1))
         #expect(report("aa-", seconds: [7, 7]).remaining == .seconds(7))
     }
 
@@ -62,6 +63,9 @@ import Testing
         let cases = [[writer, writer, free], [writer, free, free], [reader, reader, reader], [free, nil, nil]]
         #expect(cases.map { LockReport($0).hasWaitingWriter } == [true, false, false, false])
         #expect(!report("aaa").hasWaitingWriter)
+        var withoutReaders = writer
+        withoutReaders.value = nil
+        #expect(LockReport([free, writer, withoutReaders]).hasWaitingWriter)
     }
 
     @Test("the count of a node stands for the holders only if its list is cut, and the line is cut at its limit")

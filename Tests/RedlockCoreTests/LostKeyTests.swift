@@ -652,4 +652,28 @@ struct LostKeyTests {
             #expect(script.barred == [0] && script.machine(of: successor).attempt?.tally.granted == NodeSet())
         }
     }
+
+    @Test("A key that is gone at a second raise bars its node too, from then on")
+    func secondRaise() {
+        Self.play(nodes: 3) { script in
+            script.acquire(wallClock: 1_000)
+            for number: Int64 in [9_000, 19_000] { script.reply(0..<3, .tooLow(number)) }
+            script.reply(0, .missing)
+            let expected = Quarantine(
+                .keyGone(early: .milliseconds(9_898)), since: script.now, until: script.now + .seconds(60))
+            #expect(Self.quarantine(script, of: 0) == expected)
+        }
+    }
+
+    @Test("A node that grants the successor of a lost lease is barred with the time that the old key had left")
+    func earlyAtSuccessor() {
+        Self.play(lossMargin: .seconds(5)) { script in
+            _ = Self.hold(script, [0, 1, 2, 3, 4])
+            Self.serve(script, tenths: 50)
+            script.acquire()
+            Self.reply(script, 0, .granted)
+            Self.reply(script, 1, .refused(milliseconds: 4_000))
+            #expect(Self.quarantine(script, of: 0)?.reason == .keyGone(early: .milliseconds(4_898)))
+        }
+    }
 }

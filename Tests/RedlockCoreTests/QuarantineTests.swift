@@ -498,6 +498,21 @@ struct QuarantineTests {
             #expect(memory.quarantine(at: script.now) == nil)
         }
     }
+
+    @Test("An extension that was sent during a quarantine counts if it is answered after it")
+    func answeredAfterQuarantine() throws {
+        try Self.play(nodes: 3) { script in
+            for node in 0..<3 { script.connected(node, Self.facts("\(node)", up: .seconds(node == 0 ? 60 : 5_000))) }
+            let lock = script.acquire()
+            script.reply(1..<3, .granted)
+            let end = try #require(script.engine.quarantine(of: 0, at: script.now)).until
+            script.advance(to: end - .milliseconds(10))
+            script.extend(lock)
+            script.advance(to: end)
+            script.reply(0..<2, .granted)
+            guard case .extended? = script.news().last else { return script.complain("not extended") }
+        }
+    }
 }
 
 extension Script {

@@ -352,6 +352,21 @@ import Testing
             #expect(script.reports.contains { if case .repaired = $0 { true } else { false } } == (answer == .granted))
         }
     }
+
+    @Test(
+        "A node that could be sent neither the take nor a repair is owed no release",
+        arguments: [Answer.granted, .refused()])
+    func neverRepaired(fourth: Answer) {
+        play(nodes: 5) { script in
+            script.disconnect(4)
+            let lock = script.acquire()
+            script.reply(0..<3, .granted)
+            script.reply(3, fourth)
+            script.advance(by: .seconds(1))
+            script.release(lock)
+            #expect(script.engine.nodes.owedReleases(of: 4) == 0)
+        }
+    }
 }
 
 // MARK: - The end of a repair

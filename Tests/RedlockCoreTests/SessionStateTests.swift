@@ -36,6 +36,131 @@ import Testing
         _ = session.disconnected(Self.connection, reason: "reset", kind: .unreachable, at: &now)
     }
 
+    // MARK: Slow answers
+
+    /// Dials at one time, and is greeted at another.
+    private func greet(_ session: inout NodeSession, _ greeting: Greeting, dialled: Int64, greeted: Int64) {
+        _ = session.connect(Self.connection, at: at(dialled))
+        _ = session.connected(Self.connection, greeting, at: at(greeted)) { _ in true }
+    }
+
+    @Test(
+        "A server is known to have run when it was last asked, and not when its answer came",
+        arguments: [(99, .replaced), (100, .started)] as [(Int64, Quarantine.Reason)])
+    mutating func aliveWhenAsked(otherStart: Int64, reason: Quarantine.Reason) {
+        parameters.quarantine = .seconds(60)
+        var session = NodeSession()
+        greet(&session, server(), dialled: 100, greeted: 900)
+        session.memory.heard(fromAfter: instant(50))
+        // An uptime of 11 s proves 9,898 ms.
+        let now = otherStart + 9_898
+        _ = session.memory.met(server("b", up: 11), dialledAt: instant(now), at: at(now))
+        let quarantine = session.memory.quarantine(at: instant(now))
+        #expect(quarantine?.reason == reason)
+        #expect(quarantine?.since == instant(reason == .started ? otherStart : now))
+    }
+
+    @Test(
+        "A gap in the record of durability counts from the last dial, and not from its result",
+        arguments: [false, true], [3_000, 3_001] as [Int64])
+    mutating func gapAfterDial(isRefused: Bool, gap: Int64) {
+        parameters.quarantine = .seconds(60)
+        var session = NodeSession()
+        greet(&session, server("a", .everyWrite), dialled: 0, greeted: 900)
+        disconnect(&session)
+        if isRefused {
+            _ = session.connect(Self.connection, at: at(2_000))
+            var later = at(2_900)
+            _ = session.disconnected(Self.connection, reason: "refused", kind: .refused, at: &later)
+        }
+        let now = (isRefused ? 2_000 : 0) + gap
+        greet(&session, server("b", up: 0, .everyWrite), dialled: now, greeted: now)
+        #expect(session.memory.quarantineEnd == instant((gap == 3_000 ? 900 : now) + 60_000))
+    }
+
+    @Test("A quarantine that is over when a slow greeting arrives is no news")
+    mutating func overAtGreeting() {
+        var facts = NodeFacts(runID: "a", uptime: .seconds(1), durability: .no)
+        facts.provenance = Provenance(name: "data", position: 0, positionAtStart: 0, gap: .zero, sinceTakeover: .zero)
+        parameters.quarantine = .zero
+        for greeting in [Greeting.server(facts), .unknown("denied"), .malformed("no uptime")] {
+            var memory = NodeMemory()
+            #expect(memory.met(greeting, dialledAt: instant(0), at: at(900)) == [])
+        }
+    }
+
+    @Test("A quarantine at first sight counts from the greeting, and a vote says what is left of it")
+    mutating func firstSight() throws {
+        parameters.quarantine = .seconds(60)
+        var session = NodeSession()
+        greet(&session, server(up: 0), dialled: 0, greeted: 900)
+        let quarantine = try #require(
+            Quarantine.atFirstSight(of: server(up: 0), dialledAt: instant(0), at: instant(900), parameters))
+        #expect(quarantine.until == instant(60_900))
+        #expect(session.quarantineFailure(at: instant(1_000)) == .quarantined(quarantine, at: instant(1_000)))
+    }
+
+    @Test("Data that was taken over, or has a gap, is judged by the quarantine, and not by the longest ttl")
+    mutating func quarantineBeyondTTL() {
+        (parameters.quarantine, parameters.trustsDurableNodes) = (.seconds(90), true)
+        var facts = NodeFacts(runID: "a", uptime: .zero, durability: .everyWrite)
+        facts.provenance = Provenance(
+            name: "data", position: 0, positionAtStart: 0, gap: .seconds(90), sinceTakeover: .seconds(11))
+        #expect(Policy(parameters).believesDurability(of: facts))
+        var memory = NodeMemory()
+        _ = memory.met(.server(facts), dialledAt: instant(9_898), at: at(9_898))
+        #expect(
+            memory.quarantine(at: instant(9_898)) == Quarantine(.replaced, since: instant(0), until: instant(90_000)))
+    }
+
+    @Test("After a connection is made, each command keeps its own deadline, and a sample gets a whole node timeout")
+    mutating func ownDeadlines() {
+        parameters.watchesClocks = true
+        var session = connected()
+        #expect(session.answered(at: at(1)).deadline == instant(100))
+        disconnect(&session)
+        _ = session.connect(Self.connection, at: at(20))
+        for time: Int64 in [20, 30] { _ = session.submit(entry(at: time)) }
+        _ = session.connected(Self.connection, server(), at: at(50)) { _ in true }
+        #expect((0..<3).map { _ in session.answered(at: at(60)).deadline } == [120, 120, 130].map(instant))
+    }
+
+    @Test(
+        "The window does not grow by an answer that took a quarter of the node timeout", arguments: [24, 25] as [Int64])
+    func slowAnswerAndWindow(delay: Int64) {
+        var session = connected()
+        for _ in 0..<2 { _ = session.submit(entry()) }
+        for time in [0, delay] { _ = session.answered(at: at(time)) }
+        #expect(session.window.size == (delay < 25 ? 3 : 2))
+    }
+
+    @Test("A node counts as slow from when its time-out is noticed")
+    func slowFromNow() {
+        var session = connected()
+        _ = session.submit(entry())
+        _ = session.onTimer(at: at(900), isHolding: false, heardUntil: instant(100))
+        #expect(session.slowUntil == instant(900) + Limits.slowAfterTimeout)
+    }
+
+    @Test("A slow reading of a clock is fresh from its answer, and counts as made half-way")
+    func slowReading() {
+        var session = connected()
+        var batch = Batch(moment: at(80))
+        _ = session.compareClock(.clock(microseconds: 1_040_000), of: 0, sentAt: instant(0), &batch)
+        #expect(session.clock.answeredAt == instant(80) && session.clock.offset == .seconds(1))
+    }
+
+    @Test("A small jump that later samples still show bars the node anew, because younger keys may end early too")
+    func jumpShownAgain() {
+        var watch = ClockWatch()
+        // The clock gains as much as it may.
+        func lasting(at time: Int64, ahead: Int64) -> Nanoseconds? {
+            watch.detectJump(wall: .milliseconds(time * 100 / 99 + ahead), sentAt: instant(time), at: at(time))?.lasting
+        }
+        let lengths = [lasting(at: 0, ahead: 0), lasting(at: 990, ahead: 100), lasting(at: 4_950, ahead: 100)]
+        #expect(lengths.map { $0.map { $0.count / 1_000_000_000 } } == [nil, 10, 10])
+    }
+
     // MARK: The session
 
     @Test("What goes out ahead of a queued command times out with it", arguments: [false, true])

@@ -268,4 +268,28 @@ import Testing
             #expect(Self.pairs(script) == [[1, 0]])
         }
     }
+
+    @Test("A name that leads to another server now keeps the vote of the first for the longest ttl")
+    func remembersForLongestTTL() {
+        var parameters = Parameters(nodes: 2)
+        parameters.quarantine = .seconds(90)
+        var batch = Batch(moment: Moment(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
+        var sessions = [NodeSession(), NodeSession()]
+        for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, Self.server(name), &batch) }
+        #expect(sessions[1].twin == Twin(first: 0, until: batch.now + Self.longestTTL))
+    }
+
+    @Test("Names that have swapped their servers are twins until both servers are forgotten")
+    func swappedServers() {
+        let start = Instant(nanoseconds: 0)
+        func names(_ first: String, _ second: String, after seconds: Int64) -> ServerNames {
+            var names = ServerNames()
+            names.met(first, at: start, remembering: Self.longestTTL)
+            names.met(second, at: start + .seconds(seconds), remembering: Self.longestTTL)
+            return names
+        }
+        let (one, other) = (names("a", "b", after: 10), names("b", "a", after: 5))
+        #expect(one.shared(with: other, at: start + .seconds(10)) == start + .seconds(70))
+        #expect(other.shared(with: one, at: start + .seconds(10)) == start + .seconds(70))
+    }
 }

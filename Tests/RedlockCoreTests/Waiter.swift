@@ -34,6 +34,12 @@ extension Script {
         told.contains { if case .granted(lock, _) = $0 { true } else { false } }
     }
 
+    /// The refusal of the last attempt, final or not.
+    var lastRefusal: Refusal? {
+        for case .refused(_, let refusal, _, _) in reports.reversed() { return refusal }
+        return nil
+    }
+
     /// The refusal that the caller got; nil if it was not refused.
     func refusal(of lock: LockID) -> Refusal? {
         for case .refused(lock, let refusal) in told { return refusal }

@@ -168,4 +168,26 @@ import Testing
         forecast.heardRelease(of: 0, at: now)
         #expect(forecast.freeAt(Self.policy.quorum, heard: NodeSet(0)) == now)
     }
+
+    @Test("Processes that give way draw different pauses, before and after others have had the resource")
+    func drawnPauses() {
+        var now = moment()
+        let pauses = (0..<10).map { _ in
+            var watch = Watch(nodes: 3)
+            watch.giveWay(window: Self.window, at: &now)
+            let before = watch.backoff
+            for node in 0..<2 { watch.hear(.taken(.seconds(1)), from: node, ours: nil, at: now) }
+            return (before: before, after: watch.backoff)
+        }
+        #expect(Set(pauses.map(\.before)).count == 10 && Set(pauses.map(\.after)).count == 10)
+    }
+
+    @Test("What a slow vote says about a key counts from when it arrives")
+    func slowVote() {
+        var forecast = Forecast(nodes: 2)
+        for (node, vote) in [Vote.granted, .heldByAnother].enumerated() {
+            forecast.voted(vote, of: node, remaining: .seconds(1), askedAt: moment().now, at: moment(80).now)
+        }
+        #expect(forecast.freeAt == [moment(80).now, moment(1_082).now])
+    }
 }
