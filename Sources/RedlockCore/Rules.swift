@@ -127,7 +127,7 @@ package struct Rules: Sendable {
         switch defect {
         case .noJitter: delay
         case .retryInThePast: .seconds(-1)
-        default: jitter > .zero ? delay + Nanoseconds(Int64(random % UInt64(jitter.count + 1))) : delay
+        default: delay + Nanoseconds(Int64(random % UInt64(jitter.count + 1)))
         }
     }
 

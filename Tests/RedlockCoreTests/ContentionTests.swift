@@ -41,7 +41,7 @@ import Testing
             let votes = votes ?? [Vote](repeating: .heldByAnother, count: 3)
             var refusal = Refusal(reason: reason, attempts: 1, votes: votes)
             (refusal.hasFreePermit, refusal.presence) = (hasFreePermit, presence)
-            return tell(.refused(refusal, isFinal: isFinal, owned: NodeSet(), askedAt: now))
+            return tell(.refused(refusal, isFinal: isFinal, owned: NodeSet()))
         }
 
         /// All nodes report that their keys live for this much longer.

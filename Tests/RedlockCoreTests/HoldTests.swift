@@ -75,6 +75,10 @@ import Testing
         let long = try hold(atMost: 60)
         #expect([long.end, long.guarding.keys.until, long.nextExtension] == [60_000, 9_000, 3_000].map { at($0).now })
         #expect(long.votesAskedAt == at(40).now)
+        var worked = long
+        worked.hasWorked = true
+        let leaving = Leaving(worked, minimumHold: .seconds(20), isValid: true, remembered: nil, at: at(80))
+        #expect(leaving?.expiry == at(20_000).now)
         #expect(try hold(atMost: 1).lossInstant(policy) == at(500).now)
     }
 

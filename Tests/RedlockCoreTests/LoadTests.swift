@@ -341,11 +341,13 @@ import Testing
         }
     }
 
-    @Test("An older request enters the backlog ahead of younger ones, and is not refused for them")
-    func olderRequest() {
+    @Test(
+        "An older request enters the backlog ahead of younger ones, and is not refused for them",
+        arguments: [900, 90_000] as [Int64])
+    func olderRequest(wait: Int64) {
         play(nodes: 1, narrow) { script in
             let holder = hold("a", script)
-            script.acquire("a", wait: .milliseconds(900))
+            script.acquire("a", wait: .milliseconds(wait))
             script.advance(by: .milliseconds(1))
             crowd(granting: 10, script)
             script.release(holder)

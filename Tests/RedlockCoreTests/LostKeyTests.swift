@@ -676,4 +676,17 @@ struct LostKeyTests {
             #expect(Self.quarantine(script, of: 0)?.reason == .keyGone(early: .milliseconds(4_898)))
         }
     }
+
+    @Test(
+        "A key that is gone at a raise bars its node although a gain of the client's clock has made the attempt older")
+    func raiseAfterGain() {
+        Self.play(nodes: 3) { script in
+            script.wallLead = .seconds(1_700_000_000)
+            script.acquire(wallClock: 1_000)
+            script.reply(0..<3, .tooLow(9_000))
+            script.wallLead = .seconds(1_700_000_002)
+            script.reply(0, .missing)
+            #expect(script.barred == [0])
+        }
+    }
 }

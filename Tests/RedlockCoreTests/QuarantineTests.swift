@@ -508,7 +508,7 @@ struct QuarantineTests {
             let end = try #require(script.engine.quarantine(of: 0, at: script.now)).until
             script.advance(to: end - .milliseconds(10))
             script.extend(lock)
-            script.advance(to: end)
+            script.pause(until: end)
             script.reply(0..<2, .granted)
             guard case .extended? = script.news().last else { return script.complain("not extended") }
         }

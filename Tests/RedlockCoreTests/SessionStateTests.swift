@@ -161,6 +161,27 @@ import Testing
         #expect(lengths.map { $0.map { $0.count / 1_000_000_000 } } == [nil, 10, 10])
     }
 
+    @Test("A jump is news again if the quarantine for the last one ended while the sample was under way")
+    mutating func jumpAfterQuarantine() {
+        parameters.watchesClocks = true
+        var session = NodeSession()
+        var batch = Batch(moment: at(0))
+        _ = session.compareClock(.clock(microseconds: 0), of: 0, sentAt: instant(0), &batch)
+        _ = session.memory.extendQuarantine(
+            Quarantine(.clockJumped(by: .seconds(9)), since: instant(0), until: instant(50)), at: instant(0))
+        batch = Batch(moment: at(80))
+        let quarantine = session.compareClock(.clock(microseconds: 5_000_000), of: 0, sentAt: instant(10), &batch)
+        #expect(quarantine?.since == instant(80))
+    }
+
+    @Test("No jump bars a node for more than the longest ttl")
+    func longestBar() {
+        let gain = Nanoseconds.milliseconds(3) - Nanoseconds(1)
+        let length = Rules().clockQuarantine(
+            gainedAtLeast: gain, atMost: gain, partsPerMillion: 10_000, longestTTL: .milliseconds(100))
+        #expect(length == .milliseconds(100))
+    }
+
     // MARK: The session
 
     @Test("What goes out ahead of a queued command times out with it", arguments: [false, true])

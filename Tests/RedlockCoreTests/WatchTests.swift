@@ -174,6 +174,7 @@ import Testing
         var now = moment()
         let pauses = (0..<10).map { _ in
             var watch = Watch(nodes: 3)
+            watch.confirmed = NodeSet(first: 3)
             watch.giveWay(window: Self.window, at: &now)
             let before = watch.backoff
             for node in 0..<2 { watch.hear(.taken(.seconds(1)), from: node, ours: nil, at: now) }

@@ -200,9 +200,7 @@ extension Requests {
         explain(&refusal, place)
         waiting.addAhead(&refusal, place)
         guard let attempt = locks[place].attempt else { return }
-        waiting.apply(
-            .refused(refusal, isFinal: isFinal, owned: attempt.tally.locked, askedAt: attempt.start), for: place, &batch
-        )
+        waiting.apply(.refused(refusal, isFinal: isFinal, owned: attempt.tally.locked), for: place, &batch)
         takeTurns(&nodes, &waiting, &batch)
     }
 

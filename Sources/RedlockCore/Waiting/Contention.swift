@@ -117,7 +117,7 @@ extension Contention {
         /// The holder is a leader, and subscribes to learn of requests with a higher priority.
         case listen
         /// The front was refused; `isFinal`: for good. `owned`: the nodes on which it had the key.
-        case refused(Refusal, isFinal: Bool, owned: NodeSet, askedAt: Instant)
+        case refused(Refusal, isFinal: Bool, owned: NodeSet)
         /// The holder releases.
         case released(Token)
         /// The holder was informed that its lease is lost. Its work may go on for a while.
@@ -199,16 +199,15 @@ extension Contention {
             guard case .waiting(let front, _) = state else { return }
             giveTurn(front, takingOverFrom: nil, at: moment)
         case .granted: becomeHeld(moment.policy)
-        case .listen: beginWatch(NodeSet(), moment.now, context, at: moment)
+        case .listen: beginWatch(NodeSet(), context, at: moment)
         case .grantedBesideOthers:
             guard case .acquiring = state else { return }
             latestRefusal = nil
             (refusals, missedPermits) = (0, 0)
             grants &+= 1
             vacate(.atOnce(takingOverFrom: nil))
-        case .refused(let refusal, isFinal: false, let owned, let askedAt):
-            planRetry(refusal, owned, askedAt, context, at: &moment)
-        case .refused(let refusal, isFinal: true, _, _): passOnPlan(refusal, context, at: &moment)
+        case .refused(let refusal, isFinal: false, let owned): planRetry(refusal, owned, context, at: &moment)
+        case .refused(let refusal, isFinal: true, _): passOnPlan(refusal, context, at: &moment)
         case .released(let token):
             guard case .held = state else { return }
             vacate(succession(after: token, context, at: moment))
@@ -367,12 +366,10 @@ extension Contention {
     }
 
     /// Plans the next attempt of the front after a refusal.
-    private mutating func planRetry(
-        _ refusal: Refusal, _ owned: NodeSet, _ askedAt: Instant, _ context: Context, at moment: inout Moment
-    ) {
+    private mutating func planRetry(_ refusal: Refusal, _ owned: NodeSet, _ context: Context, at moment: inout Moment) {
         guard case .acquiring(let front, let triesFree) = state else { return }
         if refusal.reason == .heldByAnother, front.deadline > moment.now + Limits.shortestWatchedWait {
-            beginWatch(owned, askedAt, context, at: moment)
+            beginWatch(owned, context, at: moment)
         }
         let plan = plan(after: refusal, triesFree, context, at: &moment)
         _ = wait(front, plan, moment.policy)
@@ -507,7 +504,7 @@ extension Contention {
 
     /// Lets other processes go first: the front tries when they have had their chance, or have had the resource.
     private mutating func planAfterOthers(_ context: Context, at moment: inout Moment) -> Plan {
-        beginWatch(NodeSet(), moment.now, context, at: moment)
+        beginWatch(NodeSet(), context, at: moment)
         grantsInARow = 0
         let plan = Plan(latest: moment.now + moment.policy.retryDelay(random: moment.random()))
         watch?.value.giveWay(window: context.wakeWindow, at: &moment)
@@ -547,13 +544,13 @@ extension Contention {
 
 extension Contention {
     /// Starts to listen to other processes' messages about this resource.
-    private mutating func beginWatch(
-        _ owned: NodeSet, _ askedAt: Instant, _ context: Context, at moment: borrowing Moment
-    ) {
+    private mutating func beginWatch(_ owned: NodeSet, _ context: Context, at moment: borrowing Moment) {
         guard !isWatched, context.mayWatch else { return }
         var watch = Watch(nodes: moment.parameters.nodes)
         watch.updateForecast(at: moment) { forecast in
-            for node in owned { forecast.voted(.granted, of: node, remaining: nil, askedAt: askedAt, at: moment.now) }
+            for node in owned {
+                forecast.voted(.granted, of: node, remaining: nil, askedAt: moment.now, at: moment.now)
+            }
         }
         self.watch = OnHeap(watch)
         steps.append(.watch)
