@@ -185,10 +185,11 @@ let package = Package(
                 "RedlockCore", "RedlockRedis", "RedlockSimulation", "SeededRandom", "TCPProxy",
             ],
             path: "Simulation/Live", swiftSettings: strict),
+        .systemLibrary(name: "CCounters", path: "Simulation/Counters"),
         .executableTarget(
             name: "redlock-sim",
             dependencies: [
-                "CommandSupport", "HostSystem", "JSONText", "Platform", "RedlockLive", "RedlockSimulation",
+                "CCounters", "CommandSupport", "HostSystem", "JSONText", "Platform", "RedlockLive", "RedlockSimulation",
             ],
             path: "Simulation/Command",
             swiftSettings: strict),
@@ -307,6 +308,14 @@ if Context.environment["REDLOCK_MUTATED_CORE"] != nil {
     package.targets.first { $0.name == "RedlockCore" }?.path = ".build-mutation/core"
     let quick = ["RedlockCoreTests", "RedlockTestingTests", "RedlockTests"]
     package.targets.removeAll { $0.isTest && !quick.contains($0.name) }
+}
+
+// For .ci/branches: only the core counts its branches.
+if Context.environment["REDLOCK_COUNTED_CORE"] != nil,
+    let core = package.targets.first(where: { $0.name == "RedlockCore" })
+{
+    core.swiftSettings = strict + [.unsafeFlags(["-profile-generate", "-profile-coverage-mapping"])]
+    core.linkerSettings = [.unsafeFlags(["-profile-generate"])]
 }
 
 // For .ci/fuzz. libFuzzer has the `main`, so this target links only with it.

@@ -1,3 +1,4 @@
+internal import CCounters
 import CommandSupport
 internal import JSONText
 import RedlockSimulation
@@ -48,6 +49,9 @@ enum SweepCommand {
         report.hasTarget = settings.isEmpty && seeds.mutant == nil && tally.runs >= Profile.seedsForCoverage
         report.hasVariants = arguments.has("guided")
         report.print()
+        if branches_counted() > 0 {
+            Console.say("branches taken: \(Format.grouped(branches_taken())) of \(Format.grouped(branches_counted()))")
+        }
         if let path = arguments.value("json") { try File.write(report.json.pretty, to: path) }
         if let path = arguments.value("junit") { try File.write(report.junit, to: path) }
         if let folder = arguments.value("save") { try report.save(in: folder) }
@@ -79,22 +83,25 @@ enum SweepCommand {
         _ schedule: @escaping @Sendable (Int) -> Schedule
     ) async -> Tally {
         var (total, corpus) = (Tally(), Corpus())
+        // All threads share the counters, so they show which run took a branch only if runs do not overlap.
+        let jobs = branches_counted() > 0 ? 1 : seeds.jobs
         for first in stride(from: 0, to: seeds.count, by: round) where total.violated.count < mostViolations {
             if let deadline, deadline <= .now { break }
             Console.progress("\(Format.grouped(first)) of \(Format.grouped(seeds.count)) runs")
             let runs = await Parallel.run(
-                count: min(round, seeds.count - first), jobs: seeds.jobs, start: { [(Int, Schedule, Outcome)]() },
+                count: min(round, seeds.count - first), jobs: jobs, start: { [(Int, Schedule, Outcome, Bool)]() },
                 work: { [corpus] number, runs in
                     let variant =
                         number % 2 == 1 ? corpus.variant(seeds.first + UInt64(first + number), seeds.profile) : nil
                     var world = World(variant ?? schedule(first + number))
-                    runs.append((number, world.schedule, world.run()))
+                    let before = branches_taken()
+                    runs.append((number, world.schedule, world.run(), branches_taken() > before))
                     return true
                 },
                 add: { $0 += $1 })
-            for (_, schedule, outcome) in runs.sorted(by: { $0.0 < $1.0 }) {
+            for (_, schedule, outcome, tookNewBranch) in runs.sorted(by: { $0.0 < $1.0 }) {
                 total.add(schedule, outcome)
-                corpus.offer(schedule, outcome.coverage)
+                corpus.offer(schedule, outcome.coverage, tookNewBranch: tookNewBranch)
             }
         }
         return total

@@ -34,6 +34,8 @@ struct CoverageTests {
         #expect(corpus.variant(0, .tolerated) == nil)
         corpus.offer(Schedule(seed: 0), reached)
         #expect(corpus.schedules.isEmpty)
+        corpus.offer(Schedule(seed: 0), reached, tookNewBranch: true)
+        #expect(corpus.schedules.count == 1)
         let situations = Coverage.Stage.allCases.flatMap { stage in
             [Answer.granted, .missing, .refused(), .tooLow(1)].map {
                 Coverage.Situation(stage, .raise(to: 1), $0, isLate: false)

@@ -9,10 +9,12 @@ package struct Corpus: Sendable {
     package init() {}
 
     /// Keeps the schedule if its run has reached something new. The result depends on the order of the calls.
-    package mutating func offer(_ schedule: Schedule, _ reached: Coverage) {
+    ///
+    /// - Parameter tookNewBranch: Whether it was the first to take a branch of the core's code.
+    package mutating func offer(_ schedule: Schedule, _ reached: Coverage, tookNewBranch: Bool = false) {
         let before = coverage.count
         coverage.formUnion(reached)
-        guard coverage.count > before else { return }
+        guard coverage.count > before || tookNewBranch else { return }
         if schedules.count == Self.limit { schedules.removeFirst() }
         schedules.append(schedule)
     }
