@@ -49,9 +49,7 @@ enum SweepCommand {
         report.hasTarget = settings.isEmpty && seeds.mutant == nil && tally.runs >= Profile.seedsForCoverage
         report.hasVariants = arguments.has("guided")
         report.print()
-        if branches_counted() > 0 {
-            Console.say("branches taken: \(Format.grouped(branches_taken())) of \(Format.grouped(branches_counted()))")
-        }
+        if branches_counted() > 0 { Console.say("branches taken: \(Format.grouped(branches_taken()))") }
         if let path = arguments.value("json") { try File.write(report.json.pretty, to: path) }
         if let path = arguments.value("junit") { try File.write(report.junit, to: path) }
         if let folder = arguments.value("save") { try report.save(in: folder) }

@@ -1,4 +1,5 @@
 import JSONText
+import RedlockCore
 import TestSupport
 import Testing
 
@@ -245,7 +246,8 @@ struct ScheduleTests {
         fault.duration = options.ttl - 1
         #expect(correction(of: bad) == nil)
         fault.duration = options.ttl
-        #expect(correction(of: bad) == 8 && correction(of: bad - 1) == nil)
+        #expect(correction(of: bad) == 8 && correction(of: bad - 1) == 8)
+        #expect(correction(of: Limits.fencingProposal + 2) == nil, "a client may be raising it")
         #expect(correction(of: bad, also: [Fault(.nodeBadNumber, at: 1, nodes: [0])]) == nil)
     }
 }

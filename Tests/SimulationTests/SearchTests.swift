@@ -29,6 +29,21 @@ struct SearchTests {
         }
     }
 
+    @Test("a variant leaves every client time for a round trip, and every operator time to wait")
+    func variantsFit() {
+        var random = Randomness(seed: 1, .test)
+        for seed: UInt64 in 0..<50 {
+            var schedule = Schedule(random: seed, .tolerated)
+            for _ in 0..<50 {
+                schedule = schedule.varied(.tolerated, &random)
+                let options = schedule.options
+                #expect(
+                    options.clientSettings.allSatisfy { $0.nodeTimeout ?? options.nodeTimeout >= 8 * options.delay })
+                #expect(schedule.faults.allSatisfy { $0.kind != .nodeBadNumber || $0.duration >= options.ttl })
+            }
+        }
+    }
+
     @Test("the search gets closer to a violation, and is deterministic", .slow("it runs 24 worlds"))
     func descent() throws {
         func search() -> (Search, before: Distance?) {

@@ -59,6 +59,8 @@ extension Schedule {
             options.nodeTimeout = other.nodeTimeout
             options.ttl = max(options.ttl, other.nodeTimeout * 3)
             options.retryJitter = max(options.retryJitter, other.delay * 8)
+            // The clients' own timeouts were drawn for the old delay.
+            options.clientSettings = []
         case 2: options.ttl = max(other.ttl, options.nodeTimeout * 3)
         case 3: options.hold = other.hold
         case 4: options.think = other.think

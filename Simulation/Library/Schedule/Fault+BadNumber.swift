@@ -15,9 +15,12 @@ extension Fault {
         let wasJustWritten = faults.contains {
             $0.kind == .nodeBadNumber && $0.nodes.contains(node) && $0.at <= end && end - $0.at < options.ttl
         }
-        guard numbers[node] == amount, !wasJustWritten else { return nil }
+        // Clients change a number only near those of clocks. A higher one may also be that of an earlier fault.
+        let number = numbers[node]
+        let isUnchanged = number == amount || number > Limits.fencingProposal + Limits.fencingNumbersMissed
+        guard isUnchanged, !wasJustWritten else { return nil }
         let spare = options.nodes - Rules().quorum(of: options.nodes)
         let plausible = Rules().highestPlausible(among: numbers, spare: spare)
-        return amount > plausible ? plausible : nil
+        return number > plausible ? plausible : nil
     }
 }

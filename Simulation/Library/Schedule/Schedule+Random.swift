@@ -70,7 +70,11 @@ extension Schedule {
         options.keepContracts(profile)
         // Only one node may have bad numbers, the first that was drawn. A majority with bad numbers is not tolerated.
         let bad = faults.first { $0.kind == .nodeBadNumber }?.nodes.first.map { [$0] }
-        for index in faults.indices where faults[index].kind == .nodeBadNumber { faults[index].nodes = bad ?? [0] }
+        for index in faults.indices where faults[index].kind == .nodeBadNumber {
+            faults[index].nodes = bad ?? [0]
+            // An operator who comes sooner must leave the number as it is.
+            faults[index].duration = max(faults[index].duration, options.ttl)
+        }
         guard !profile.forgets else { return }
         for index in faults.indices { respectContract(index) }
     }
@@ -102,8 +106,6 @@ extension Schedule {
         if kind.unit == .time { fault.amount = Self.microseconds(fault.amount) }
         // With fewer than three nodes no node may fail, so none may have a bad number.
         if kind == .nodeBadNumber, options.nodes < 3 { return }
-        // The operator waits for the longest ttl before correcting it.
-        if kind == .nodeBadNumber { fault.duration += Self.microseconds(options.ttl) }
         if kind == .nodeErrors { fault.text = random.choose(Self.errors) }
         if kind == .nodeSettings { fault.text = random.choose(Self.settings).rawValue }
         if kind == .nodeMemory { fault.text = random.choose(Fault.EvictionPolicy.allCases).rawValue }
