@@ -249,10 +249,20 @@ struct FencingTests {
             let line = found.lines.first ?? ""
             let node = "127.0.0.1:\(cluster.nodes[1].port)"
             #expect(line.contains("\"code\":\"badNumber\",\"nodes\":[\"\(node)\"]"), "\(line)")
-            #expect(line.contains("redis-cli SET '{lock:r}:fencing' \(token)\""), "\(line)")
-            #expect(line.contains("again after the longest ttl"), "\(line)")
+            #expect(line.contains("the longest ttl before this one"), "\(line)")
+            let printed = try #require(line.firstMatch(of: /\\nredis-cli (.*? \d+)"/)).1.replacing("\\\"", with: "\"")
+            func correct() async throws -> String? {
+                _ = try await Programs.run(["sh", "-c", "redis-cli -p \(cluster.nodes[1].port) \(printed)"])
+                return cluster.values(of: "{lock:r}:fencing")[1]
+            }
+            if bad == "4503599627370497" {
+                // A client raises it before the operator has run the command.
+                cluster.nodes[1].command("SET", "{lock:r}:fencing", "4503599627370498")
+                #expect(try await correct() == "4503599627370498")
+                cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
+            }
+            #expect(try await correct() == String(token))
         }
-        cluster.nodes[1].command("SET", "{lock:r}:fencing", String(token))
         cluster.nodes[2].command("SET", "redlock:fencing-floor", "9007199254740990")
         let floor = try await Programs.run(doctor)
         #expect(floor.lines.first?.contains("\"code\":\"badFloor\"") == true, "\(floor.lines)")
