@@ -30,22 +30,24 @@ enum SweepCommand {
         for setting in settings { try RunCommand.set(setting, in: &probe) }
 
         let regressions = try replayRegressions(arguments.value("regressions") ?? "Simulation/Regressions")
-        Console.say("sweep: \(seeds.words), profile \(seeds.profile.rawValue), \(seeds.jobs) jobs")
+        // All threads share the counters, so they show which run took a branch only if runs do not overlap.
+        let jobs = arguments.has("guided") && branches_counted() > 0 ? 1 : seeds.jobs
+        Console.say("sweep: \(seeds.words), profile \(seeds.profile.rawValue), \(jobs) jobs")
         let begin = ContinuousClock.now
         let schedule: @Sendable (Int) -> Schedule = { number in
             var schedule = seeds.schedule(number)
             schedule.mutant = seeds.mutant?.name
             seeds.mutant?.hunt(&schedule)
-            for setting in settings { try? RunCommand.set(setting, in: &schedule) }
-            return schedule
+            return applying(settings, to: schedule)
         }
         let deadline = seeds.timeLimit.map { begin + $0 }
         let tally =
             arguments.has("guided")
-            ? await runGuided(seeds, until: deadline, schedule) : await run(seeds, until: deadline, schedule)
+            ? await runGuided(seeds, jobs: jobs, settings: settings, until: deadline, schedule)
+            : await run(seeds, until: deadline, schedule)
         Console.endProgress()
         var report = SweepReport(
-            tally, seeds.profile, jobs: seeds.jobs, elapsed: begin.duration(to: .now), failedRegressions: regressions)
+            tally, seeds.profile, jobs: jobs, elapsed: begin.duration(to: .now), failedRegressions: regressions)
         report.hasTarget = settings.isEmpty && seeds.mutant == nil && tally.runs >= Profile.seedsForCoverage
         report.hasVariants = arguments.has("guided")
         report.print()
@@ -54,6 +56,12 @@ enum SweepCommand {
         if let path = arguments.value("junit") { try File.write(report.junit, to: path) }
         if let folder = arguments.value("save") { try report.save(in: folder) }
         return report.exitCode
+    }
+
+    private static func applying(_ settings: [String], to schedule: Schedule) -> Schedule {
+        var schedule = schedule
+        for setting in settings { try? RunCommand.set(setting, in: &schedule) }
+        return schedule
     }
 
     /// A sweep ends at this many violations.
@@ -77,12 +85,10 @@ enum SweepCommand {
     private static let round = 128
 
     private static func runGuided(
-        _ seeds: SeedArguments, until deadline: ContinuousClock.Instant?,
+        _ seeds: SeedArguments, jobs: Int, settings: [String], until deadline: ContinuousClock.Instant?,
         _ schedule: @escaping @Sendable (Int) -> Schedule
     ) async -> Tally {
         var (total, corpus) = (Tally(), Corpus())
-        // All threads share the counters, so they show which run took a branch only if runs do not overlap.
-        let jobs = branches_counted() > 0 ? 1 : seeds.jobs
         for first in stride(from: 0, to: seeds.count, by: round) where total.violated.count < mostViolations {
             if let deadline, deadline <= .now { break }
             Console.progress("\(Format.grouped(first)) of \(Format.grouped(seeds.count)) runs")
@@ -91,7 +97,7 @@ enum SweepCommand {
                 work: { [corpus] number, runs in
                     let variant =
                         number % 2 == 1 ? corpus.variant(seeds.first + UInt64(first + number), seeds.profile) : nil
-                    var world = World(variant ?? schedule(first + number))
+                    var world = World(variant.map { applying(settings, to: $0) } ?? schedule(first + number))
                     let before = branches_taken()
                     runs.append((number, world.schedule, world.run(), branches_taken() > before))
                     return true
