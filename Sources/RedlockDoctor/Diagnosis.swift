@@ -41,7 +41,7 @@ package struct Diagnosis: Sendable {
                 of: name)
         }
         findings += SetFindings.locks(reports, expected, lists: lists)
-        findings += SetFindings.numbers(reports, expected, spare: bears)
+        findings += SetFindings.numbers(reports, expected, lists: self.lists)
         findings += SetFindings.evenNumber(self.lists.last!.count)
         findings += SetFindings.sameHost(reports, needed)
     }

@@ -8,16 +8,16 @@ import RedlockCore
 // it does not.
 
 extension SetFindings {
-    static func numbers(_ reports: [NodeReport], _ expected: Expectations, spare: Int) -> [Finding] {
-        expected.resources.indices.flatMap { numbers(of: $0, reports, expected, spare) }
-            + floors(reports, expected, spare)
+    static func numbers(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet]) -> [Finding] {
+        expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) }
+            + floors(reports, expected, lists)
     }
 
     private static func numbers(
-        of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ spare: Int
+        of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]
     ) -> [Finding] {
         let key = Command.numberKey(of: expected.resources[index])
-        let evidence = Evidence(reports.map { $0.server?.height(index) }, spare: spare)
+        let evidence = Evidence(reports.map { $0.server?.height(index) }, lists: lists)
         return reports.compactMap { report in
             guard let server = report.server, server.numbers.indices.contains(index) else { return nil }
             let stored = server.numbers[index]
@@ -25,7 +25,8 @@ extension SetFindings {
             guard let fault = evidence.fault(of: stored) else { return nil }
             // The node's own floor may be higher than anything that the others have.
             let number = max(
-                evidence.plausible, server.fallback(index).flatMap { $0 <= Limits.fencingProposal ? $0 : nil } ?? 0)
+                evidence.plausible,
+                server.fallback(index)?.value.flatMap { $0 <= Limits.fencingProposal ? $0 : nil } ?? 0)
             return Finding(
                 .problem, .badNumber, seen: "the fencing number of '\(expected.resources[index].printable)' \(fault)",
                 risk: "With fencing, {its vote for this lock fails|their votes for this lock fail}.",
@@ -36,8 +37,8 @@ extension SetFindings {
         }
     }
 
-    private static func floors(_ reports: [NodeReport], _ expected: Expectations, _ spare: Int) -> [Finding] {
-        let evidence = Evidence(reports.map { $0.server?.floor?.height(otherwise: 0) }, spare: spare)
+    private static func floors(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]) -> [Finding] {
+        let evidence = Evidence(reports.map { $0.server?.floorHeight }, lists: lists)
         return reports.compactMap { report in
             guard let stored = report.server?.floor else { return nil }
             if case .refused(let text) = stored { return refused(Command.floorKey, text, report.node) }
@@ -66,70 +67,69 @@ extension SetFindings {
 
 /// What all nodes together say about one fencing number, or about the floor.
 private struct Evidence {
-    /// The highest number that is not bad.
+    /// The highest number that clients believe.
     let plausible: Int64
-    private let isComplete: Bool
-    /// Whether more nodes are bad than may fail, so that the others may all have missed the last token.
-    private let isBeyondRepair: Bool
+    /// Whether every token is at or below a number of clocks on some node, and so at or below ``plausible``.
+    private let isConclusive: Bool
 
-    /// - Parameter heights: One for each node; nil if it is unknown.
-    init(_ heights: [Int64?], spare: Int) {
-        let known = heights.compactMap { $0 }
-        let plausible = Rules().highestPlausible(among: known, spare: spare)
-        self.plausible = plausible
-        isComplete = known.count == heights.count
-        isBeyondRepair = known.count { $0 > plausible } > spare
+    /// - Parameter heights: What each node has; nil if it is unknown.
+    init(_ heights: [StoredNumber?], lists: [NodeSet]) {
+        let numbers = lists.map { list in (quorum: Rules().quorum(of: list.count), all: list.map { heights[$0]?.value })
+        }
+        plausible = numbers.reduce(0) {
+            max($0, Rules().highestPlausible(among: $1.all.compactMap { $0 }, spare: $1.all.count - $1.quorum))
+        }
+        let isComplete = heights.allSatisfy { if case .refused = $0 { false } else { $0 != nil } }
+        // Then each quorum has a node with a number of clocks.
+        isConclusive =
+            isComplete
+            && numbers.allSatisfy { list in list.all.count { $0 ?? .max > Limits.fencingProposal } < list.quorum }
     }
 
     /// What is wrong with a value; nil if nothing is.
     func fault(of stored: StoredNumber) -> String? {
         switch stored {
-        case .number(let number) where number > plausible: "is \(number), which no clock can have reached"
-        case .malformed(let what): "is not a number: \(what)"
+        case .number(let number) where number > plausible:
+            "is \(number), which no clock can have reached, and too few nodes confirm"
+        case .malformed(let what): "is not a number that nodes store: \(what)"
         case .number, .missing, .refused: nil
         }
     }
 
     func advice(_ rule: Wording, replacing stored: StoredNumber, at key: [UInt8], with number: Int64) -> Wording {
-        guard isComplete else {
+        guard isConclusive else {
             return
-                "Leave it until the doctor can read it on all nodes, because another may have the last token. See docs/fencing.md."
+                "The nodes do not show what the last token was: one cannot be read, or too many have no number of a clock. If that lasts, see “Correcting a number” in docs/fencing.md."
         }
-        let warning =
-            isBeyondRepair
-            ? " The last token may be lost: if the protected resource has seen a higher number, set that one." : ""
-        var command = "SET \(key.shellWord) \(number)"
-        // The node still accepts numbers above this one, so a client may have raised it before the command is run.
-        if case .number(let bad) = stored, bad < Limits.fencingNumber {
-            let script = "return tonumber(redis.call('get',KEYS[1]))==\(bad) and redis.call('set',KEYS[1],ARGV[1])"
-            command = "EVAL \"\(script)\" 1 \(key.shellWord) \(number)"
-        }
-        return "\(rule)\(warning) On {this node|these nodes}:\nredis-cli \(command)"
+        // It compares first, so it does no harm on another node, a second time, or after a client has raised the number.
+        let limit = Limits.fencingNumber
+        let value =
+            "math.min(tonumber(string.match(tostring(redis.pcall('get',KEYS[1])),'^%d+$')) or \(limit),\(limit))"
+        let script =
+            "return redis.call('exists',KEYS[1])==1 and \(value)==\(min(stored.value ?? limit, limit)) and redis.call('set',KEYS[1],ARGV[1])"
+        return
+            "\(rule) If the command answers (nil), the value has changed: begin again. On {this node|these nodes}:\nredis-cli EVAL \"\(script)\" 1 \(key.shellWord) \(number)"
     }
 }
 
 extension StoredNumber {
-    /// What a proposal must exceed; nil if that is unknown. A value that is no number may have replaced any number, so it
-    /// counts as too high, and confirms what other nodes have.
-    fileprivate func height(otherwise fallback: Int64?) -> Int64? {
-        switch self {
-        case .number(let number): number
-        case .missing: fallback
-        case .malformed: Limits.fencingNumber
-        case .refused: nil
-        }
-    }
+    fileprivate var value: Int64? { if case .number(let number) = self { number } else { nil } }
 }
 
 extension ServerReport {
-    fileprivate func height(_ index: Int) -> Int64? {
-        numbers.indices.contains(index) ? numbers[index].height(otherwise: fallback(index)) : nil
+    /// What the scripts compare a proposal with; nil if the node was not asked.
+    fileprivate func height(_ index: Int) -> StoredNumber? {
+        guard numbers.indices.contains(index) else { return nil }
+        return numbers[index] == .missing ? fallback(index) : numbers[index]
     }
 
-    /// What the scripts take in place of a missing number: the floor, or a higher number under the earlier name.
-    fileprivate func fallback(_ index: Int) -> Int64? {
-        guard let floor = floor?.height(otherwise: 0) else { return nil }
-        guard case .number(let earlier) = earlierNumbers[index], earlier <= Limits.fencingProposal else { return floor }
-        return max(floor, earlier)
+    /// What takes the place of a missing number: the floor, or a higher number under the earlier name.
+    fileprivate func fallback(_ index: Int) -> StoredNumber? {
+        guard let floor = floorHeight?.value, let earlier = earlierNumbers[index].value,
+            earlier <= Limits.fencingProposal
+        else { return floorHeight }
+        return .number(max(floor, earlier))
     }
+
+    fileprivate var floorHeight: StoredNumber? { floor == .missing ? .number(0) : floor }
 }

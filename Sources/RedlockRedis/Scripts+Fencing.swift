@@ -64,8 +64,9 @@ extension Script {
     private static let number = number(at: "KEYS[2]", of: "KEYS[1]")
 
     /// Does one step of deleting old numbers: raises the floor, scans some of the keys, and deletes the numbers that
-    /// are not above the floor. Each step is atomic, so a number is deleted only after the floor has replaced it. The
-    /// numbers that stay lose the expiry that older versions gave them.
+    /// are not above the cutoff. Each step is atomic, so a number is deleted only after the floor has replaced it. The
+    /// numbers that stay lose the expiry that older versions gave them. A higher floor deletes nothing more, because it may be a bad
+    /// one that an operator will lower.
     ///
     /// KEYS: the floor's key. ARGV: the cutoff in µs since 1970, its age in µs, the cursor of SCAN, its COUNT, the
     /// prefix of the keys, and `1` for a dry run. The cutoff is limited to the node's own time minus the age. Returns
@@ -92,7 +93,7 @@ extension Script {
         if not number then closed=closed+1 else \
         seen=seen+1 \
         if number>=\(Limits.fencingNumber) then bad=bad+1 \
-        elseif number<=floor then gone=gone+1 if not dry then redis.call('del',key) end \
+        elseif number<=cutoff then gone=gone+1 if not dry then redis.call('del',key) end \
         elseif redis.call('pttl',key)~=-1 then kept=kept+1 if not dry then redis.call('set',key,text) end end \
         end end end end \
         return {page[1],string.format('%.0f',floor),seen,gone,kept,bad,closed}

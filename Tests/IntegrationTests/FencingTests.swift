@@ -213,6 +213,11 @@ struct FencingTests {
         await lease.release()
         await redlock.shutdown()
 
+        cluster.nodes[1].command("SET", "redlock:fencing-floor", "5000000000000000")
+        cluster.nodes[1].command("SET", "{new}:fencing", "4000000000000001")
+        _ = try await Programs.run([Programs.redlock, "forget-numbers", "--older-than", "30d"] + nodes)
+        #expect(cluster.values(of: "{new}:fencing")[1] == "4000000000000001", "a bad floor stands for no number")
+
         // An unreachable node does not stop the command on the other nodes.
         cluster.nodes[0].kill()
         let partial = try await Programs.run([Programs.redlock, "forget-numbers", "--older-than", "30d"] + nodes)
@@ -255,12 +260,10 @@ struct FencingTests {
                 _ = try await Programs.run(["sh", "-c", "redis-cli -p \(cluster.nodes[1].port) \(printed)"])
                 return cluster.values(of: "{lock:r}:fencing")[1]
             }
-            if bad == "4503599627370497" {
-                // A client raises it before the operator has run the command.
-                cluster.nodes[1].command("SET", "{lock:r}:fencing", "4503599627370498")
-                #expect(try await correct() == "4503599627370498")
-                cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
-            }
+            // Somebody has corrected it, or a client has raised it, before this command is run.
+            cluster.nodes[1].command("SET", "{lock:r}:fencing", "4503599627370498")
+            #expect(try await correct() == "4503599627370498")
+            cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
             #expect(try await correct() == String(token))
         }
         cluster.nodes[2].command("SET", "redlock:fencing-floor", "9007199254740990")

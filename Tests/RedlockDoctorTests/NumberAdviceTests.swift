@@ -17,7 +17,7 @@ struct NumberAdviceTests {
     private static let (bad, low) = (Node(number: .text("word")), Node(number: .text("5")))
 
     /// Nil stands for a node that is down.
-    private func findings(_ nodes: [Node?], _ code: Finding.Code = .badNumber) -> [Finding] {
+    private func findings(_ nodes: [Node?], _ code: Finding.Code = .badNumber, lists: [NodeSet]? = nil) -> [Finding] {
         var expected = Expectations()
         (expected.resources, expected.wallClock) = ([[UInt8]("r".utf8)], 1_000)
         let reports = nodes.enumerated().map { index, node in
@@ -26,24 +26,36 @@ struct NumberAdviceTests {
             return NodeReport(
                 node: "\(index)", host: nil, outcome: node == nil ? .failure(.connection(.refused)) : .success(server))
         }
-        return SetFindings.numbers(reports, expected, spare: 1).filter { $0.code == code }
+        return SetFindings.numbers(reports, expected, lists: lists ?? [NodeSet(first: nodes.count)]).filter {
+            $0.code == code
+        }
     }
 
-    private func commands(_ nodes: [Node?], _ code: Finding.Code = .badNumber) -> [String?] {
-        findings(nodes, code).map { $0.change.split(separator: "\nredis-cli ").dropFirst().first.map { String($0) } }
+    /// For each finding, the number that its command sets; nil if it has no command.
+    private func corrections(_ nodes: [Node?], _ code: Finding.Code = .badNumber, lists: [NodeSet]? = nil) -> [Int64?] {
+        findings(nodes, code, lists: lists).map { $0.change.split(separator: " ").last.flatMap { Int64($0) } }
     }
 
     @Test("There is no command while the number of a node is unknown")
     func unknown() {
         for node in [nil, Node(number: .error("LOADING")), Node(floor: .error("NOPERM"))] {
-            #expect(commands([Self.bad, node, Self.low]) == [nil])
+            #expect(corrections([Self.bad, node, Self.low]) == [nil])
         }
     }
 
-    @Test("A value that is no number confirms a number beyond clocks on another node")
-    func malformedWitness() {
+    @Test("There is a command only if each quorum has a node with a number of a clock")
+    func quorum() {
+        let (bad, high, low) = (Self.bad, Node(number: Self.beyondClocks), Self.low)
+        #expect(corrections([bad]) == [nil] && corrections([bad, low]) == [5])
+        #expect(corrections([bad, high, low]) == [nil, nil] && corrections([bad, high, high]) == [nil])
+        #expect(corrections([bad, high, low, low, low]) == [5, 5])
+    }
+
+    @Test("Nodes of different lists do not confirm each other")
+    func twoLists() {
+        let (high, low, old) = (Node(number: Self.beyondClocks), Self.low, NodeSet(first: 3))
         #expect(
-            commands([Self.bad, Node(number: Self.beyondClocks), Self.low]) == ["SET '{r}:fencing' 4503599627370497"])
+            corrections([high, low, low, high, low, low], lists: [old, NodeSet(first: 6).subtracting(old)]) == [5, 5])
     }
 
     @Test("The floor and the earlier name count, on the bad node too")
@@ -53,30 +65,16 @@ struct NumberAdviceTests {
             [Self.bad, Node(earlier: Self.beyondClocks, floor: .text("9")), Self.low],
             [Node(number: .text("word"), floor: .text("9")), Self.low, Self.low],
         ]
-        for nodes in cases { #expect(commands(nodes) == ["SET '{r}:fencing' 9"]) }
+        for nodes in cases { #expect(corrections(nodes) == [9]) }
     }
 
-    @Test("A number that clients can still raise is replaced only if it is unchanged")
-    func conditional() {
-        #expect(commands([Node(number: Self.beyondClocks), Self.low, Self.low]).first??.hasPrefix("EVAL") == true)
-    }
-
-    @Test("The advice says that the last token may be lost if more nodes are bad than may fail")
-    func beyondRepair() {
-        let lists = [[Self.bad, Self.low, Self.low], [Self.bad, Self.bad, Self.low]]
-        #expect(lists.map { findings($0).first?.change.contains("may be lost") } == [false, true])
-    }
-
-    @Test("A floor beyond clocks is right if other nodes confirm it, and a bad floor is not set below it")
+    @Test("A floor beyond clocks is right if other nodes confirm it, and a bad floor is not set below another")
     func floors() {
-        let high = Node(floor: Self.beyondClocks)
-        #expect(commands([high, high, high], .badFloor) == [])
+        let (bad, high) = (Node(floor: .text("word")), Node(floor: Self.beyondClocks))
         #expect(
-            commands([Node(floor: .text("word")), high, high], .badFloor) == [
-                "SET 'redlock:fencing-floor' 4503599627370497"
-            ])
-        #expect(
-            commands([Node(floor: .text("word")), Node(), Node()], .badFloor) == ["SET 'redlock:fencing-floor' 1000"])
+            corrections([high, high, high], .badFloor) == [] && corrections([bad, high, high], .badFloor) == [nil])
+        #expect(corrections([bad, Node(), Node()], .badFloor) == [1_000])
+        #expect(corrections([bad, Node(floor: .text("2000")), Node()], .badFloor) == [2_000])
     }
 
     @Test("Only a refusal for lack of a right asks for the right")
