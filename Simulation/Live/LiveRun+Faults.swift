@@ -199,7 +199,7 @@ extension LiveRun {
         trace(node, "clock set by \(Format.length(amount))")
     }
 
-    /// Corrects the numbers that `fault` wrote, as far as the doctor advises it.
+    /// Corrects the numbers that `fault` wrote, as far as that loses no token.
     private func correctNumbers(_ node: Int, after fault: Fault) {
         for resource in 0..<options.resources {
             let numbers = nodes.map { $0.number(of: resource) }

@@ -49,7 +49,6 @@ struct DoctorArguments: Sendable {
             throw UsageError("--resource has \(bad.bytes.count) bytes; it must have 1 to \(Limits.resourceBytes)")
         }
         expected.resources = resources.map(\.bytes)
-        expected.wallClock = WallClock.microseconds
         let interval = try arguments.time("interval", Self.intervalLimits)
         guard arguments.has("watch") || interval == nil else {
             throw UsageError("--interval is for --watch")

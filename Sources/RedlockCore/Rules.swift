@@ -316,10 +316,6 @@ package struct Rules: Sendable {
     }
 
     /// The highest plausible number, given one number of each node. A number above it is bad.
-    ///
-    /// A bad number is replaced by this one, once it has been the same for the longest ttl. Then every attempt that the bad
-    /// node voted for is over. So a number that a quorum accepted together with it is also on the other nodes of that
-    /// quorum, and the bad number is a witness for its replacement.
     package func highestPlausible(among numbers: [Int64], spare: Int) -> Int64 {
         numbers.filter { number in
             let witnesses = numbers.count { $0 >= number - Limits.fencingNumbersMissed }

@@ -92,8 +92,6 @@ package struct Expectations: Sendable {
 
     /// The keys of the resources whose locks and fencing numbers are checked.
     package var resources: [[UInt8]] = []
-    /// The value for repairing a floor, in microseconds since 1970.
-    package var wallClock: Int64 = 0
 
     /// The largest offset of a wall clock that NTP keeps.
     package static let clockOffset = Nanoseconds.milliseconds(100)

@@ -52,7 +52,7 @@ package struct NodeAnswers: Sendable {
     package var clock: [ClockSample]
     /// The answer to CLUSTER INFO, if the server says that it is in cluster mode.
     package var cluster: Reply?
-    /// The fencing numbers of the named resources, the same under their earlier names, and the floor; empty if no resource was named.
+    /// The fencing numbers of the named resources, and the floor; empty if no resource was named.
     package var numbers: [Reply] = []
     /// The answers to GET, PTTL and ``Script/report`` of the key of each named resource.
     package var locks: [Reply] = []

@@ -150,8 +150,6 @@ package struct ServerReport: Sendable {
     package var infoRefusal: String?
     /// The fencing numbers of the named resources, in their order.
     package var numbers: [StoredNumber] = []
-    /// The same under their names before 0.1.0.
-    package var earlierNumbers: [StoredNumber] = []
     /// The floor, which replaces missing numbers; nil if no resource was named.
     package var floor: StoredNumber?
     /// The keys of the named resources, in their order; nil for a key that the node does not show.

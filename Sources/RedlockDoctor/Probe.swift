@@ -57,10 +57,7 @@ enum Probe {
             let reply = try ask([["TIME"]], &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         }
-        let keys =
-            resources.map { Command.numberKey(of: $0) } + resources.map { $0 + Command.numberSuffix.utf8 } + [
-                [UInt8](Command.floorKey.utf8)
-            ]
+        let keys = resources.map { Command.numberKey(of: $0) } + [[UInt8](Command.floorKey.utf8)]
         let numbers = resources.isEmpty ? [] : try ask(keys.map { [[UInt8]("GET".utf8), $0] }, &connection)
         let questions = resources.flatMap { key in
             [["GET"], ["PTTL"], ["EVAL", Script.report, "1"]].map { $0.map { [UInt8]($0.utf8) } + [key] }

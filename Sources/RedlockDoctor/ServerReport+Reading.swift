@@ -44,10 +44,9 @@ extension ServerReport {
     /// A hundred years.
     private static let longestUptimeSeconds: Int64 = 3_153_600_000
 
-    mutating func readNumbers(_ replies: [Reply]) {
+    private mutating func readNumbers(_ replies: [Reply]) {
         guard let last = replies.last else { return }
-        numbers = replies.prefix(replies.count / 2).map { StoredNumber($0) }
-        earlierNumbers = replies.dropFirst(numbers.count).dropLast().map { StoredNumber($0) }
+        numbers = replies.dropLast().map { StoredNumber($0) }
         floor = StoredNumber(last)
     }
 

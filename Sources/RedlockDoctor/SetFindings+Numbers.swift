@@ -4,53 +4,55 @@ import RedlockCore
 // Findings about the fencing numbers of the named resources. Whether a number is plausible depends on the numbers of
 // the other nodes.
 //
-// A correction lowers a number, so it can make a token lower than the one before it. docs/fencing.md has the conditions under which
-// it does not.
+// The advice names no number to set. What the doctor has read may be incomplete, and is old when the operator acts; a number that
+// is too low repeats a token. Only a grant of the lock gives one that is safe.
 
 extension SetFindings {
     static func numbers(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet]) -> [Finding] {
-        expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) }
-            + floors(reports, expected, lists)
+        expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) } + floors(reports, lists)
     }
+
+    private static let procedure = "See “Correcting a number” in docs/fencing.md."
 
     private static func numbers(
         of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]
     ) -> [Finding] {
         let key = Command.numberKey(of: expected.resources[index])
-        let evidence = Evidence(reports.map { $0.server?.height(index) }, lists: lists)
+        let plausible = highestPlausible(among: reports.map { $0.server?.height(index) }, lists)
         return reports.compactMap { report in
-            guard let server = report.server, server.numbers.indices.contains(index) else { return nil }
-            let stored = server.numbers[index]
+            guard let stored = report.server?.number(index) else { return nil }
             if case .refused(let text) = stored { return refused(key.printable, text, report.node) }
-            guard let fault = evidence.fault(of: stored) else { return nil }
-            // The node's own floor may be higher than anything that the others have.
-            let number = max(
-                evidence.plausible,
-                server.fallback(index)?.value.flatMap { $0 <= Limits.fencingProposal ? $0 : nil } ?? 0)
+            guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
                 .problem, .badNumber, seen: "the fencing number of '\(expected.resources[index].printable)' \(fault)",
                 risk: "With fencing, {its vote for this lock fails|their votes for this lock fail}.",
-                change: evidence.advice(
-                    "Set it to the highest plausible number of the other nodes, but only if a run of the doctor at least the longest ttl before this one reported the same bad number.",
-                    replacing: stored, at: key, with: number),
+                change:
+                    "Take the lock, and set the key \(key.shellWord) to your token. Do not just delete it. \(procedure)",
                 nodes: [report.node])
         }
     }
 
-    private static func floors(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]) -> [Finding] {
-        let evidence = Evidence(reports.map { $0.server?.floorHeight }, lists: lists)
+    private static func floors(_ reports: [NodeReport], _ lists: [NodeSet]) -> [Finding] {
+        let plausible = highestPlausible(among: reports.map { $0.server?.floor?.value }, lists)
         return reports.compactMap { report in
             guard let stored = report.server?.floor else { return nil }
             if case .refused(let text) = stored { return refused(Command.floorKey, text, report.node) }
-            guard let fault = evidence.fault(of: stored) else { return nil }
+            guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
                 .problem, .badFloor, seen: "the floor of the fencing numbers \(fault)",
                 risk: "With fencing, {its|their} votes for locks without a number fail.",
-                change: evidence.advice(
-                    "Set it to the current time in µs, or to the highest plausible floor if that is higher.",
-                    replacing: stored, at: [UInt8](Command.floorKey.utf8),
-                    with: max(expected.wallClock, evidence.plausible)),
-                nodes: [report.node])
+                change: "Set it to the node's own time. Do not just delete it. \(procedure)", nodes: [report.node])
+        }
+    }
+
+    /// The highest number that clients believe. As for them, only numbers that nodes store are witnesses, and only in one list.
+    ///
+    /// - Parameter numbers: One for each node; nil if it has shown none.
+    private static func highestPlausible(among numbers: [Int64?], _ lists: [NodeSet]) -> Int64 {
+        lists.reduce(0) { highest, list in
+            let stored = list.compactMap { numbers[$0] }.filter { $0 < Limits.fencingNumber }
+            let spare = list.count - Rules().quorum(of: list.count)
+            return max(highest, Rules().highestPlausible(among: stored, spare: spare))
         }
     }
 
@@ -65,71 +67,25 @@ extension SetFindings {
     }
 }
 
-/// What all nodes together say about one fencing number, or about the floor.
-private struct Evidence {
-    /// The highest number that clients believe.
-    let plausible: Int64
-    /// Whether every token is at or below a number of clocks on some node, and so at or below ``plausible``.
-    private let isConclusive: Bool
+extension StoredNumber {
+    fileprivate var value: Int64? { if case .number(let number) = self { number } else { nil } }
 
-    /// - Parameter heights: What each node has; nil if it is unknown.
-    init(_ heights: [StoredNumber?], lists: [NodeSet]) {
-        let numbers = lists.map { list in (quorum: Rules().quorum(of: list.count), all: list.map { heights[$0]?.value })
-        }
-        plausible = numbers.reduce(0) {
-            max($0, Rules().highestPlausible(among: $1.all.compactMap { $0 }, spare: $1.all.count - $1.quorum))
-        }
-        let isComplete = heights.allSatisfy { if case .refused = $0 { false } else { $0 != nil } }
-        // Then each quorum has a node with a number of clocks.
-        isConclusive =
-            isComplete
-            && numbers.allSatisfy { list in list.all.count { $0 ?? .max > Limits.fencingProposal } < list.quorum }
-    }
-
-    /// What is wrong with a value; nil if nothing is.
-    func fault(of stored: StoredNumber) -> String? {
-        switch stored {
+    /// What is wrong with it; nil if nothing is.
+    fileprivate func fault(above plausible: Int64) -> String? {
+        switch self {
+        case .number(let number) where number >= Limits.fencingNumber: "is \(number), which is more than nodes store"
         case .number(let number) where number > plausible:
-            "is \(number), which no clock can have reached, and too few nodes confirm"
+            "is \(number), which is beyond all clocks, and too few nodes confirm it"
         case .malformed(let what): "is not a number that nodes store: \(what)"
         case .number, .missing, .refused: nil
         }
     }
-
-    func advice(_ rule: Wording, replacing stored: StoredNumber, at key: [UInt8], with number: Int64) -> Wording {
-        guard isConclusive else {
-            return
-                "The nodes do not show what the last token was: one cannot be read, or too many have no number of a clock. If that lasts, see “Correcting a number” in docs/fencing.md."
-        }
-        // It compares first, so it does no harm on another node, a second time, or after a client has raised the number.
-        let limit = Limits.fencingNumber
-        let value =
-            "math.min(tonumber(string.match(tostring(redis.pcall('get',KEYS[1])),'^%d+$')) or \(limit),\(limit))"
-        let script =
-            "return redis.call('exists',KEYS[1])==1 and \(value)==\(min(stored.value ?? limit, limit)) and redis.call('set',KEYS[1],ARGV[1])"
-        return
-            "\(rule) If the command answers (nil), the value has changed: begin again. On {this node|these nodes}:\nredis-cli EVAL \"\(script)\" 1 \(key.shellWord) \(number)"
-    }
-}
-
-extension StoredNumber {
-    fileprivate var value: Int64? { if case .number(let number) = self { number } else { nil } }
 }
 
 extension ServerReport {
-    /// What the scripts compare a proposal with; nil if the node was not asked.
-    fileprivate func height(_ index: Int) -> StoredNumber? {
-        guard numbers.indices.contains(index) else { return nil }
-        return numbers[index] == .missing ? fallback(index) : numbers[index]
-    }
+    /// Nil if the node was not asked.
+    fileprivate func number(_ index: Int) -> StoredNumber? { numbers.indices.contains(index) ? numbers[index] : nil }
 
-    /// What takes the place of a missing number: the floor, or a higher number under the earlier name.
-    fileprivate func fallback(_ index: Int) -> StoredNumber? {
-        guard let floor = floorHeight?.value, let earlier = earlierNumbers[index].value,
-            earlier <= Limits.fencingProposal
-        else { return floorHeight }
-        return .number(max(floor, earlier))
-    }
-
-    fileprivate var floorHeight: StoredNumber? { floor == .missing ? .number(0) : floor }
+    /// What a proposal must exceed, if that is a number.
+    fileprivate func height(_ index: Int) -> Int64? { (number(index) == .missing ? floor : number(index))?.value }
 }

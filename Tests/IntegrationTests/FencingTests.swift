@@ -168,6 +168,7 @@ struct FencingTests {
     }
 
     private enum Limit {
+        static let ofClocks: Int64 = 1 << 52
         static let highest: Int64 = (1 << 52) + (1 << 51)
     }
 
@@ -230,7 +231,7 @@ struct FencingTests {
         }
     }
 
-    @Test("redlock doctor finds bad numbers of the given resources, and its advice repairs them")
+    @Test("redlock doctor finds bad numbers of the given resources, and the documented commands correct them")
     func doctor() async throws {
         let cluster = try await startCluster(nodes: 3)
         let (redlock, events) = try fenced(cluster)
@@ -254,22 +255,21 @@ struct FencingTests {
             let line = found.lines.first ?? ""
             let node = "127.0.0.1:\(cluster.nodes[1].port)"
             #expect(line.contains("\"code\":\"badNumber\",\"nodes\":[\"\(node)\"]"), "\(line)")
-            #expect(line.contains("the longest ttl before this one"), "\(line)")
-            let printed = try #require(line.firstMatch(of: /\\nredis-cli (.*? \d+)"/)).1.replacing("\\\"", with: "\"")
-            func correct() async throws -> String? {
-                _ = try await Programs.run(["sh", "-c", "redis-cli -p \(cluster.nodes[1].port) \(printed)"])
-                return cluster.values(of: "{lock:r}:fencing")[1]
-            }
-            // Somebody has corrected it, or a client has raised it, before this command is run.
-            cluster.nodes[1].command("SET", "{lock:r}:fencing", "4503599627370498")
-            #expect(try await correct() == "4503599627370498")
-            cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
-            #expect(try await correct() == String(token))
+            // The commands are those of docs/fencing.md, without the wait.
+            let script = #"redis-cli -e -p \#(cluster.nodes[1].port) SET "$0" "$REDLOCK_FENCING_TOKEN""#
+            let correction = try await Programs.run(
+                [Programs.redlock, "run", "--fencing", "--key-prefix", "lock:"]
+                    + cluster.urls.flatMap { ["--node", $0] } + ["r", "--", "sh", "-c", script, "{lock:r}:fencing"])
+            #expect(correction.status == .exited(0), "\(correction.lines)")
+            let number = cluster.values(of: "{lock:r}:fencing")[1].flatMap { Int64($0) } ?? 0
+            #expect((token + 1...Limit.ofClocks).contains(number))
         }
         cluster.nodes[2].command("SET", "redlock:fencing-floor", "9007199254740990")
         let floor = try await Programs.run(doctor)
         #expect(floor.lines.first?.contains("\"code\":\"badFloor\"") == true, "\(floor.lines)")
-        cluster.nodes[2].command("DEL", "redlock:fencing-floor")
+        cluster.nodes[2].command(
+            "EVAL", "return redis.call('set', KEYS[1], redis.call('time')[1] .. '000000')", "1", "redlock:fencing-floor"
+        )
         #expect(try await Programs.run(doctor).status == .exited(0))
     }
 

@@ -138,7 +138,7 @@ extension Cluster {
         timeline.record(.key(node: node, resource: resource, nodes[node].keys[resource].map { $0.record }, cause))
     }
 
-    /// Corrects the numbers that `fault` wrote, as far as the doctor advises it.
+    /// Corrects the numbers that `fault` wrote, as far as that loses no token.
     mutating func correctNumbers(_ node: Int, after fault: Fault, among faults: [Fault], _ timeline: inout Timeline) {
         for resource in nodes[node].numbers.indices {
             let numbers = nodes.map { $0.stored.highest(resource) }

@@ -3,8 +3,9 @@ import RedlockCore
 extension Fault {
     /// What an operator sets a node's fencing number to at the end of this fault, a bad number; nil to leave it.
     ///
-    /// The operator does as the doctor advises, and corrects only a number that has been the same for the longest ttl.
-    /// Until then, an attempt may rest on a number that only this node has accepted so far.
+    /// That is the highest plausible number, once the bad one has been the same for the longest ttl. Then every attempt that the
+    /// node voted for is over, so its number is on the other nodes of its quorum. Unlike a real operator, this one sees all nodes
+    /// and acts in the same instant.
     ///
     /// - Parameters:
     ///   - numbers: The highest number of each node for the resource.
