@@ -12,7 +12,7 @@ extension SetFindings {
         expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) } + floors(reports, lists)
     }
 
-    private static let procedure = "See “Correcting a number” in docs/fencing.md."
+    private static let procedure = "Do not delete it. Follow “Correcting a number” in docs/fencing.md."
 
     private static func numbers(
         of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]
@@ -27,7 +27,7 @@ extension SetFindings {
                 .problem, .badNumber, seen: "the fencing number of '\(expected.resources[index].printable)' \(fault)",
                 risk: "With fencing, {its vote for this lock fails|their votes for this lock fail}.",
                 change:
-                    "Take the lock, and set the key \(key.shellWord) to your token. Do not just delete it. \(procedure)",
+                    "\(procedure) Its key is:\n\(key.shellWord)",
                 nodes: [report.node])
         }
     }
@@ -41,7 +41,7 @@ extension SetFindings {
             return Finding(
                 .problem, .badFloor, seen: "the floor of the fencing numbers \(fault)",
                 risk: "With fencing, {its|their} votes for locks without a number fail.",
-                change: "Set it to the node's own time. Do not just delete it. \(procedure)", nodes: [report.node])
+                change: "\(procedure)", nodes: [report.node])
         }
     }
 
@@ -73,7 +73,7 @@ extension StoredNumber {
     /// What is wrong with it; nil if nothing is.
     fileprivate func fault(above plausible: Int64) -> String? {
         switch self {
-        case .number(let number) where number >= Limits.fencingNumber: "is \(number), which is more than nodes store"
+        case .number(let number) where number >= Limits.fencingNumber: "is \(number), which leaves no higher number"
         case .number(let number) where number > plausible:
             "is \(number), which is beyond all clocks, and too few nodes confirm it"
         case .malformed(let what): "is not a number that nodes store: \(what)"

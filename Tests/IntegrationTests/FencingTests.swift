@@ -248,6 +248,9 @@ struct FencingTests {
             [Programs.redlock, "doctor", "--node-timeout", "1m", "--timeout", "30s", "--json", "--key-prefix", "lock:"]
             + cluster.urls.flatMap { ["--node", $0] } + ["--resource", "other", "--resource", "r"]
         #expect(try await Programs.run(doctor).status == .exited(0))
+        let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+        let page = try #require(Folder.text(of: root + "/docs/fencing.md"))
+        let lua = String(try #require(page.firstMatch(of: /```lua\n([^`]*)```/)).1)
         for bad in ["9007199254740990", "4503599627370497", "word"] {
             cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
             let found = try await Programs.run(doctor)
@@ -255,14 +258,18 @@ struct FencingTests {
             let line = found.lines.first ?? ""
             let node = "127.0.0.1:\(cluster.nodes[1].port)"
             #expect(line.contains("\"code\":\"badNumber\",\"nodes\":[\"\(node)\"]"), "\(line)")
-            // The commands are those of docs/fencing.md, without the wait.
-            let script = #"redis-cli -e -p \#(cluster.nodes[1].port) SET "$0" "$REDLOCK_FENCING_TOKEN""#
-            let correction = try await Programs.run(
-                [Programs.redlock, "run", "--fencing", "--key-prefix", "lock:"]
-                    + cluster.urls.flatMap { ["--node", $0] } + ["r", "--", "sh", "-c", script, "{lock:r}:fencing"])
-            #expect(correction.status == .exited(0), "\(correction.lines)")
-            let number = cluster.values(of: "{lock:r}:fencing")[1].flatMap { Int64($0) } ?? 0
-            #expect((token + 1...Limit.ofClocks).contains(number))
+            // The command is that of the page, without the wait. The second time it finds a good number.
+            for answer in ["OK", "not bad"] {
+                let script = #"redis-cli -e -p \#(cluster.nodes[1].port) EVAL "$1" 1 "$0" "$REDLOCK_FENCING_TOKEN""#
+                let correction = try await Programs.run(
+                    [Programs.redlock, "run", "--fencing", "--key-prefix", "lock:"]
+                        + cluster.urls.flatMap { ["--node", $0] }
+                        + ["r", "--", "sh", "-c", script, "{lock:r}:fencing", lua])
+                #expect(correction.status == .exited(0) && correction.lines == [answer])
+            }
+            #expect(
+                (token + 1...Limit.ofClocks).contains(
+                    cluster.values(of: "{lock:r}:fencing")[1].flatMap { Int64($0) } ?? 0))
         }
         cluster.nodes[2].command("SET", "redlock:fencing-floor", "9007199254740990")
         let floor = try await Programs.run(doctor)
