@@ -331,4 +331,15 @@ import Testing
             #expect(script.asked[0] == 4)
         }
     }
+
+    @Test("A late failure of the arbiter does not end its role once the lock is held")
+    func lateFailureOfHolder() {
+        playWaiter(attempts: 3) { script, lock in
+            script.tell(4, .released)
+            script.advance(by: .milliseconds(10))
+            script.reply(0..<3, .granted)
+            script.reply(4, .error("OOM"))
+            #expect(script.engine.waiting.arbiter(for: Int(lock.place)) == 4)
+        }
+    }
 }

@@ -152,6 +152,24 @@ import Testing
         return scene
     }
 
+    @Test("a watch begins with the nodes free at which the refused attempt had the key")
+    func ownedAreFree() {
+        var scene = Scene()
+        _ = scene.join(1)
+        let refusal = Refusal(reason: .heldByAnother, attempts: 1, votes: [.granted, .heldByAnother, .heldByAnother])
+        _ = scene.tell(.refused(refusal, isFinal: false, owned: NodeSet(0)))
+        #expect(scene.contention.watch?.value.forecast.freeAt == [scene.now, .distantFuture, .distantFuture])
+    }
+
+    @Test("a message about a resource that is not watched changes no plan")
+    func unwatchedMessage() {
+        var scene = Scene()
+        scene.mayWatch = false
+        _ = scene.join(1)
+        _ = scene.refuse()
+        #expect(scene.tell(.heard(.released, node: 0)) == [])
+    }
+
     @Test("a contention that is made late is as if it had been there from the start")
     func madeLate() {
         var scene = Scene()

@@ -693,4 +693,17 @@ import Testing
         let reading = WallClockReading(microseconds: 5, at: Instant(nanoseconds: 0))
         #expect(reading.microseconds(at: reading.at + .seconds(1)) == 1_000_005)
     }
+
+    @Test("A late report of a number beyond clocks does not take back the acceptance of its raise")
+    func lateConfirmation() {
+        play(nodes: 5) { script in
+            let number = Limits.fencingProposal + 7
+            script.acquire(wallClock: 5_000)
+            script.reply(0..<3, .tooLow(number))
+            script.reply(0, .granted)
+            script.reply(3, .tooLow(number))
+            script.reply(1..<3, .granted)
+            #expect(token(script.news()) == number + 1)
+        }
+    }
 }

@@ -359,4 +359,12 @@ import Testing
         for vote in [Vote.timedOut, .pending] { votes.record(vote, of: 0) }
         #expect(votes.failed.isEmpty)
     }
+
+    @Test("Only a repair that set the key counts as done", arguments: [Vote.granted, .heldByAnother])
+    func repaired(vote: Vote) throws {
+        var hold = try hold(grants: 2)
+        var now = at(100)
+        let isRepaired = hold.countRepair(vote, of: 2, round: 0, at: &now)
+        #expect(isRepaired == (vote == .granted))
+    }
 }

@@ -826,6 +826,47 @@ struct LineTests {
             #expect(script.steppingDown == [lock])
         }
     }
+
+    @Test("While something is subscribed to, a first attempt that asks for a place has the source of its script")
+    func sourceWithWatch() {
+        play { script in
+            script.acquire("other", wait: .seconds(600))
+            _ = stand(script) { _ in .refused(milliseconds: 60_000) }
+            script.acquire(wait: .seconds(600), mode: .shared)
+            #expect(script.sent(0).last?.spelling == .source)
+        }
+    }
+
+    @Test("A request that gets a new rank asks all nodes at once, because it has left their lines")
+    func newRankRenews() throws {
+        try play { script in
+            let lock = script.acquire(wait: .seconds(600))
+            let old = try #require(stand(script) { _ in .refused(milliseconds: 60_000) }).rank
+            for node in 0..<3 { script.setClock(node, by: .seconds(-10)) }
+            for _ in 0..<2_000 where script.machine(of: lock).attempt?.line?.place.rank == old {
+                for node in 0..<3 {
+                    while let command = script.unanswered(node).first {
+                        script.reply(
+                            node, command.isTake ? .refused(milliseconds: 300) : script.execute(command, on: node))
+                    }
+                }
+                script.advance(by: .milliseconds(5))
+            }
+            let attempt = try #require(script.machine(of: lock).attempt)
+            #expect(attempt.line?.place.rank != old && attempt.line?.renewsAt == attempt.start)
+        }
+    }
+
+    @Test("A leader does not read the line of a node that refuses its subscription")
+    func noLookWithoutSubscription() {
+        play { script in
+            script.acquire(stepsDown: true)
+            for node in 0..<3 { script.serve(node) }
+            script.listening(0, confirming: false)
+            script.push(0, .refused("NOPERM"))
+            #expect(!script.operations(0).contains(.ask(.key)))
+        }
+    }
 }
 
 extension Script {

@@ -327,4 +327,19 @@ import Testing
             #expect(script.engine.nodes.owedReleases(of: 2) == (isMarker ? 1 : 0))
         }
     }
+
+    @Test("A waiter does not plan by the expiry of a marker that one node has")
+    func markerIsNoForecast() {
+        play(nodes: 3, { ($0.retryDelay, $0.fallbackDelay) = (.seconds(1_000), .seconds(3_000)) }) { script in
+            script.acquire(wait: .seconds(100_000), mode: .once)
+            for node in 0..<3 { while !script.unanswered(node).isEmpty { script.refuse(node) } }
+            for node in 0..<3 { script.listening(node) }
+            script.advance(by: .milliseconds(2))
+            script.reply(0, .refused(.done, milliseconds: 50))
+            for node in 0..<3 { while !script.unanswered(node).isEmpty { script.refuse(node) } }
+            script.tell(1)
+            script.advance(by: .milliseconds(90))
+            #expect(script.asked[0] == 2)
+        }
+    }
 }

@@ -330,4 +330,13 @@ import Testing
             Quarantine(.started, since: instant(0), until: instant(99_000)), at: instant(0))
         #expect(compare([0, 9], barred).reports == 0)
     }
+
+    @Test("A stalled node is not asked what it is", arguments: [false, true])
+    mutating func noLookWhileStalled(isStalled: Bool) {
+        (parameters.looksAgain, parameters.quarantine) = (true, .seconds(60))
+        var session = connected()
+        _ = session.submit(entry())
+        if isStalled { _ = session.onTimer(at: at(100), isHolding: false) }
+        #expect((session.lookIfDue(at: at(1_000)) == nil) == isStalled)
+    }
 }
