@@ -147,7 +147,7 @@ struct LineTests {
             let start = script.now
             script.acquire(wait: .seconds(600))
             for _ in 0..<12 {
-                let place = stand(script) { _ in .refused(milliseconds: 60_000) }
+                let place = stand(script) { _ in .refused(milliseconds: 300) }
                 #expect(place?.isCutOff == (script.now - start >= script.engine.policy.parameters.fallbackDelay))
             }
             #expect(script.now - start > .seconds(1))
