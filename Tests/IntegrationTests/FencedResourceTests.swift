@@ -6,10 +6,10 @@ import Testing
 /// Runs the examples of docs/fencing.md as printed: each refuses a token that is lower than one it has seen.
 @Suite("Resources that check a fencing token")
 struct FencedResourceTests {
-    /// The first code block in this language on the page.
+    /// The last code block in this language on the page.
     private func example(_ language: String) throws -> String {
         let lines = TextFile.lines(of: "docs/fencing.md")
-        let start = try #require(lines.firstIndex { $0 == "```" + language })
+        let start = try #require(lines.lastIndex { $0 == "```" + language })
         return lines[(start + 1)...].prefix { $0 != "```" }.joined(separator: "\n")
     }
 

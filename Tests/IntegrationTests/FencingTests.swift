@@ -248,8 +248,7 @@ struct FencingTests {
             [Programs.redlock, "doctor", "--node-timeout", "1m", "--timeout", "30s", "--json", "--key-prefix", "lock:"]
             + cluster.urls.flatMap { ["--node", $0] } + ["--resource", "other", "--resource", "r"]
         #expect(try await Programs.run(doctor).status == .exited(0))
-        let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
-        let page = try #require(Folder.text(of: root + "/docs/fencing.md"))
+        let page = TextFile.lines(of: "docs/fencing.md").joined(separator: "\n")
         let lua = String(try #require(page.firstMatch(of: /```lua\n([^`]*)```/)).1)
         for bad in ["9007199254740990", "4503599627370497", "word"] {
             cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
