@@ -72,7 +72,7 @@ extension Schedule {
         let bad = faults.first { $0.kind == .nodeBadNumber }?.nodes.first.map { [$0] }
         for index in faults.indices where faults[index].kind == .nodeBadNumber {
             faults[index].nodes = bad ?? [0]
-            // An operator who comes sooner must leave the number as it is.
+            // A bad number is corrected only after the longest ttl. After a shorter fault it would stay.
             faults[index].duration = max(faults[index].duration, options.ttl)
         }
         guard !profile.forgets else { return }
