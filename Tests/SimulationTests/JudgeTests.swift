@@ -249,6 +249,25 @@ struct JudgeTests {
         #expect(oracle == .canary || kept.judged[oracle.place] > 0, "it had nothing to judge")
     }
 
+    @Test("a release whose script a node lacked may leave the lock idle for 1.5 fallback delays, and no later one may")
+    func idleAfterUnknownScript() {
+        func isIdle(lackedAt: Int64, grantAt: Int64) -> Bool {
+            var story = HistoryStory()
+            let first = story.hold(0, at: 100, until: 2_080)
+            story.ask(1, at: 150)
+            if lackedAt < 200 { story.add(.releaseLackedScript(resource: 0), at: lackedAt) }
+            story.add(.releasing(caller: 0), at: 200)
+            if lackedAt >= 200 { story.add(.releaseLackedScript(resource: 0), at: lackedAt) }
+            for node in 0..<3 { story.release(0, first, node, at: 210) }
+            story.add(.released(caller: 0), at: 210)
+            story.grant(1, story.attempt(1, at: grantAt), at: grantAt, until: grantAt + 1_000)
+            return story.findings().violations.contains { $0.oracle == .idle }
+        }
+        #expect(!isIdle(lackedAt: 205, grantAt: 1_700))
+        #expect(isIdle(lackedAt: 205, grantAt: 2_200))
+        #expect(isIdle(lackedAt: 190, grantAt: 1_700))
+    }
+
     // MARK: Excuses
 
     @Test("a broken assumption excuses violations only while its consequences last")

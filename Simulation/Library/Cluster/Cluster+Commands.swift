@@ -107,6 +107,9 @@ extension Cluster {
                 client: client, node: node, resource: resource, connection: network.connections[place].serial,
                 key: resource < 0 ? nil : nodes[node].key(resource).map { $0.record }))
         guard resource >= 0 else { return }
+        if command.isRelease, answer.errorKind == .unknownScript {
+            timeline.record(.releaseLackedScript(resource: resource))
+        }
         timeline.trace(
             .execute, client: client, node: node, resource: resource, attempt: attempt,
             "\(command.words) → \(answer.words)")

@@ -70,6 +70,8 @@ package struct HistoryRecord: Sendable {
         case executed(
             Command.Operation, Effect, attempt: Int32, client: Int, node: Int, resource: Int, connection: UInt32,
             key: Key?)
+        /// A node did not know the script of a release, so the client has to send it again.
+        case releaseLackedScript(resource: Int)
         /// Replies reached the client.
         case replied(client: Int, node: Int, count: Int)
         /// A write was refused because the node is a replica, and the client knows it.

@@ -14,6 +14,8 @@ struct Turns: Sendable {
     var unorderedUntil: Int64 = 0
     /// Until when a request may lack its place at a node: the last holder lacked that node, which called requests in vain.
     var passedOverUntil: Int64 = 0
+    /// Whether a node lacked the script for the last release. Sent again, that may come after the waiter that it called.
+    var mayLackCall = false
 }
 
 extension Judge {
@@ -52,7 +54,7 @@ extension Judge {
         if callers[caller].phase != .waiting, !isHandedOn { turns[resource].movedAt[callers[caller].client] = now }
         if let since = turns[resource].idleSince {
             judged(.idle)
-            if now - since > handOverBound {
+            if now - since > handOverBound + (turns[resource].mayLackCall ? options.fallbackDelay * 3 / 2 : 0) {
                 violate(
                     .idle,
                     "resource \(Format.letter(resource)) was free for the caller that had waited longest, and nobody got it for "
@@ -96,6 +98,7 @@ extension Judge {
     /// Records the beginning of a release.
     mutating func recordHandOver(by caller: Int) {
         guard isCalm, callers[caller].hold >= 0 else { return }
+        turns[callers[caller].resource].mayLackCall = false
         let hold = holders.all[callers[caller].hold]
         let length = now - hold.grantedAt
         let isBrief =

@@ -254,6 +254,7 @@ extension Judge {
             .unanswered:
             recordCaller(what)
         case .attempt, .sent, .executed, .replied, .met, .looked: break
+        case .releaseLackedScript(let resource): turns[resource].mayLackCall = true
         case .suspected(let client, let node): judgeSuspicion(of: node, by: client)
         case .refusedAsReplica(let client, let node):
             links[linkIndex(client, node)].book.refusedAsReplica()
