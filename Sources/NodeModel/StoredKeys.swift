@@ -139,7 +139,7 @@ package struct StoredKeys: Sendable {
         package let resource: Int
         package let before: Entry?
         package let rows: [Row]
-        package let number: Int64
+        package var number: Int64
         package let floor: Int64
     }
 

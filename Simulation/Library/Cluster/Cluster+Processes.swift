@@ -143,7 +143,7 @@ extension Cluster {
         for resource in nodes[node].numbers.indices {
             let numbers = nodes.map { $0.stored.highest(resource) }
             guard let number = fault.correction(on: node, of: numbers, among: faults, options) else { continue }
-            nodes[node].change(at: timeline.now) { $0.setNumber(resource, to: number) }
+            nodes[node].correctNumber(resource, to: number, at: timeline.now)
         }
     }
 

@@ -194,6 +194,14 @@ extension SimulatedNode {
         change(at: time) { $0.sweepExpired(at: reading) }
     }
 
+    /// Lowers a bad number for good. A real operator would come again if a restart brought it back; this one comes once.
+    mutating func correctNumber(_ resource: Int, to number: Int64, at time: Int64) {
+        change(at: time) { $0.setNumber(resource, to: number) }
+        for index in journal.indices where journal[index].change.resource == resource {
+            journal[index].change.number = min(journal[index].change.number, number)
+        }
+    }
+
     mutating func forgetNumbers(olderThan age: Int64, at time: Int64) {
         let reading = clock.reading(at: time)
         change(at: time) { $0.forgetNumbers(olderThan: age, at: reading) }
