@@ -36,7 +36,7 @@ package struct NumberRemoval: Sendable {
         package var deleted: Int64 = 0
         /// The number of numbers whose expiry, set by an older version, was removed.
         package var persisted: Int64 = 0
-        /// The number of numbers that neither clocks nor raises can explain. They are kept.
+        /// The number of numbers that no clock can have proposed. They are kept.
         package var implausible: Int64 = 0
         /// The number of keys that end like the key of a fencing number, but hold no number or cannot be read by the
         /// user. They are kept.

@@ -9,7 +9,8 @@ import RedlockCore
 
 extension SetFindings {
     static func numbers(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet]) -> [Finding] {
-        expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) } + floors(reports, lists)
+        expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) }
+            + floors(reports, expected, lists)
     }
 
     private static let procedure = "Do not delete it. Follow “Correcting a number” in docs/fencing.md."
@@ -32,11 +33,15 @@ extension SetFindings {
         }
     }
 
-    private static func floors(_ reports: [NodeReport], _ lists: [NodeSet]) -> [Finding] {
-        let plausible = highestPlausible(among: reports.map { $0.server?.floor?.value }, lists)
+    private static func floors(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]) -> [Finding] {
+        let amongFloors = highestPlausible(among: reports.map { $0.server?.floor?.value }, lists)
         return reports.compactMap { report in
             guard let stored = report.server?.floor else { return nil }
             if case .refused(let text) = stored { return refused(Command.floorKey, text, report.node) }
+            // Where the floor stands for a number, clients compare it with the numbers of the other nodes.
+            let plausible = expected.resources.indices.filter { report.server?.number($0) == .missing }
+                .map { index in highestPlausible(among: reports.map { $0.server?.height(index) }, lists) }
+                .reduce(amongFloors, min)
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
                 .problem, .badFloor, seen: "the floor of the fencing numbers \(fault)",

@@ -44,8 +44,11 @@ package enum EtcdNumbers {
                 _ = try conversation.ask("/v3/kv/txn", raise)
             }
             let read = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.floor)]))
-            let floor = read.value.responses.first?.pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
-            report.floor = max(floor ?? 0, horizon)
+            let text = read.value.responses.first?.pair.map { String(decoding: $0.value, as: UTF8.self) }
+            guard let floor = Int64(text ?? "0"), floor <= FencingFloor.highest else {
+                throw EtcdFailure(text: FencingFloor.refusal)
+            }
+            report.floor = max(floor, horizon)
             var start = EtcdKeys.number(prefix)
             let end = EtcdKeys.end(of: start)
             while true {

@@ -1,3 +1,4 @@
+internal import NodeLinks
 internal import RedlockCore
 
 // Lua scripts for locks with a fencing token. KEYS: the lock's key, the number's key.
@@ -65,8 +66,8 @@ extension Script {
 
     /// Does one step of deleting old numbers: raises the floor, scans some of the keys, and deletes the numbers that
     /// are not above the cutoff. Each step is atomic, so a number is deleted only after the floor has replaced it. The
-    /// numbers that stay lose the expiry that older versions gave them. A higher floor deletes nothing more, because it may be a bad
-    /// one that an operator will lower.
+    /// numbers that stay lose the expiry that older versions gave them. A higher floor deletes nothing more, because it may be a
+    /// wrong one that an operator will lower. A floor that clients may refuse is an error.
     ///
     /// KEYS: the floor's key. ARGV: the cutoff in µs since 1970, its age in µs, the cursor of SCAN, its COUNT, the
     /// prefix of the keys, and `1` for a dry run. The cutoff is limited to the node's own time minus the age. Returns
@@ -75,11 +76,11 @@ extension Script {
     package static let forgetNumbers = """
         local time=redis.call('time') \
         local cutoff=math.min(tonumber(ARGV[1]),time[1]*1000000+time[2]-tonumber(ARGV[2])) \
-        local held=redis.call('get',KEYS[1]) \
+        local held=redis.pcall('get',KEYS[1]) \
+        if type(held)=='table' and not string.find(held.err,'WRONGTYPE') then return held end \
         local floor=0 \
-        if held then floor=string.match(held,'^%d+$') and tonumber(held) end \
-        if not floor or floor>=\(Limits.fencingNumber) then return {err='FENCING the key of the floor, '..KEYS[1]..\
-        ', holds no whole number below \(Limits.fencingNumber)'} end \
+        if held then floor=tonumber(string.match(tostring(held),'^%d+$')) end \
+        if not floor or floor>\(FencingFloor.highest) then return {err='FENCING \(FencingFloor.refusal)'} end \
         local dry=ARGV[6]=='1' \
         if cutoff>floor then floor=cutoff \
         if not dry then redis.call('set',KEYS[1],string.format('%.0f',floor)) end end \
@@ -92,7 +93,7 @@ extension Script {
         local number=string.match(text,'^%d+$') and tonumber(text) \
         if not number then closed=closed+1 else \
         seen=seen+1 \
-        if number>=\(Limits.fencingNumber) then bad=bad+1 \
+        if number>\(Limits.fencingProposal) then bad=bad+1 \
         elseif number<=cutoff then gone=gone+1 if not dry then redis.call('del',key) end \
         elseif redis.call('pttl',key)~=-1 then kept=kept+1 if not dry then redis.call('set',key,text) end end \
         end end end end \

@@ -28,6 +28,7 @@ package enum SQLNumbers {
         let table = try SQLTable.open(address)
         let line = try table.run("SELECT (\(table.clock)), number FROM redlock WHERE resource = ''")
         guard let now = line[0], let floor = line[1] else { throw SQLTable.Failure("the table lacks its first line") }
+        guard floor <= FencingFloor.highest else { throw SQLTable.Failure(FencingFloor.refusal) }
         let horizon = min(cutoff, now - age.count / 1_000)
         if !isDry {
             try table.run("UPDATE redlock SET number = \(horizon) WHERE resource = '' AND number < \(horizon)")

@@ -214,10 +214,10 @@ struct FencingTests {
         await lease.release()
         await redlock.shutdown()
 
-        cluster.nodes[1].command("SET", "redlock:fencing-floor", "5000000000000000")
+        cluster.nodes[1].command("SET", "redlock:fencing-floor", "4500000000000000")
         cluster.nodes[1].command("SET", "{new}:fencing", "4000000000000001")
         _ = try await Programs.run([Programs.redlock, "forget-numbers", "--older-than", "30d"] + nodes)
-        #expect(cluster.values(of: "{new}:fencing")[1] == "4000000000000001", "a bad floor stands for no number")
+        #expect(cluster.values(of: "{new}:fencing")[1] == "4000000000000001", "a wrong floor stands for no number")
 
         // An unreachable node does not stop the command on the other nodes.
         cluster.nodes[0].kill()

@@ -148,6 +148,11 @@ struct StoreNumberTests {
         #expect(failed.status == .exited(69) && failed.lines.joined().contains("not finished"), "\(failed.lines)")
         try await server.start()
 
+        server.setFloor(to: (1 << 52) + 1)
+        let refused = try await Programs.run(command)
+        #expect(refused.status == .exited(69) && refused.lines.joined().contains("Correct it"), "\(refused.lines)")
+        #expect(server.fencingNumber(of: "other") == old)
+
         // As if this client's clock were years behind the floor.
         server.setFloor(to: new)
         #expect(try await run("--dry-run").contains("floor \(new)"))

@@ -45,6 +45,13 @@ struct NumberFindingTests {
         #expect(findings([missing, missing, missing], floors: [high, missing, missing]).map(\.code) == [.badFloor])
     }
 
+    @Test("A floor that stands for a number needs witnesses for that resource")
+    func floorAmongNumbers() {
+        let (high, missing) = (Self.high, StoredNumber.missing)
+        let found = findings([Self.low, missing, Self.low], floors: [high, high, missing])
+        #expect(found.map(\.code) == [.badFloor] && found.flatMap(\.nodes) == ["1"])
+    }
+
     @Test("Only a refusal for lack of a right asks for the right")
     func refusals() {
         let changes = findings([.refused("NOPERM"), .refused("LOADING"), Self.low]).map(\.change)

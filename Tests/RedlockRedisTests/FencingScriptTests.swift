@@ -133,7 +133,7 @@ import Testing
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
         for (key, value) in [
-            ("a:fencing", "99"), ("b:fencing", "100"), ("c:fencing", "101"), ("d:fencing", "9007199254740990"),
+            ("a:fencing", "99"), ("b:fencing", "100"), ("c:fencing", "101"), ("d:fencing", "4503599627370497"),
             ("e:fencing", "word"), ("f", "1"),
         ] { node.command("SET", key, value) }
         node.command("PEXPIRE", "c:fencing", "1000000")
@@ -171,16 +171,18 @@ import Testing
         #expect(floor <= (Int64(seconds) ?? 0) * 1_000_000 + 1_000_000 - day)
     }
 
-    @Test("An invalid floor stops forgetting")
-    func invalidFloor() throws {
+    @Test(
+        "A floor that clients may refuse stops forgetting",
+        arguments: [("SET", "word"), ("SET", "4503599627370497"), ("RPUSH", "1")])
+    func invalidFloor(verb: String, value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
-        cluster.nodes[0].command("SET", Command.floorKey, "word")
+        cluster.nodes[0].command(verb, Command.floorKey, value)
         cluster.nodes[0].command("SET", "a:fencing", "1")
         guard
             case .error(let text) = cluster.nodes[0].command(
                 "EVAL", Script.forgetNumbers, "1", Command.floorKey, "100", "0", "0", "10", "", "0")
         else { throw CancellationError() }
-        #expect(text.hasPrefix("FENCING the key of the floor"))
+        #expect(text.hasPrefix("FENCING the floor of the fencing numbers is not a whole number"))
         #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))
     }
 

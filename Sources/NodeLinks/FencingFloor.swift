@@ -1,0 +1,11 @@
+internal import RedlockCore
+
+/// What all stores check before they forget fencing numbers.
+package enum FencingFloor {
+    /// The highest floor that may take the place of numbers. Clients refuse a higher one that other nodes do not confirm, so the
+    /// node would lose its vote for each resource whose number is deleted.
+    package static let highest = Limits.fencingProposal
+
+    package static let refusal =
+        "the floor of the fencing numbers is not a whole number up to \(highest). Correct it first: docs/fencing.md"
+}
