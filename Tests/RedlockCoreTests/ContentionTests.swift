@@ -311,6 +311,19 @@ import Testing
         #expect(steps == [.wait(place: 2, until: scene.next)])
     }
 
+    @Test("A reader behind a writer that gives up asks at once, except in an outage", arguments: [true, false])
+    func readerAfterWriter(isCancelled: Bool) {
+        for reason in [Refusal.Reason.heldByAnother, .unavailable] {
+            var scene = Scene()
+            _ = scene.join(1)
+            _ = scene.tell(.joined(place: 2, deadline: Self.later, hasRows: true))
+            _ = scene.refuse(reason, isFinal: !isCancelled)
+            if isCancelled { _ = scene.tell(.left(place: 1, nil)) }
+            let isWaiting = scene.tell(.advance) == [.wait(place: 2, until: scene.next)]
+            #expect(isWaiting == (reason == .unavailable) && scene.contention.front?.hasTried == !isWaiting)
+        }
+    }
+
     @Test("acquiring: after the final refusal nothing is planned if the queue is empty")
     func acquiringToVacantAlone() {
         var scene = Scene()

@@ -6,7 +6,8 @@ extension Requests {
         _ batch: inout Batch
     ) {
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
-        let known = waiting.join(Int(lock.place), key, deadline: request.deadline, &batch)
+        let known = waiting.join(
+            Int(lock.place), key, deadline: request.deadline, hasRows: request.mode.hasRows, &batch)
         if let known { request.key = known }
         locks.begin(lock, LockMachine(request: consume request, at: batch.now))
         guard known == nil else { return takeTurns(&nodes, &waiting, &batch) }

@@ -100,8 +100,8 @@ struct Contention: Sendable {
 
 extension Contention {
     enum Input: Sendable {
-        /// A request arrived.
-        case joined(place: Int, deadline: Instant)
+        /// A request arrived. `hasRows`: see ``Mode/hasRows``.
+        case joined(place: Int, deadline: Instant, hasRows: Bool = false)
         /// A request was abandoned, or ended otherwise. The index is that in the queue, if it was queued.
         case left(place: Int, WaiterQueue.Index?)
         /// The wait of a queued request is over.
@@ -191,7 +191,8 @@ extension Contention {
         swap(&steps, &result)
         defer { swap(&steps, &result) }
         switch input {
-        case .joined(let place, let deadline): join(place, deadline, context, at: &moment)
+        case .joined(let place, let deadline, let hasRows):
+            join(Waiter(place: place, deadline: deadline, grantsBefore: grants, hasRows: hasRows), context, at: &moment)
         case .left(let place, let index): remove(place, index)
         case .waitOver(let index): endWait(index, moment.policy)
         case .advance: advance(context, at: &moment)
@@ -240,13 +241,12 @@ extension Contention {
 // MARK: - The front
 
 extension Contention {
-    private mutating func join(_ place: Int, _ deadline: Instant, _ context: Context, at moment: inout Moment) {
-        precondition(front?.place != place, "the front does not queue behind itself")
-        let waiter = Waiter(place: place, deadline: deadline, grantsBefore: grants)
+    private mutating func join(_ waiter: Waiter, _ context: Context, at moment: inout Moment) {
+        precondition(front?.place != waiter.place, "the front does not queue behind itself")
         guard isIdle else {
             let index = queue.append(waiter)
-            steps.append(.queued(place: place, index))
-            if deadline <= moment.now { endWait(index, moment.policy) }
+            steps.append(.queued(place: waiter.place, index))
+            if waiter.deadline <= moment.now { endWait(index, moment.policy) }
             return
         }
         promote(waiter, mustGiveWay(moment.policy) ? .givingWay : .atOnce(takingOverFrom: nil), context, at: &moment)
@@ -286,6 +286,9 @@ extension Contention {
         switch succession {
         case .atOnce(let token):
             giveTurn(waiter, takingOverFrom: token, at: moment)
+        case .asPlanned(let plan) where plan.followsWatch && waiter.hasRows:
+            // The holders that kept out the front before it may have room for it, and then no release will say so.
+            giveTurn(waiter, takingOverFrom: nil, at: moment)
         case .asPlanned(var plan):
             // The new front has no place in the lines yet.
             if moment.parameters.hasLines { plan.latest = min(plan.latest, moment.now + moment.parameters.retryDelay) }

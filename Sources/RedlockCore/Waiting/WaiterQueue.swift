@@ -5,6 +5,8 @@ struct Waiter: Hashable, Sendable {
     let deadline: Instant
     /// ``Contention/grants`` when it joined.
     let grantsBefore: UInt32
+    /// It can hold the resource beside others.
+    var hasRows = false
     /// It has asked the nodes.
     var hasTried = false
     /// Its wait is over, but its answer is not known yet.

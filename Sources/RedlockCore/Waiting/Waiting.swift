@@ -167,7 +167,9 @@ extension Waiting {
     /// Adds a request. Returns the bytes of the key, which all requests for the resource share, and a turn follows.
     ///
     /// Returns nil if the resource is new to this process, as it is for most requests. The request then tries at once, and gets no turn.
-    mutating func join(_ place: Int, _ key: ResourceKey, deadline: Instant, _ batch: inout Batch) -> [UInt8]? {
+    mutating func join(
+        _ place: Int, _ key: ResourceKey, deadline: Instant, hasRows: Bool = false, _ batch: inout Batch
+    ) -> [UInt8]? {
         while members.count <= place { members.append(.none) }
         guard case .none = members[place] else { preconditionFailure("a request joins once") }
         guard let index = index(of: key, &batch) else {
@@ -176,7 +178,7 @@ extension Waiting {
             return nil
         }
         members[place] = .contending(nil, contentions.id(of: index))
-        apply(.joined(place: place, deadline: deadline), at: index, &batch)
+        apply(.joined(place: place, deadline: deadline, hasRows: hasRows), at: index, &batch)
         return contentions[index].key.bytes
     }
 
