@@ -324,6 +324,14 @@ import Testing
         }
     }
 
+    @Test("A reader behind a reader that gives up takes over its plan")
+    func readerAfterReader() {
+        var scene = Scene()
+        for place in 1...2 { _ = scene.tell(.joined(place: place, deadline: Self.later, hasRows: true)) }
+        _ = scene.refuse(isFinal: true)
+        #expect(scene.tell(.advance) == [.wait(place: 2, until: scene.next)])
+    }
+
     @Test("acquiring: after the final refusal nothing is planned if the queue is empty")
     func acquiringToVacantAlone() {
         var scene = Scene()

@@ -36,6 +36,9 @@ struct Contention: Sendable {
         var latest: Instant
         /// Whether it tries earlier if the watch says so. After an outage it does not.
         var followsWatch = true
+        /// Whether holders kept out a request that wanted the resource alone. They may have room for one with rows, and then no
+        /// release will say so.
+        var mayAdmitRows = false
     }
 
     let key: ResourceKey
@@ -286,8 +289,7 @@ extension Contention {
         switch succession {
         case .atOnce(let token):
             giveTurn(waiter, takingOverFrom: token, at: moment)
-        case .asPlanned(let plan) where plan.followsWatch && waiter.hasRows:
-            // The holders that kept out the front before it may have room for it, and then no release will say so.
+        case .asPlanned(let plan) where plan.mayAdmitRows && waiter.hasRows:
             giveTurn(waiter, takingOverFrom: nil, at: moment)
         case .asPlanned(var plan):
             // The new front has no place in the lines yet.
@@ -411,6 +413,7 @@ extension Contention {
                 || refusal.presence?.isOutside == true
             let pause = isSoon ? min(retry * (1 << min(refusals - 1, 20)), fallback) : fallback
             plan = Plan(latest: min(moment.now + pause, refusal.presence?.nextAttempt ?? .distantFuture))
+            plan.mayAdmitRows = front?.hasRows == false
         }
         if missedPermits > 0 {
             let window = moment.rules.permitWindow(roundTrip: context.roundTrip, missed: missedPermits)

@@ -113,6 +113,8 @@ struct Waiting: Sendable {
     /// Returns the next turn that follows from the last input. Call it until it returns nil.
     mutating func nextTurn(_ nodes: inout Nodes, _ batch: inout Batch) -> (place: Int, Turn)? {
         while let step = steps.popLast() {
+            // Very many may be refused at once.
+            if steps.isEmpty { steps.empty() }
             switch step {
             case .attempt(let place, let approach):
                 members[place].queueIndex = nil
@@ -126,8 +128,6 @@ struct Waiting: Sendable {
                 return (place, .queued(behind: contentions[stepping].queue.count))
             case .overdue(let place): return (place, .overdue)
             case .refuse(let place, let refusal):
-                // Very many may be refused at once.
-                if steps.isEmpty { steps.empty() }
                 return (place, .giveUp(refusal, front: contentions.front(at: stepping)))
             case .watch: for node in nodes.all { subscribe(stepping, on: node, &nodes, &batch) }
             case .vacated: contentions.scheduleAdvance(stepping)
