@@ -12,8 +12,10 @@ struct Turns: Sendable {
     var unreservedUntil: Int64 = 0
     /// Until when a request for several names may miss its call: a lease of several names was over at its release.
     var unorderedUntil: Int64 = 0
-    /// Until when a request may lack its place at a node: the last holder lacked that node, which called requests in vain.
+    /// Until when a request may lack its place at a node: the node called it in vain when the last holder came.
     var passedOverUntil: Int64 = 0
+    /// For each client, when it last released a lease that was over.
+    var lapsedAt: [Int: Int64] = [:]
     /// Whether a node lacked the script for the last release. Sent again, that may come after the waiter that it called.
     var mayLackCall = false
 }
@@ -112,9 +114,14 @@ extension Judge {
             turns[callers[caller].resource].unorderedUntil = now + handOverBound
         }
         // A request that is called keeps its place for two node timeouts, of which one may pass before the grant.
-        if hold.attempt >= 0, attempts[Int(hold.attempt)].wasRefused, length > options.nodeTimeout {
-            turns[callers[caller].resource].passedOverUntil = now + handOverBound
+        let (resource, client) = (callers[caller].resource, callers[caller].client)
+        let lacksNode = hold.attempt >= 0 && attempts[Int(hold.attempt)].wasRefused
+        // Nodes call one by one after a lease that was over, and the take that follows at once ends each call.
+        let followsLapse = turns[resource].lapsedAt[client].map { hold.grantedAt - $0 <= 2 * options.roundTrip } == true
+        if lacksNode || followsLapse, length > options.nodeTimeout {
+            turns[resource].passedOverUntil = now + handOverBound
         }
+        if !callers[caller].wasValid { turns[resource].lapsedAt[client] = now }
     }
 
     /// Judges a grant: no caller that it excludes may have come earlier, and have had the time to stand in all lines.
