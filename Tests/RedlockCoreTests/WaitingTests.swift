@@ -305,6 +305,18 @@ import Testing
         }
     }
 
+    @Test(
+        "After a cancellation the next reader asks at once only if a writer was refused",
+        arguments: [Mode.shared, .exclusive])
+    func nextReader(first: Mode) {
+        play(nodes: 1) { script in
+            let locks = [first, .shared].map { script.acquire(wait: .seconds(60), mode: $0) }
+            script.refuse(0)
+            script.cancel(locks[0])
+            #expect(script.asked[0] == (first == .shared ? 1 : 2))
+        }
+    }
+
     @Test("The number of subscribed resources is limited", .slow("65,536 requests wait"))
     func subscriptionLimit() {
         play(nodes: 1) { script in

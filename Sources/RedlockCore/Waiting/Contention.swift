@@ -74,9 +74,10 @@ struct Contention: Sendable {
     }
 
     /// The contention for a new resource, whose first request asks the nodes now.
-    init(key: ResourceKey, tryingFor place: Int, deadline: Instant) {
+    init(key: ResourceKey, tryingFor place: Int, deadline: Instant, hasRows: Bool = false) {
         self.key = key
-        state = .acquiring(Waiter(place: place, deadline: deadline, grantsBefore: 0, hasTried: true), triesFree: false)
+        let first = Waiter(place: place, deadline: deadline, grantsBefore: 0, hasRows: hasRows, hasTried: true)
+        state = .acquiring(first, triesFree: false)
     }
 
     var front: Waiter? {

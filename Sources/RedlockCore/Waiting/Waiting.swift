@@ -173,8 +173,14 @@ extension Waiting {
         while members.count <= place { members.append(.none) }
         guard case .none = members[place] else { preconditionFailure("a request joins once") }
         guard let index = index(of: key, &batch) else {
-            members[place] = .tryingAlone(key, deadline: deadline)
-            loners[key.shortDigest] = Int32(place)
+            if hasRows {
+                // It would not stay alone anyway: the grant makes room for the next request.
+                let contention = Contention(key: key, tryingFor: place, deadline: deadline, hasRows: hasRows)
+                members[place] = .contending(nil, contentions.add(contention))
+            } else {
+                members[place] = .tryingAlone(key, deadline: deadline)
+                loners[key.shortDigest] = Int32(place)
+            }
             return nil
         }
         members[place] = .contending(nil, contentions.id(of: index))
