@@ -753,7 +753,7 @@ import Testing
 /// Requests wait in order, and can leave from any place.
 @Suite("The queue of waiters") struct WaiterQueueTests {
     private func waiter(_ place: Int) -> Waiter {
-        Waiter(place: place, deadline: .distantFuture, grantsBefore: 0)
+        Waiter(place: place, deadline: .distantFuture, grantsBefore: 0, hasRows: false)
     }
 
     private func places(_ queue: WaiterQueue) -> [Int] {

@@ -145,6 +145,19 @@ import Testing
         #expect(Limits.locks <= Int(Int32.max))
     }
 
+    @Test("The pause before a reconnect is drawn from the upper half of its range, with both ends")
+    func reconnectRange() {
+        let half = Limits.lastReconnectDelay / 2
+        let pauses = [0, half.count, half.count + 1].map { Limits.reconnectDelay(after: 100, random: UInt64($0)) }
+        #expect(pauses == [half, Limits.lastReconnectDelay, half])
+    }
+
+    @Test("Only a number that can confirm one above all clocks is near their end")
+    func clocksEnd() {
+        let lowest = Limits.fencingProposal + 1 - Limits.fencingNumbersMissed
+        #expect(Limits.isNearClocksEnd(lowest) && !Limits.isNearClocksEnd(lowest - 1))
+    }
+
     @Test("No reconnect waits longer than the last reconnect delay")
     func reconnectDelay() {
         var moment = Moment(

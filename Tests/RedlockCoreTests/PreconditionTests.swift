@@ -133,15 +133,19 @@ import Testing
         all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
         all["a request leaves the queue once"] = {
             var queue = WaiterQueue()
-            for place in 0...1 { _ = queue.append(Waiter(place: place, deadline: $0.batch.now, grantsBefore: 0)) }
+            for place in 0...1 {
+                _ = queue.append(Waiter(place: place, deadline: $0.batch.now, grantsBefore: 0, hasRows: false))
+            }
             for _ in 1...2 { _ = queue.remove(0) }
         }
         all["only a request that is served changes"] = { $0.requests.locks.scheduleFollowUp(of: 1) }
         all["all turns are taken"] = {
-            for place in 0...2 { _ = $0.waiting.join(place, $0.key, deadline: .distantFuture, &$0.batch) }
+            for place in 0...2 {
+                _ = $0.waiting.join(place, $0.key, deadline: .distantFuture, hasRows: false, &$0.batch)
+            }
         }
         all["a request joins once"] = {
-            for _ in 1...2 { _ = $0.waiting.join(0, $0.key, deadline: .distantFuture, &$0.batch) }
+            for _ in 1...2 { _ = $0.waiting.join(0, $0.key, deadline: .distantFuture, hasRows: false, &$0.batch) }
         }
         all["a contention is left idle"] = { $0.contentions.remove(0) }
         all["a lock's number is used once"] = { $0.requests.locks.begin($0.used, $0.machine) }

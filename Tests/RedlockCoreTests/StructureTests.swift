@@ -46,7 +46,7 @@ import Testing
             let lock = script.hold()
             #expect(found { $0.nodes.stopListening(0, &$1) } == .news)
             let key = ResourceKey(bytes: script.engine.requests.locks[0].request.key)
-            #expect(found { _ = $0.waiting.join(5, key, deadline: $1.now, &$1) } == .turns)
+            #expect(found { _ = $0.waiting.join(5, key, deadline: $1.now, hasRows: false, &$1) } == .turns)
             #expect(found { engine, _ in engine.requests.beginWork(lock) } == .changes)
             #expect(found { $0.requests.deadlines.set(0, to: $1.now) } == .deadline)
             #expect(found { engine, _ in engine.waiting = empty.waiting } == .standing)

@@ -312,6 +312,7 @@ import Testing
         play(nodes: 1) { script in
             let locks = [first, .shared].map { script.acquire(wait: .seconds(60), mode: $0) }
             script.refuse(0)
+            #expect(script.isBeingListenedTo(0))
             script.cancel(locks[0])
             #expect(script.asked[0] == (first == .shared ? 1 : 2))
         }

@@ -6,7 +6,7 @@ struct Waiter: Hashable, Sendable {
     /// ``Contention/grants`` when it joined.
     let grantsBefore: UInt32
     /// It can hold the resource beside others.
-    var hasRows = false
+    let hasRows: Bool
     /// It has asked the nodes.
     var hasTried = false
     /// Its wait is over, but its answer is not known yet.

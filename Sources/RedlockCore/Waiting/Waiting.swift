@@ -168,7 +168,7 @@ extension Waiting {
     ///
     /// Returns nil if the resource is new to this process, as it is for most requests. The request then tries at once, and gets no turn.
     mutating func join(
-        _ place: Int, _ key: ResourceKey, deadline: Instant, hasRows: Bool = false, _ batch: inout Batch
+        _ place: Int, _ key: ResourceKey, deadline: Instant, hasRows: Bool, _ batch: inout Batch
     ) -> [UInt8]? {
         while members.count <= place { members.append(.none) }
         guard case .none = members[place] else { preconditionFailure("a request joins once") }

@@ -1,0 +1,131 @@
+import Testing
+
+@testable import RedlockCore
+
+/// What the engine keeps after requests have ended, and what it copies. A service runs for months.
+@Suite struct MemoryTests {
+    @Test("Resources that were used once leave nothing behind")
+    func names() {
+        play(nodes: 1) { script in
+            let kept = (0..<3).map { round in
+                let lost = script.acquire("lost \(round)", ttl: .seconds(1))
+                script.serve(0)
+                script.advance(by: .seconds(1))
+                script.release(lost)
+                script.cancel(script.acquire("cancelled \(round)"))
+                script.serve(0)
+                let waiter = script.acquire(wait: .seconds(60), names: ["one \(round)", "other \(round)"])
+                script.refuse(0)
+                script.cancel(waiter)
+                script.serve(0)
+                script.advance(by: Limits.contentionLinger)
+                script.serve(0)
+                return Heap(of: script.engine).entries
+            }
+            #expect(kept[2] == kept[1])
+        }
+    }
+
+    @Test("A request that has ended keeps neither its name nor its attempt")
+    func ended() {
+        play(nodes: 1) { script in
+            let lock = script.acquire()
+            script.refuse(0)
+            script.serve(0)
+            #expect(script.machine(of: lock).request.key.isEmpty && script.machine(of: lock).attempt == nil)
+        }
+    }
+
+    @Test("A request that is alone with its resource needs no contention")
+    func alone() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            #expect(Heap(of: script.engine.waiting).contentions == 0)
+            script.release(lock)
+            #expect(Heap(of: script.engine.waiting).contentions == 0)
+        }
+    }
+
+    @Test("An emptied queue keeps its buffer, unless that is large", arguments: [0, 1])
+    func buffers(above: Int) {
+        var deque = Deque<Int>()
+        var waiters = WaiterQueue()
+        let indices = (0..<Limits.keptElements + above).map { place in
+            deque.append(place)
+            return waiters.append(Waiter(place: place, deadline: .distantFuture, grantsBefore: 0, hasRows: false))
+        }
+        for index in indices { _ = (deque.removeFirst(), waiters.remove(index)) }
+        #expect(Heap(of: deque).largestBuffer == (above == 0 ? Limits.keptElements : 0))
+        #expect(Heap(of: waiters).largestBuffer <= Limits.keptElements)
+    }
+
+    @Test("The steps that refuse very many requests at once are not kept")
+    func steps() throws {
+        try play(nodes: 1) { script in
+            script.together { for _ in 0...Limits.keptElements + 1 { script.acquire() } }
+            script.refuse(0)
+            #expect(script.told.count == Limits.keptElements + 2)
+            let steps = try #require(Mirror(reflecting: script.engine.waiting).descendant("steps"))
+            #expect(Heap(of: steps).largestBuffer <= Limits.keptElements)
+        }
+    }
+
+    @Test("A boxed value with one owner is changed in place")
+    func inPlace() {
+        var value = OnHeap(1)
+        var optional = Boxed(wrappedValue: 1)
+        let before = Heap(of: (value, optional)).objects
+        value.value = 2
+        optional.wrappedValue = 2
+        #expect(Heap(of: (value, optional)).objects == before)
+    }
+
+    @Test("An attempt and a lease are changed in place", arguments: Stage.allCases)
+    func machineInPlace(stage: Stage) {
+        play(nodes: 1) { script in
+            let lock = script.acquire(ttl: .seconds(1))
+            stage.reach(with: lock, script)
+            var machine = script.machine(of: lock)
+            // The first change makes a copy, because the engine has the other.
+            let objects = (0..<2).map { _ in
+                #expect(machine.changeHold { _ in true } ?? machine.changeAttempt { _ in true } ?? false)
+                return Heap(of: machine).objects
+            }
+            #expect(objects[0] == objects[1])
+        }
+    }
+
+    enum Stage: CaseIterable {
+        case acquiring, held, lost, releasing
+
+        func reach(with lock: LockID, _ script: Script) {
+            if self != .acquiring { script.serve(0) }
+            if self == .lost { script.advance(by: .seconds(1)) }
+            if self == .releasing { script.release(lock) }
+        }
+    }
+}
+
+/// What a value keeps on the heap, found by reflection.
+private struct Heap {
+    /// The entries of all dictionaries.
+    private(set) var entries = 0
+    /// The largest capacity of an array, in elements.
+    private(set) var largestBuffer = 0
+    private(set) var contentions = 0
+    private(set) var objects: [ObjectIdentifier] = []
+
+    init(of value: Any) { visit(value) }
+
+    private mutating func visit(_ value: Any) {
+        let mirror = Mirror(reflecting: value)
+        if mirror.displayStyle == .class { objects.append(ObjectIdentifier(value as AnyObject)) }
+        if mirror.displayStyle == .dictionary { entries += mirror.children.count }
+        if let array = value as? any Buffer { largestBuffer = max(largestBuffer, array.capacity) }
+        if value is Contention { contentions += 1 }
+        for child in mirror.children { visit(child.value) }
+    }
+}
+
+private protocol Buffer { var capacity: Int { get } }
+extension Array: Buffer {}
