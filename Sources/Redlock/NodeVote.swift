@@ -110,6 +110,6 @@ extension NodeVote {
 extension NodeVote {
     private static func implausible(_ number: Int64) -> String {
         "it reports the fencing number \(number), which no clock can have proposed; "
-            + "redlock doctor --resource finds such numbers and prints how to correct them"
+            + "see “Correcting a number” in docs/fencing.md"
     }
 }

@@ -112,9 +112,10 @@ extension NumberRemoval {
 
 extension NumberRemoval.Report {
     fileprivate func summary(isDry: Bool) -> String {
-        var text = "\(numbers) numbers, \(deleted) \(isDry ? "would be deleted" : "deleted"), floor \(floor)"
+        var text = "\(numbers) numbers, \(deleted) \(isDry ? "would be deleted" : "deleted")"
+        if floor > 0 { text += ", floor \(floor)" }
         if persisted > 0 { text += ", \(persisted) \(isDry ? "would lose" : "lost") their expiry" }
-        if implausible > 0 { text += ", \(implausible) implausibly high (redlock doctor --resource NAME)" }
+        if implausible > 0 { text += ", \(implausible) above 2^52 (redlock doctor --resource NAME finds bad ones)" }
         if others > 0 { text += ", \(others) keys kept because they hold no number" }
         return text
     }

@@ -19,7 +19,7 @@ extension SetFindings {
         of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]
     ) -> [Finding] {
         let key = Command.numberKey(of: expected.resources[index])
-        let plausible = highestPlausible(among: reports.map { $0.server?.height(index) }, lists)
+        let plausible = highestPlausible(among: reports, lists) { $0.height(index) }
         return reports.compactMap { report in
             guard let stored = report.server?.number(index) else { return nil }
             if case .refused(let text) = stored { return refused(key.printable, text, report.node) }
@@ -34,13 +34,13 @@ extension SetFindings {
     }
 
     private static func floors(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]) -> [Finding] {
-        let amongFloors = highestPlausible(among: reports.map { $0.server?.floor?.value }, lists)
+        let amongFloors = highestPlausible(among: reports, lists) { $0.floor?.value }
         return reports.compactMap { report in
             guard let stored = report.server?.floor else { return nil }
             if case .refused(let text) = stored { return refused(Command.floorKey, text, report.node) }
             // Where the floor stands for a number, clients compare it with the numbers of the other nodes.
             let plausible = expected.resources.indices.filter { report.server?.number($0) == .missing }
-                .map { index in highestPlausible(among: reports.map { $0.server?.height(index) }, lists) }
+                .map { index in highestPlausible(among: reports, lists) { $0.height(index) } }
                 .reduce(amongFloors, min)
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
@@ -52,11 +52,15 @@ extension SetFindings {
 
     /// The highest number that clients believe. As for them, only numbers that nodes store are witnesses, and only in one list.
     ///
-    /// - Parameter numbers: One for each node; nil if it has shown none.
-    private static func highestPlausible(among numbers: [Int64?], _ lists: [NodeSet]) -> Int64 {
+    /// - Parameter number: Nil if the server has shown none.
+    private static func highestPlausible(
+        among reports: [NodeReport], _ lists: [NodeSet], number: (ServerReport) -> Int64?
+    ) -> Int64 {
         lists.reduce(0) { highest, list in
-            let stored = list.compactMap { numbers[$0] }.filter { $0 < Limits.fencingNumber }
-            let spare = list.count - Rules().quorum(of: list.count)
+            let stored = list.compactMap { reports[$0].server.flatMap(number) }.filter { $0 < Limits.fencingNumber }
+            // The numbers of other stores are not read, and may confirm any.
+            let unread = list.count { reports[$0].server?.numbers.isEmpty == true }
+            let spare = max(list.count - Rules().quorum(of: list.count) - unread, 0)
             return max(highest, Rules().highestPlausible(among: stored, spare: spare))
         }
     }

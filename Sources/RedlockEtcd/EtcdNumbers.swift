@@ -38,15 +38,15 @@ package enum EtcdNumbers {
             guard let now = try conversation.open() else { throw EtcdFailure(text: "its answers have no date") }
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
             let bound = EtcdScript.text(of: horizon)
+            let read = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.floor)]))
+            let text = read.value.responses.first?.pair?.value ?? EtcdScript.text(of: 0)
+            guard let floor = EtcdScript.number(of: text), floor <= FencingFloor.highest else {
+                throw EtcdFailure(text: FencingFloor.refusal)
+            }
             if !isDry {
                 let isHigher = EtcdRequest.value(of: EtcdKeys.floor, is: .greater, bound)
                 let raise = EtcdRequest.transaction(if: [isHigher], [], else: [EtcdRequest.put(EtcdKeys.floor, bound)])
                 _ = try conversation.ask("/v3/kv/txn", raise)
-            }
-            let read = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.floor)]))
-            let text = read.value.responses.first?.pair.map { String(decoding: $0.value, as: UTF8.self) }
-            guard let floor = Int64(text ?? "0"), floor <= FencingFloor.highest else {
-                throw EtcdFailure(text: FencingFloor.refusal)
             }
             report.floor = max(floor, horizon)
             var start = EtcdKeys.number(prefix)

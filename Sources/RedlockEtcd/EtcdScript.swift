@@ -216,6 +216,11 @@ extension EtcdScript {
         return [UInt8]((String(repeating: "0", count: digits - text.utf8.count) + text).utf8)
     }
 
+    /// Reads what ``text(of:)`` writes. Nil for any other form, because etcd would not compare that as the same number.
+    static func number(of text: [UInt8]) -> Int64? {
+        Int64(String(decoding: text, as: UTF8.self)).flatMap { Self.text(of: $0) == text ? $0 : nil }
+    }
+
     /// Stores the number if it is higher than the stored one, or than the floor if there is none.
     private static func raise(_ key: [UInt8], to number: Int64) -> JSON {
         let place = EtcdKeys.number(key)
@@ -239,8 +244,9 @@ extension EtcdScript {
         var response = response
         while let inner = response.transaction.responses.first { response = inner }
         if response["response_put"] != nil { return .granted }
-        let stored = response.pair.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) }
-        return stored.map { .tooLow($0) } ?? .failed(.other, "the key of the number holds no whole number")
+        let stored = response.pair.flatMap { number(of: $0.value) }
+        return stored.map { .tooLow($0) }
+            ?? .failed(.other, "the fencing number or the floor is no whole number of \(digits) digits")
     }
 }
 

@@ -249,7 +249,18 @@ struct FencingTests {
             + cluster.urls.flatMap { ["--node", $0] } + ["--resource", "other", "--resource", "r"]
         #expect(try await Programs.run(doctor).status == .exited(0))
         let page = TextFile.lines(of: "docs/fencing.md").joined(separator: "\n")
-        let lua = String(try #require(page.firstMatch(of: /```lua\n([^`]*)```/)).1)
+        let nodes = cluster.urls.map { "--node \($0)" }.joined(separator: " ")
+        // The functions, the command for a number, and that for a floor.
+        let blocks = page.matches(of: /```bash\n([^`]*)```/).map { block in
+            String(block.1).replacing("-h ", with: "-p ").replacing("BAD", with: String(cluster.nodes[1].port))
+                .replacing("redlock run", with: "\(Programs.redlock) run --trust-durable --key-prefix lock:")
+                .replacing("--node … invoice:42", with: "\(nodes) r").replacing("invoice:42", with: "lock:r")
+                .replacing("sleep 60", with: "true").replacing("FLOOR", with: String(token))
+        }
+        try #require(blocks.count == 3)
+        func shell(_ command: String) async throws -> [String] {
+            try await Programs.run(["bash", "-c", blocks[0] + command]).lines
+        }
         for bad in ["9007199254740990", "4503599627370497", "word"] {
             cluster.nodes[1].command("SET", "{lock:r}:fencing", bad)
             let found = try await Programs.run(doctor)
@@ -257,25 +268,21 @@ struct FencingTests {
             let line = found.lines.first ?? ""
             let node = "127.0.0.1:\(cluster.nodes[1].port)"
             #expect(line.contains("\"code\":\"badNumber\",\"nodes\":[\"\(node)\"]"), "\(line)")
-            // The command is that of the page, without the wait. The second time it finds a good number.
-            for answer in ["OK", "not bad"] {
-                let script = #"redis-cli -e -p \#(cluster.nodes[1].port) EVAL "$1" 1 "$0" "$REDLOCK_FENCING_TOKEN""#
-                let correction = try await Programs.run(
-                    [Programs.redlock, "run", "--fencing", "--key-prefix", "lock:"]
-                        + cluster.urls.flatMap { ["--node", $0] }
-                        + ["r", "--", "sh", "-c", script, "{lock:r}:fencing", lua])
-                #expect(correction.status == .exited(0) && correction.lines == [answer])
-            }
+            #expect(try await shell(blocks[1]).last == "OK")
             #expect(
                 (token + 1...Limit.ofClocks).contains(
                     cluster.values(of: "{lock:r}:fencing")[1].flatMap { Int64($0) } ?? 0))
         }
-        cluster.nodes[2].command("SET", "redlock:fencing-floor", "9007199254740990")
+        // The writes of an earlier run arrive late.
+        let place = "\(cluster.nodes[1].port) late"
+        cluster.nodes[1].command("SET", "late", "77")
+        _ = try await shell("word=$(bar \(place)); bar \(place); correct \(place) $word 1")
+        #expect(cluster.values(of: "late")[1]?.hasSuffix("-was-77") == true)
+
+        cluster.nodes[1].command("SET", "redlock:fencing-floor", "9007199254740990")
         let floor = try await Programs.run(doctor)
         #expect(floor.lines.first?.contains("\"code\":\"badFloor\"") == true, "\(floor.lines)")
-        cluster.nodes[2].command(
-            "EVAL", "return redis.call('set', KEYS[1], redis.call('time')[1] .. '000000')", "1", "redlock:fencing-floor"
-        )
+        #expect(try await shell(blocks[2]) == ["OK"])
         #expect(try await Programs.run(doctor).status == .exited(0))
     }
 

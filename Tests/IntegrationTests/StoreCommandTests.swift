@@ -163,5 +163,27 @@ struct StoreNumberTests {
         await lease.release()
         await redlock.shutdown()
     }
+
+    #if Etcd
+    @Test("leaves etcd as it is if the floor is not a number of 19 digits")
+    func malformedFloor() async throws {
+        let server = try await EtcdServer.start()
+        server.setFencingNumber(of: "r", to: 1_000_000)
+        for text in ["1700000000000000", "", "#bad"] {
+            server.setFloor(text: text)
+            let outcome = try await Programs.run([
+                Programs.redlock, "forget-numbers", "--older-than", "1h", "--node", server.url,
+            ])
+            #expect(outcome.status == .exited(69) && server.fencingNumber(of: "r") == 1_000_000, "\(text)")
+        }
+        // A lock fails at such a floor, and does not take it for another holder.
+        server.setFloor(text: "1700000000000000")
+        let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
+        await events.nodesConnected(1)
+        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("new", ttl: .seconds(60)) }
+        #expect(error?.code == .unavailable && error?.votes.first?.detail.contains("19 digits") == true)
+        await redlock.shutdown()
+    }
+    #endif
 }
 #endif

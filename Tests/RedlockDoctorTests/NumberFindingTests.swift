@@ -7,15 +7,15 @@ import Testing
 struct NumberFindingTests {
     private static let (low, high) = (StoredNumber.number(5), StoredNumber.number(Limits.fencingProposal + 1))
 
-    /// The findings for nodes with these numbers of one resource, and these floors.
-    private func findings(_ numbers: [StoredNumber], floors: [StoredNumber]? = nil, lists: [NodeSet]? = nil)
+    /// The findings for nodes with these numbers of one resource, and these floors. Nil is a node of another store.
+    private func findings(_ numbers: [StoredNumber?], floors: [StoredNumber]? = nil, lists: [NodeSet]? = nil)
         -> [Finding]
     {
         var expected = Expectations()
         expected.resources = [[UInt8]("r".utf8)]
         let reports = numbers.indices.map { index in
             var server = ServerReport()
-            (server.numbers, server.floor) = ([numbers[index]], floors?[index] ?? .missing)
+            if let number = numbers[index] { (server.numbers, server.floor) = ([number], floors?[index] ?? .missing) }
             return NodeReport(node: "\(index)", host: nil, outcome: .success(server))
         }
         return SetFindings.numbers(reports, expected, lists: lists ?? [NodeSet(first: numbers.count)])
@@ -29,6 +29,12 @@ struct NumberFindingTests {
         ] as [([StoredNumber], [String])])
     func witnesses(numbers: [StoredNumber], bad: [String]) {
         #expect(findings(numbers).flatMap(\.nodes) == bad)
+    }
+
+    @Test("Nodes of other stores may confirm a number")
+    func otherStores() {
+        #expect(findings([Self.high, nil, Self.low]).isEmpty)
+        #expect(findings([Self.high, nil, Self.low, Self.low, Self.low]).flatMap(\.nodes) == ["0"])
     }
 
     @Test("Nodes of different lists do not confirm each other")

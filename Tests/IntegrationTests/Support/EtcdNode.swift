@@ -65,6 +65,7 @@ extension EtcdServer: StoreServer {
     }
 
     func setFloor(to number: Int64) { setNumber(EtcdKeys.floor, number) }
+    func setFloor(text: String) { change([EtcdRequest.put(EtcdKeys.floor, [UInt8](text.utf8))]) }
 
     private func setNumber(_ key: [UInt8], _ number: Int64) {
         let text = String(number)
