@@ -7,5 +7,5 @@ package enum FencingFloor {
     package static let highest = Limits.fencingProposal
 
     package static let refusal =
-        "the floor of the fencing numbers is not a whole number up to \(highest). Correct it first: docs/fencing.md"
+        "the floor of the fencing numbers is not a whole number up to \(highest) in the form of this store. Correct it first: docs/fencing.md"
 }
