@@ -43,6 +43,7 @@ extension Judge {
             let length = now - before.stoppedAt
             clients[client].unseenStop = (before.stoppedAt, length)
             clients[client].wallIsBehind += length
+            clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.longestTTL.count
         } else if clients[client].wallIsBehind > 0, wall.reading(at: now) > before.wall.reading(at: now) {
             breach(.bootClocks, "client \(client)")
             clients[client].wallIsBehind = 0
@@ -61,6 +62,7 @@ extension Judge {
         if step > 0, hasKeys { breach(.clockSteps, "node \(node)") }
         if step < 0 {
             setBack -= step
+            nodes[node].setBack = (now, -step)
             // From now on, no look shows the jump.
             nodes[node].jumpedAt = -Clock.never
         }

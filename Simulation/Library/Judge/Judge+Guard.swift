@@ -7,7 +7,7 @@ import RedlockCore
 // the client, the node and the link between them were well. A fault of another node, client or link is no excuse. After
 // a fault that is an excuse, the bound begins again, as long as the holder believes in its lease. A node that was
 // restarted since the attempt began is not judged here, because the quarantine covers it. Nor is a clock that was set
-// back in time, because no look shows it.
+// back in time, or just before, because no look shows it.
 
 extension Judge {
     private var guardBound: Int64 { WorldOptions.milliseconds(1_100) + grace }
@@ -31,7 +31,7 @@ extension Judge {
         for node in view where !nodes[node].has(hold.attempt, hold.resource, at: now) {
             if !attempt.setOn.contains(node) || isKnownGone(from: node, attempt) {
                 gone.insert(node)
-            } else if nodes[node].jumpedAt > hold.grantedAt, nodes[node].beganAt <= attempt.start {
+            } else if nodes[node].jumpedAt > hold.grantedAt, nodes[node].beganAt <= attempt.start, !isJumpHidden(node) {
                 if isReadable(node, by: hold.client) { gone.insert(node) } else { isUnread = true }
             }
         }
@@ -56,6 +56,12 @@ extension Judge {
         judged(.falseAlarm)
         guard nodes[node].doubtfulUntil == -Clock.never else { return }
         violate(.falseAlarm, "client \(client) barred node \(node), and nothing had happened to its clock or its keys")
+    }
+
+    /// Whether the last jump only undid a step back, so soon that no look need lie between them.
+    private func isJumpHidden(_ node: Int) -> Bool {
+        let node = nodes[node]
+        return node.jumpedBy <= node.setBack.by && node.jumpedAt - guardBound < node.setBack.at
     }
 
     /// Whether the client could read the node's clock for all of the bound.

@@ -208,6 +208,7 @@ extension Judge {
 
     /// Whether the rules bar the node for a client, or may bar it because of something that a history does not show.
     func mayBeBarred(_ node: Int, for client: Int) -> Bool {
-        now < nodes[node].doubtfulUntil || links[linkIndex(client, node)].book.barredUntil > clientTime(client)
+        now < max(nodes[node].doubtfulUntil, clients[client].doubtsNodesUntil)
+            || links[linkIndex(client, node)].book.barredUntil > clientTime(client)
     }
 }

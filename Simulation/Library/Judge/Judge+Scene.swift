@@ -36,6 +36,8 @@ struct NodeScene: Sendable {
     /// When the node's clock was last set forward, and by how much.
     var jumpedAt = -Clock.never
     var jumpedBy: Int64 = 0
+    /// When the node's clock was last set back, and by how much.
+    var setBack: (at: Int64, by: Int64) = (-Clock.never, 0)
 
     init(resources: Int) {
         keys = Array(repeating: nil, count: resources)
@@ -109,6 +111,8 @@ struct ClientScene: Sendable {
     var gain: Int64 = 0
     /// When its clocks were last stopped.
     var stoppedAt = Clock.never
+    /// Until when it may bar nodes because their clocks gained on its own in a stop.
+    var doubtsNodesUntil = -Clock.never
     /// The last stop since the process acted last.
     var unseenStop: (at: Int64, length: Int64)?
     /// The last stop that the wall clock showed in the turn after it.
