@@ -43,7 +43,9 @@ extension Judge {
             let length = now - before.stoppedAt
             clients[client].unseenStop = (before.stoppedAt, length)
             clients[client].wallIsBehind += length
-            clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.longestTTL.count
+            if options.guardsClocks {
+                clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.longestTTL.count
+            }
         } else if clients[client].wallIsBehind > 0, wall.reading(at: now) > before.wall.reading(at: now) {
             breach(.bootClocks, "client \(client)")
             clients[client].wallIsBehind = 0
@@ -72,6 +74,7 @@ extension Judge {
         guard step > 0 else { return }
         nodes[node].jumpedAt = now
         nodes[node].jumpedBy = step
+        hideJump(of: node, by: step)
         watchGuard()
     }
 

@@ -31,7 +31,9 @@ extension Judge {
         for node in view where !nodes[node].has(hold.attempt, hold.resource, at: now) {
             if !attempt.setOn.contains(node) || isKnownGone(from: node, attempt) {
                 gone.insert(node)
-            } else if nodes[node].jumpedAt > hold.grantedAt, nodes[node].beganAt <= attempt.start, !isJumpHidden(node) {
+            } else if nodes[node].jumpedAt > hold.grantedAt, nodes[node].beganAt <= attempt.start,
+                links[linkIndex(hold.client, node)].readings.hiddenJump != nodes[node].jumpedAt
+            {
                 if isReadable(node, by: hold.client) { gone.insert(node) } else { isUnread = true }
             }
         }
@@ -58,10 +60,15 @@ extension Judge {
         violate(.falseAlarm, "client \(client) barred node \(node), and nothing had happened to its clock or its keys")
     }
 
-    /// Whether the last jump only undid a step back, so soon that no look need lie between them.
-    private func isJumpHidden(_ node: Int) -> Bool {
-        let node = nodes[node]
-        return node.jumpedBy <= node.setBack.by && node.jumpedAt - guardBound < node.setBack.at
+    /// Notes a step forward for the clients that cannot see it: it only undoes a step back that came after their last look.
+    mutating func hideJump(of node: Int, by step: Int64) {
+        let setBack = nodes[node].setBack
+        nodes[node].setBack.by = max(setBack.by - step, 0)
+        guard step <= setBack.by else { return }
+        for link in clients.indices.map({ linkIndex($0, node) }) {
+            let (lookedAt, _) = links[link].readings.pending ?? (links[link].readings.deliveredAt, 0)
+            if lookedAt < setBack.at { links[link].readings.hiddenJump = now }
+        }
     }
 
     /// Whether the client could read the node's clock for all of the bound.

@@ -36,7 +36,7 @@ struct NodeScene: Sendable {
     /// When the node's clock was last set forward, and by how much.
     var jumpedAt = -Clock.never
     var jumpedBy: Int64 = 0
-    /// When the node's clock was last set back, and by how much.
+    /// When the node's clock was last set back, and how much of that is not undone.
     var setBack: (at: Int64, by: Int64) = (-Clock.never, 0)
 
     init(resources: Int) {
@@ -225,6 +225,8 @@ struct ClockReadings: Sendable {
     var pending: (readAt: Int64, reply: Int)?
     /// When the clock was set forward, if the client knows it; otherwise never.
     var knownJump = -Clock.never
+    /// The last jump that no look of the client can show.
+    var hiddenJump = -Clock.never
 }
 
 // MARK: - Records
