@@ -64,17 +64,17 @@ extension Judge {
         if step > 0, hasKeys { breach(.clockSteps, "node \(node)") }
         if step < 0 {
             setBack -= step
-            nodes[node].setBack = (now, -step)
-            // From now on, no look shows the jump.
+            // From now on, a look may not show the jump. So it is not judged, however small this step is.
             nodes[node].jumpedAt = -Clock.never
         }
         if step != 0 { doubt(node) }
+        nodes[node].steps += step
         nodes[node].clock = clock
         updateRates("node \(node)")
         guard step > 0 else { return }
         nodes[node].jumpedAt = now
         nodes[node].jumpedBy = step
-        hideJump(of: node, by: step)
+        hideJump(of: node)
         watchGuard()
     }
 

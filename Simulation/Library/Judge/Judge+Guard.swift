@@ -32,7 +32,7 @@ extension Judge {
             if !attempt.setOn.contains(node) || isKnownGone(from: node, attempt) {
                 gone.insert(node)
             } else if nodes[node].jumpedAt > hold.grantedAt, nodes[node].beganAt <= attempt.start,
-                links[linkIndex(hold.client, node)].readings.hiddenJump != nodes[node].jumpedAt
+                !links[linkIndex(hold.client, node)].readings.isJumpHidden
             {
                 if isReadable(node, by: hold.client) { gone.insert(node) } else { isUnread = true }
             }
@@ -60,14 +60,10 @@ extension Judge {
         violate(.falseAlarm, "client \(client) barred node \(node), and nothing had happened to its clock or its keys")
     }
 
-    /// Notes a step forward for the clients that cannot see it: it only undoes a step back that came after their last look.
-    mutating func hideJump(of node: Int, by step: Int64) {
-        let setBack = nodes[node].setBack
-        nodes[node].setBack.by = max(setBack.by - step, 0)
-        guard step <= setBack.by else { return }
+    /// Notes for each client whether a step forward only undoes steps back that came after its last look.
+    mutating func hideJump(of node: Int) {
         for link in clients.indices.map({ linkIndex($0, node) }) {
-            let (lookedAt, _) = links[link].readings.pending ?? (links[link].readings.deliveredAt, 0)
-            if lookedAt < setBack.at { links[link].readings.hiddenJump = now }
+            links[link].readings.isJumpHidden = nodes[node].steps <= links[link].readings.stepsAtLook
         }
     }
 
@@ -138,7 +134,9 @@ extension Judge {
         let link = linkIndex(client, node)
         guard options.guardsClocks, links[link].connection == connection else { return }
         links[link].executed += 1
-        guard case .ask(.clock) = operation, links[link].readings.pending == nil else { return }
+        guard case .ask(.clock) = operation else { return }
+        links[link].readings.stepsAtLook = nodes[node].steps
+        guard links[link].readings.pending == nil else { return }
         links[link].readings.pending = (now, links[link].executed)
     }
 

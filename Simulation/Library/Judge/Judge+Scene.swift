@@ -36,8 +36,8 @@ struct NodeScene: Sendable {
     /// When the node's clock was last set forward, and by how much.
     var jumpedAt = -Clock.never
     var jumpedBy: Int64 = 0
-    /// When the node's clock was last set back, and how much of that is not undone.
-    var setBack: (at: Int64, by: Int64) = (-Clock.never, 0)
+    /// The sum of all steps of its clock.
+    var steps: Int64 = 0
 
     init(resources: Int) {
         keys = Array(repeating: nil, count: resources)
@@ -225,8 +225,10 @@ struct ClockReadings: Sendable {
     var pending: (readAt: Int64, reply: Int)?
     /// When the clock was set forward, if the client knows it; otherwise never.
     var knownJump = -Clock.never
-    /// The last jump that no look of the client can show.
-    var hiddenJump = -Clock.never
+    /// The sum of the clock's steps at the last look.
+    var stepsAtLook: Int64 = 0
+    /// Whether the last jump left the clock no further ahead than at the look before it.
+    var isJumpHidden = false
 }
 
 // MARK: - Records
