@@ -68,13 +68,11 @@ extension Judge {
             nodes[node].jumpedAt = -Clock.never
         }
         if step != 0 { doubt(node) }
-        nodes[node].steps += step
         nodes[node].clock = clock
         updateRates("node \(node)")
         guard step > 0 else { return }
         nodes[node].jumpedAt = now
         nodes[node].jumpedBy = step
-        hideJump(of: node)
         watchGuard()
     }
 

@@ -7,7 +7,7 @@ import RedlockCore
 // the client, the node and the link between them were well. A fault of another node, client or link is no excuse. After
 // a fault that is an excuse, the bound begins again, as long as the holder believes in its lease. A node that was
 // restarted since the attempt began is not judged here, because the quarantine covers it. Nor is a clock that was set
-// back in time, or just before, because no look shows it.
+// back in time, because no look shows it.
 
 extension Judge {
     private var guardBound: Int64 { WorldOptions.milliseconds(1_100) + grace }
@@ -31,9 +31,7 @@ extension Judge {
         for node in view where !nodes[node].has(hold.attempt, hold.resource, at: now) {
             if !attempt.setOn.contains(node) || isKnownGone(from: node, attempt) {
                 gone.insert(node)
-            } else if nodes[node].jumpedAt > hold.grantedAt, nodes[node].beganAt <= attempt.start,
-                !links[linkIndex(hold.client, node)].readings.isJumpHidden
-            {
+            } else if nodes[node].jumpedAt > hold.grantedAt, nodes[node].beganAt <= attempt.start {
                 if isReadable(node, by: hold.client) { gone.insert(node) } else { isUnread = true }
             }
         }
@@ -58,13 +56,6 @@ extension Judge {
         judged(.falseAlarm)
         guard nodes[node].doubtfulUntil == -Clock.never else { return }
         violate(.falseAlarm, "client \(client) barred node \(node), and nothing had happened to its clock or its keys")
-    }
-
-    /// Notes for each client whether a step forward only undoes steps back that came after its last look.
-    mutating func hideJump(of node: Int) {
-        for link in clients.indices.map({ linkIndex($0, node) }) {
-            links[link].readings.isJumpHidden = nodes[node].steps <= links[link].readings.stepsAtLook
-        }
     }
 
     /// Whether the client could read the node's clock for all of the bound.
@@ -134,9 +125,7 @@ extension Judge {
         let link = linkIndex(client, node)
         guard options.guardsClocks, links[link].connection == connection else { return }
         links[link].executed += 1
-        guard case .ask(.clock) = operation else { return }
-        links[link].readings.stepsAtLook = nodes[node].steps
-        guard links[link].readings.pending == nil else { return }
+        guard case .ask(.clock) = operation, links[link].readings.pending == nil else { return }
         links[link].readings.pending = (now, links[link].executed)
     }
 

@@ -36,8 +36,6 @@ struct NodeScene: Sendable {
     /// When the node's clock was last set forward, and by how much.
     var jumpedAt = -Clock.never
     var jumpedBy: Int64 = 0
-    /// The sum of all steps of its clock.
-    var steps: Int64 = 0
 
     init(resources: Int) {
         keys = Array(repeating: nil, count: resources)
@@ -225,10 +223,6 @@ struct ClockReadings: Sendable {
     var pending: (readAt: Int64, reply: Int)?
     /// When the clock was set forward, if the client knows it; otherwise never.
     var knownJump = -Clock.never
-    /// The sum of the clock's steps at the last look.
-    var stepsAtLook: Int64 = 0
-    /// Whether the last jump left the clock no further ahead than at the look before it.
-    var isJumpHidden = false
 }
 
 // MARK: - Records
