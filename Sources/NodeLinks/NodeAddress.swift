@@ -21,6 +21,8 @@ package struct NodeAddress: Hashable, Sendable {
     package var store = Store.redis
     /// The database of a store that names its databases.
     package var databaseName: String?
+    /// The schema of the table on PostgreSQL; nil for `public`.
+    package var schema: String?
     /// Nil for a connection without TLS. For stores other than Redis: nil for what their client library does by itself.
     package var tls: TLSSettings?
 

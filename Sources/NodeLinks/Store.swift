@@ -94,7 +94,9 @@ extension NodeAddress {
     package static let mostMembers = 9
 
     /// The node and the database that holds its keys, fit to be printed.
-    package var databaseDescription: String { "\(self)/\(databaseName?.printable ?? String(database))" }
+    package var databaseDescription: String {
+        "\(self)/\(databaseName?.printable ?? String(database))" + (schema.map { ".\($0)" } ?? "")
+    }
 
     /// Parses `[user[:password]@]host[:port]/database[?options for TLS]`. etcd has no databases, and may have several
     /// hosts with commas between them.
@@ -138,11 +140,24 @@ extension NodeAddress {
             }
             address.databaseName = path
         }
-        let options = location[mark...].dropFirst()
+        var others = location[mark...].dropFirst().split(separator: "&")
+        if store == .postgreSQL, let index = others.firstIndex(where: { $0.hasPrefix("schema=") }) {
+            address.schema = try parseSchema(others.remove(at: index).dropFirst("schema=".count), url: url)
+        }
+        let options = others.joined(separator: "&")[...]
         if !options.isEmpty { address.tls = try parseTLSOptions(options, scheme: store.scheme, url: url) }
         guard store != .mariaDB || address.tls?.serverName == nil else {
             throw error(url, "mysql:// has no option name: the certificate must be for the host of the URL")
         }
         return address
+    }
+
+    /// Accepts only names that need no escape in SQL. Returns nil for `public`, so that one node has one address.
+    private static func parseSchema(_ name: Substring, url: String) throws(ParseError) -> String? {
+        let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
+        guard isPlain, (1...63).contains(name.count), !name.hasPrefix("pg_") else {
+            throw error(url, "a schema has 1 to 63 letters, digits, _ and -, and does not begin with pg_")
+        }
+        return name == "public" ? nil : String(name)
     }
 }

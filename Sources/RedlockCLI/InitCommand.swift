@@ -29,7 +29,7 @@ enum InitCommand {
         }
         var isComplete = true
         for address in addresses {
-            guard let statements = SQLTable.statements(for: address.store) else {
+            guard let statements = SQLTable.statements(for: address) else {
                 Console.say("\(address): \(address.store.name) needs no table")
                 continue
             }

@@ -21,12 +21,10 @@ struct Claim: Hashable, Sendable {
     var inherited: Int64
     /// Whether the data may lack locks, however recent it is: the run before this one was on another machine, or was barred.
     var isDoubted = false
-    /// Whether the server had been a replica in this run.
-    var wasReplica = false
 
     /// At most 103 bytes.
     var text: String {
-        let flags: UInt64 = (isTakeover ? 1 : 0) | (isDoubted ? 2 : 0) | (wasReplica ? 4 : 0)
+        let flags: UInt64 = (isTakeover ? 1 : 0) | (isDoubted ? 2 : 0)
         return [server, UInt64(since), flags, run, machine, UInt64(start), UInt64(inherited)]
             .map { String($0, radix: 16) }.joined(separator: " ")
     }
@@ -41,7 +39,7 @@ extension Claim {
         guard times.allSatisfy(SQLFacts.times.contains) else { return nil }
         self.init(
             server: numbers[0], since: times[0], isTakeover: numbers[2] & 1 != 0, run: numbers[3], machine: numbers[4],
-            start: times[1], inherited: times[2], isDoubted: numbers[2] & 2 != 0, wasReplica: numbers[2] & 4 != 0)
+            start: times[1], inherited: times[2], isDoubted: numbers[2] & 2 != 0)
     }
 }
 

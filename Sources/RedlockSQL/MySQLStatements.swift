@@ -214,8 +214,7 @@ enum MySQLStatements {
         let isMariaDB = dialect.isMariaDB
         let applies = dialect.showsSources ? "EXISTS (SELECT 1 \(sources) AND SERVICE_STATE = 'ON')" : "@@read_only"
         let replicates = isMariaDB ? "replicating > 0" : applies
-        // A period for heartbeats hints at a source. Not every source has one, and statements that fail can leave one.
-        let otherwise = dialect.showsSources ? "'primary'" : "IF(heartbeat > 0, 'halted', 'hidden')"
+        let otherwise = dialect.showsSources ? "'primary'" : "'hidden'"
         let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
         let text = """
@@ -233,25 +232,16 @@ enum MySQLStatements {
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port), 0,
-            NULLIF(galera, ''), NULL, NULL, IF(stops > 0, 'Com_slave_stop', NULL), IF(resets > 0, 'Com_reset', NULL)
+            NULLIF(galera, ''), NULL, NULL
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
             SUM(IF(VARIABLE_NAME = 'SLAVES_RUNNING', VARIABLE_VALUE, 0)) AS replicating,
-            SUM(IF(VARIABLE_NAME = 'SLAVE_HEARTBEAT_PERIOD', VARIABLE_VALUE, 0)) AS heartbeat,
-            SUM(IF(VARIABLE_NAME LIKE 'COM_STOP%', VARIABLE_VALUE, 0)) AS stops,
-            SUM(IF(VARIABLE_NAME = 'COM_RESET', VARIABLE_VALUE, 0)) AS resets,
             SUM(VARIABLE_VALUE = 'Primary') AS quorate,
             MAX(IF(VARIABLE_NAME LIKE 'WSREP%UUID', LEFT(VARIABLE_VALUE, 64), '')) AS galera
             FROM \(schema).global_status WHERE VARIABLE_NAME IN
-            ('UPTIME', 'SLAVES_RUNNING', 'SLAVE_HEARTBEAT_PERIOD', 'COM_STOP_SLAVE', 'COM_STOP_ALL_SLAVES',
-            'COM_RESET', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS')) AS status
+            ('UPTIME', 'SLAVES_RUNNING', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS')) AS status
             LEFT JOIN redlock ON resource = ''
             """
-        // In MySQL only SHOW counts statements. Its row is the name and the number.
-        let counts = ["'Com_replica_stop', 'Com_slave_stop'", "'Com_reset'"].map {
-            "SHOW GLOBAL STATUS WHERE Variable_name IN (\($0)) AND Value > 0"
-        }
-        let shown = dialect.showsSources ? ["SELECT '\(SQLFacts.sourcesMark)'", dialect.sourcesQuery] : []
-        return [text] + (isMariaDB ? [] : counts) + shown
+        return [text]
     }
 
     /// Sets `@last` to the last key of the page after a key, which is given as hexadecimal digits.

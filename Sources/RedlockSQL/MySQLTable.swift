@@ -14,6 +14,7 @@ struct MySQLTable: BlockingTable {
         for statement in MySQLStatements.settings { try run(statement) }
     }
 
+    var name: String { "redlock" }
     var clock: String { MySQLStatements.clock }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome {

@@ -7,19 +7,21 @@ enum PostgreSQLCall {
         case bytes([UInt8])
     }
 
-    case prepared(PostgreSQLStatements, [Parameter])
+    case prepared(PostgreSQLStatements.Name, [Parameter])
     case text(String, [Parameter] = [])
 }
 
 extension SQLStatement {
     /// The calls for this statement. The result of the last one is that of the statement.
     func postgreSQLCalls(_ subscriptions: inout PostgreSQLSubscriptions) -> [PostgreSQLCall] {
-        func own(_ statement: PostgreSQLStatements, _ key: [UInt8], _ token: Token, _ number: Int64) -> [PostgreSQLCall]
+        func own(_ statement: PostgreSQLStatements.Name, _ key: [UInt8], _ token: Token, _ number: Int64)
+            -> [PostgreSQLCall]
         {
             [.prepared(statement, [.bytes(key), .text(token.description), .text(String(number))])]
         }
         func notifying(
-            _ statement: PostgreSQLStatements, _ key: [UInt8], _ token: String, channel: String?, _ message: [UInt8]
+            _ statement: PostgreSQLStatements.Name, _ key: [UInt8], _ token: String, channel: String?,
+            _ message: [UInt8]
         ) -> [PostgreSQLCall] {
             let message = String(decoding: message, as: UTF8.self)
             let parameters: [PostgreSQLCall.Parameter] = [

@@ -9,7 +9,7 @@ internal import NodeLinks
     private enum Phase {
         case resolving
         case dialling
-        /// Finds out where the table is, and whether there is a pooler.
+        /// Finds out whether there is a pooler.
         case discovering
         case preparing
         case open
@@ -17,6 +17,7 @@ internal import NodeLinks
     }
 
     private let address: NodeAddress
+    private let statements: PostgreSQLStatements
     private let name: String
     private let loop: EventLoop
     private let resolver: Resolver
@@ -33,19 +34,29 @@ internal import NodeLinks
     private var preambleLeft = 0
     private var failure: SQLFailure?
     private var subscriptions = PostgreSQLSubscriptions()
-    /// The calls that begin each transaction through a pooler; empty for a direct connection.
-    ///
     /// A pooler may give each transaction another session. So nothing is left in a session: no setting, no prepared statement
     /// and no subscription.
-    private var preamble: [PostgreSQLCall] = []
+    private var isPooled = false
 
-    var canListen: Bool { preamble.isEmpty }
+    var canListen: Bool { !isPooled }
+
+    private var settings: [PostgreSQLCall] {
+        [PostgreSQLStatements.searchPath, PostgreSQLStatements.settings].map { .text($0, [.text(String(isPooled))]) }
+    }
+
+    /// The calls that begin each transaction.
+    private var preamble: [PostgreSQLCall] {
+        let check = PostgreSQLCall.prepared(.checkOwner, [])
+        guard isPooled else { return [check] }
+        return [.text("SET transaction_isolation = 'read committed'")] + settings + [check, .text(statements.server)]
+    }
 
     init(
         to address: NodeAddress, name: String, loop: EventLoop, resolver: Resolver,
         handler: @escaping (SQLEvent) -> Void
     ) {
         self.address = address
+        statements = PostgreSQLStatements(schema: address.schema)
         self.name = name
         self.loop = loop
         self.resolver = resolver
@@ -135,35 +146,23 @@ extension PostgreSQLConnection {
         guard let connection = unsafe connection, unsafe libpq.PQsetnonblocking(connection, 1) == 0,
             unsafe libpq.PQenterPipelineMode(connection) == 1
         else { return }
-        send(.text(PostgreSQLStatements.discovery))
+        send(.text(PostgreSQLStatements.process))
         sync(expecting: [true])
     }
 
-    private func prepare(_ discovery: SQLResult) {
-        let schema = discovery.row.dropFirst().first.flatMap { $0 } ?? ""
-        guard discovery[2] != 0 else {
-            let name = schema.excerpt()
-            return end(
-                "the table redlock of this database is in the schema \(name); GRANT USAGE ON SCHEMA \(name) TO the user",
-                .turnedAway)
-        }
+    private func prepare(_ process: SQLResult) {
         // A pooler makes up the process ID that it gives its clients.
-        let isPooled = discovery[0] != Int64(unsafe libpq.PQbackendPID(connection))
-        let settings = PostgreSQLCall.text(PostgreSQLStatements.settings, [.text(schema), .text(String(isPooled))])
+        isPooled = process[0] != Int64(unsafe libpq.PQbackendPID(connection))
         guard !isPooled else {
-            preamble = [
-                .text("SET transaction_isolation = 'read committed'"), settings, .text(PostgreSQLStatements.server),
-            ]
             phase = .open
             return handler(.opened)
         }
         phase = .preparing
-        let calls = [settings, .text(PostgreSQLStatements.keepAlive)]
+        let calls = settings + [.text(statements.text(.checkOwner)), .text(PostgreSQLStatements.keepAlive)]
+        let names = PostgreSQLStatements.Name.allCases
         for call in calls { send(call) }
-        for statement in PostgreSQLStatements.allCases {
-            _ = unsafe libpq.PQsendPrepare(connection, statement.rawValue, statement.text, 0, nil)
-        }
-        sync(expecting: Array(repeating: true, count: calls.count + PostgreSQLStatements.allCases.count))
+        for name in names { _ = unsafe libpq.PQsendPrepare(connection, name.rawValue, statements.text(name), 0, nil) }
+        sync(expecting: Array(repeating: true, count: calls.count + names.count))
     }
 }
 
@@ -172,6 +171,7 @@ extension PostgreSQLConnection {
 extension PostgreSQLConnection {
     func run(_ statements: [SQLStatement]) {
         guard unsafe connection != nil else { return }
+        let preamble = preamble
         for call in preamble { send(call) }
         preambleLeft = preamble.count
         var expected = preamble.map { _ in false }
@@ -191,7 +191,7 @@ extension PostgreSQLConnection {
                 unsafe libpq.PQsendQueryParams(connection, text, $0, nil, $1, $2, $3, 0)
             }
         case .prepared(let statement, let parameters):
-            guard preamble.isEmpty else { return send(.text(statement.text, parameters)) }
+            guard !isPooled else { return send(.text(statements.text(statement), parameters)) }
             unsafe withParameters(parameters) {
                 unsafe libpq.PQsendQueryPrepared(connection, statement.rawValue, $0, $1, $2, $3, 0)
             }
@@ -268,7 +268,7 @@ extension PostgreSQLConnection {
         switch unsafe libpq.PQresultStatus(result) {
         case PGRES_COMMAND_OK, PGRES_TUPLES_OK:
             preambleLeft -= 1
-            if preambleLeft == 0 { server = unsafe SQLResult(result) }
+            if preambleLeft == 0, isPooled { server = unsafe SQLResult(result) }
             if expected.popFirst() == true { results.append(unsafe SQLResult(result)) }
         case PGRES_PIPELINE_SYNC:
             committed()

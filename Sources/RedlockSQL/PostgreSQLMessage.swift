@@ -45,11 +45,17 @@ enum PostgreSQLMessage {
         case "40P01", "40001": return failure(.passing, "PostgreSQL: \(text)")
         case "55P03":
             return failure(.briefWait, "PostgreSQL: \(SQLServer.locked) (\(code))")
+        case "22012": return failure(.server, "PostgreSQL: \(PostgreSQLStatements.untrustedOwner)", .denied)
         case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
         case "42501":
-            let grant = message.contains("pg_") ? "GRANT EXECUTE on it TO the user" : PostgreSQLStatements.grant
+            let grant =
+                message.contains("pg_")
+                ? "GRANT EXECUTE on it TO the user"
+                : message.contains("schema")
+                    ? "GRANT USAGE on it TO the user, and CREATE for `redlock init`" : PostgreSQLStatements.grant
             return failure(.server, "PostgreSQL: \(text); \(grant)", .denied)
         case "42P01": return failure(.server, "PostgreSQL: \(text); make the table by `redlock init`")
+        case "3F000": return failure(.server, "PostgreSQL: \(text); make it by CREATE SCHEMA")
         case "42P10": return failure(.server, "PostgreSQL: \(SQLServer.keyMissing)")
         case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock is of another version")
         default:

@@ -2,99 +2,112 @@ internal import RedlockCore
 
 /// The statements for PostgreSQL. All are prepared when a connection is made, unless it leads through a pooler.
 ///
+/// Other users of the database can create tables, functions and operators, and their code would run with the client's permissions.
+/// So nothing is searched for: the table is named with its schema, and all other names are those of `pg_catalog`.
+///
 /// Times are those of `clock_timestamp()`: other functions return the start of the transaction.
-enum PostgreSQLStatements: String, CaseIterable {
-    case take
-    case extend
-    case shorten
-    case raise
-    case state
-    case clear
-    case free
-    case together
-    case announceTaken
-    case announce
-    case holder
-    case number
-    case subscribers
-    case clock
-    case facts
-    case record
-    case claim
-    case renew
-    case limitCleaning
-    case clean
+struct PostgreSQLStatements {
+    enum Name: String, CaseIterable {
+        case checkOwner
+        case take
+        case extend
+        case shorten
+        case raise
+        case state
+        case clear
+        case free
+        case together
+        case announceTaken
+        case announce
+        case holder
+        case number
+        case subscribers
+        case clock
+        case facts
+        case record
+        case claim
+        case renew
+        case limitCleaning
+        case clean
+    }
 
-    var text: String {
-        switch self {
+    /// The table with its schema. ``NodeAddress`` accepts no schema that needs an escape.
+    let table: String
+
+    init(schema: String?) { table = "\"\(schema ?? "public")\".redlock" }
+
+    func text(_ name: Name) -> String {
+        switch name {
+        case .checkOwner:
+            ownerCheck
         case .take:
             // A refusal locks no row. Otherwise contenders would have to wait for each other's commits, one after the other. So a row
             // that another client is taking is left to it.
             """
-            WITH found AS MATERIALIZED (SELECT \(Self.place(of: "$1::bytea")) AS place),
+            WITH found AS MATERIALIZED (SELECT \(place(of: "$1::bytea")) AS place),
             taken AS (
-            UPDATE redlock SET token = $2::text, holder = $4::text, expires = \(Self.end("$3::bigint"))
-            FROM found WHERE \(Self.isTakeable) RETURNING 1),
+            UPDATE \(table) SET token = $2::text, holder = $4::text, expires = \(end("$3::bigint"))
+            FROM found WHERE \(isTakeable) RETURNING 1),
             made AS (
-            INSERT INTO redlock (resource, token, expires, holder)
-            SELECT $1, $2, \(Self.end("$3")), $4 FROM found WHERE place IS NULL
+            INSERT INTO \(table) (resource, token, expires, holder)
+            SELECT $1, $2, \(end("$3")), $4 FROM found WHERE place IS NULL
             ON CONFLICT (resource) DO NOTHING RETURNING 1)
             TABLE taken UNION ALL TABLE made
             """
         case .together:
-            Self.togetherText
+            togetherText
         case .extend:
-            Self.changeOwn("expires = greatest(expires, \(Self.end("$3::bigint")))") + "TABLE changed"
+            changeOwn("expires = greatest(expires, \(end("$3::bigint")))") + "TABLE changed"
         case .shorten:
-            Self.changeOwn("expires = \(Self.end("$3::bigint"))") + "TABLE changed"
+            changeOwn("expires = \(end("$3::bigint"))") + "TABLE changed"
         case .raise:
-            Self.changeOwn("number = $3::bigint", if: "\(Self.lasts) AND \(Self.highest) < $3") + "TABLE changed"
+            changeOwn("number = $3::bigint", if: "\(Self.lasts) AND \(highest) < $3") + "TABLE changed"
         case .state:
             """
             SELECT (token = $2)::int,
             least(ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint, \(Self.changing)),
-            \(Self.highest)
-            FROM redlock WHERE \(Self.isOfKey) AND expires > clock_timestamp()
+            \(highest)
+            FROM \(table) WHERE \(isOfKey) AND expires > clock_timestamp()
             """
         case .clear:
-            Self.changeOwn(Self.freed, if: "true") + "TABLE changed"
+            changeOwn(Self.freed, if: "true") + "TABLE changed"
         case .free:
-            Self.changeOwn(Self.freed)
+            changeOwn(Self.freed)
                 + "SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification()) END FROM changed"
         case .announceTaken:
-            "SELECT \(PostgreSQLChannel.notification()) FROM redlock WHERE \(Self.isOfKey) AND token = $2"
+            "SELECT \(PostgreSQLChannel.notification()) FROM \(table) WHERE \(isOfKey) AND token = $2"
         case .announce:
             "SELECT \(PostgreSQLChannel.notification()) WHERE $1::bytea IS NOT NULL AND $2::text IS NOT NULL"
         case .holder:
             """
             SELECT rtrim(token || ' ' || holder), ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint
-            FROM redlock WHERE \(Self.isOfKey) AND expires > clock_timestamp()
+            FROM \(table) WHERE \(isOfKey) AND expires > clock_timestamp()
             """
         case .number:
-            "SELECT number FROM redlock WHERE \(Self.isOfKey) AND number > 0"
+            "SELECT number FROM \(table) WHERE \(isOfKey) AND number > 0"
         case .subscribers:
             PostgreSQLChannel.subscribers
         case .clock:
-            "SELECT \(Self.microseconds("clock_timestamp()"))"
+            "SELECT \(microseconds("clock_timestamp()"))"
         case .facts:
-            Self.factsText
+            factsText
         case .record:
-            "SELECT holder, tableoid FROM redlock WHERE \(Self.isRecord)"
+            "SELECT holder, tableoid FROM \(table) WHERE \(isRecord)"
         case .claim:
-            "UPDATE redlock SET holder = $1::text WHERE resource = '' AND holder = $2::text"
+            "UPDATE \(table) SET holder = $1::text WHERE resource = '' AND holder = $2::text"
         case .renew:
             """
-            UPDATE redlock SET expires = clock_timestamp() WHERE ctid = (SELECT ctid FROM redlock
-            WHERE \(Self.isRecord) AND expires < clock_timestamp() - interval '1 s' FOR NO KEY UPDATE SKIP LOCKED)
+            UPDATE \(table) SET expires = clock_timestamp() WHERE ctid = (SELECT ctid FROM \(table)
+            WHERE \(isRecord) AND expires < clock_timestamp() - interval '1 s' FOR NO KEY UPDATE SKIP LOCKED)
             """
         case .limitCleaning:
             "SELECT set_config('statement_timeout', '\(Cleaning.longestMilliseconds)ms', true)"
         case .clean:
-            Self.cleanText
+            cleanText
         }
     }
 
-    private static func end(_ milliseconds: String) -> String {
+    private func end(_ milliseconds: String) -> String {
         "clock_timestamp() + \(milliseconds) * interval '1 ms'"
     }
 
@@ -103,63 +116,68 @@ enum PostgreSQLStatements: String, CaseIterable {
     /// While an old snapshot is open, the server keeps every version of a row, and `resource = key` visits all of them. This reads
     /// the index backwards, so it begins at the end of the table, where the newest usually is. But a change by place misses a
     /// row that another transaction moves meanwhile. A take is then repeated, and the holder's changes look again by key.
-    private static func place(of key: String) -> String {
-        "(SELECT ctid FROM redlock WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
+    private func place(of key: String) -> String {
+        "(SELECT ctid FROM \(table) WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
     }
 
-    private static let isOfKey = "ctid = \(place(of: "$1::bytea"))"
-    private static let isRecord = "ctid = \(place(of: "''"))"
+    private var isOfKey: String { "ctid = \(place(of: "$1::bytea"))" }
+    private var isRecord: String { "ctid = \(place(of: "''"))" }
     private static let lasts = "expires > clock_timestamp()"
 
     /// Begins a statement that changes the row of the key `$1` if it has the token `$2`. Then `changed` has a row.
-    private static func changeOwn(_ assignments: String, if condition: String = lasts) -> String {
+    private func changeOwn(_ assignments: String, if condition: String = Self.lasts) -> String {
         let isOwn = "token = $2::text AND \(condition)"
         return """
-            WITH found AS (UPDATE redlock SET \(assignments) WHERE \(isOwn) AND \(isOfKey) RETURNING 1),
-            moved AS (UPDATE redlock SET \(assignments) WHERE \(isOwn) AND resource = $1
-            AND NOT EXISTS (TABLE found) AND EXISTS (SELECT FROM redlock WHERE \(isOwn) AND \(isOfKey)) RETURNING 1),
+            WITH found AS (UPDATE \(table) SET \(assignments) WHERE \(isOwn) AND \(isOfKey) RETURNING 1),
+            moved AS (UPDATE \(table) SET \(assignments) WHERE \(isOwn) AND resource = $1
+            AND NOT EXISTS (TABLE found) AND EXISTS (SELECT FROM \(table) WHERE \(isOwn) AND \(isOfKey)) RETURNING 1),
             changed AS (TABLE found UNION ALL TABLE moved)
 
             """
     }
 
     /// Locks the row at `place` if its key has expired.
-    private static let isTakeable =
-        "ctid = (SELECT ctid FROM redlock WHERE ctid = place AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
+    private var isTakeable: String {
+        "ctid = (SELECT ctid FROM \(table) WHERE ctid = place AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
+    }
 
     private static let freed = "token = '', expires = 'epoch'"
 
     /// ``take`` and ``free`` for arrays. No join has an equality of keys, because a plan that was made for a small table would
     /// then read the whole table.
-    private static let togetherText = """
+    private var togetherText: String {
+        """
         WITH asked AS MATERIALIZED (
         SELECT *, convert_from(decode(digits, 'hex'), 'UTF8') AS label, \(place(of: "key")) AS place
         FROM unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bigint[])
         AS asked (key, ours, ttl, digits, channel, message, channel_number)),
         taken AS (
-        UPDATE redlock SET token = ours, holder = label, expires = \(end("ttl"))
+        UPDATE \(table) SET token = ours, holder = label, expires = \(end("ttl"))
         FROM asked WHERE ttl > 0 AND \(isTakeable) RETURNING resource, token),
         made AS (
-        INSERT INTO redlock (resource, token, expires, holder)
+        INSERT INTO \(table) (resource, token, expires, holder)
         SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND place IS NULL
         ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
-        gone AS (UPDATE redlock SET \(freed) FROM asked WHERE ttl = 0 AND ctid = place
+        gone AS (UPDATE \(table) SET \(Self.freed) FROM asked WHERE ttl = 0 AND ctid = place
         AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
         missed AS MATERIALIZED (SELECT * FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone)
-        AND ours = (SELECT token FROM redlock WHERE ctid = place)),
-        moved AS (UPDATE redlock SET \(freed) FROM missed WHERE resource BETWEEN key AND key
+        AND ours = (SELECT token FROM \(table) WHERE ctid = place)),
+        moved AS (UPDATE \(table) SET \(Self.freed) FROM missed WHERE resource BETWEEN key AND key
         AND token = ours AND expires > clock_timestamp() RETURNING missed.*)
         SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
         UNION ALL SELECT encode(key, 'hex'), ours, CASE WHEN channel = '' THEN 0
         ELSE \(PostgreSQLChannel.notification(name: "channel", message: "message", number: "channel_number")) END
         FROM (TABLE gone UNION ALL TABLE moved) freed
         """
+    }
 
     /// The fencing number of a row, or the floor if it has none.
-    private static let highest = """
-        CASE WHEN number > 0 THEN number
-        ELSE coalesce((SELECT number FROM redlock WHERE \(isRecord)), 0) END
+    private var highest: String {
         """
+        CASE WHEN number > 0 THEN number
+        ELSE coalesce((SELECT number FROM \(table) WHERE \(isRecord)), 0) END
+        """
+    }
 
     /// Null, or a few milliseconds if another transaction is changing the row. That may be the release, which was announced before
     /// this client could hear it. So the client is to ask again soon.
@@ -176,35 +194,47 @@ enum PostgreSQLStatements: String, CaseIterable {
     /// What to do if the user lacks a right.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
-    /// The tables for locks in this database. All clients use the oldest, whatever their `search_path` is. Otherwise each user
-    /// with a schema of its own would lock in a table of its own.
-    private static let tables = """
-        pg_class candidate WHERE relname = 'redlock' AND relkind IN ('r', 'p') AND relpersistence <> 't'
-        AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = candidate.oid AND attname = 'resource')
+    /// The first statement of a session, or of a transaction if `$1` is true. Until it has run, the user's `search_path` applies.
+    static let searchPath = "SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', $1)"
+
+    /// Reads the process of the server, which shows whether there is a pooler.
+    static let process = "SELECT pg_catalog.pg_backend_pid()"
+
+    /// Begins each transaction, and ends it by a division by zero unless the owners of the table and its schema are trusted. An
+    /// owner can add a trigger, which runs with the client's permissions.
+    ///
+    /// Trusted are the roles that can become this user anyway, and the owner of the database. The schema `public` comes with the
+    /// database, so no stranger has made it.
+    private var ownerCheck: String {
+        """
+        SELECT 1 / (count(*) = 0)::int FROM pg_class JOIN pg_namespace space ON space.oid = relnamespace,
+        unnest(ARRAY[relowner, CASE WHEN nspname = 'public' THEN relowner ELSE nspowner END]) AS owner
+        WHERE pg_class.oid = '\(table)'::regclass AND NOT pg_has_role(owner, current_user, 'MEMBER')
+        AND owner <> (SELECT datdba FROM pg_database WHERE datname = current_database())
+        """
+    }
+
+    static let untrustedOwner = """
+        the table redlock or its schema belongs to a role that could run code as this user. If you did not make the table, \
+        drop it, or add ?schema=NAME to the URL; otherwise ALTER TABLE redlock OWNER TO this user or the owner of the database
         """
 
-    /// Reads the process of the server, the schema of the table (null if there is none), and whether the user may use the schema.
-    static let discovery = """
-        SELECT pg_backend_pid(), found::regnamespace::text, has_schema_privilege(found, 'USAGE')::int
-        FROM (SELECT (SELECT relnamespace FROM \(tables) ORDER BY oid LIMIT 1)) AS oldest (found)
-        """
-
-    /// Sets what the statements rely on, whatever the settings of the user are. `$1` is the schema of the table. If `$2` is true, it
+    /// Sets what the statements rely on, whatever the settings of the user are. If `$1` is true, it
     /// lasts for one transaction.
     ///
     /// A transaction that waits for a row keeps all commands of this client waiting, so it gives up after the usual node timeout.
     /// A commit always waits for the disk: clients could not know which users' grants a crash has lost.
     static let settings = """
-        SELECT set_config('search_path', coalesce(nullif($1::text, ''), current_setting('search_path')), $2::bool),
-        set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), $2),
-        set_config('default_transaction_isolation', 'read committed', $2), set_config('lock_timeout', '100ms', $2),
-        set_config('enable_seqscan', 'off', $2), set_config('enable_bitmapscan', 'off', $2), set_config('jit', 'off', $2),
-        set_config('plan_cache_mode', 'force_generic_plan', $2)
+        SELECT set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), $1::bool),
+        set_config('default_transaction_isolation', 'read committed', $1), set_config('lock_timeout', '100ms', $1),
+        set_config('enable_seqscan', 'off', $1), set_config('enable_bitmapscan', 'off', $1), set_config('jit', 'off', $1),
+        set_config('plan_cache_mode', 'force_generic_plan', $1)
         """
 
     /// Names the server and the table of a transaction.
-    static let server =
-        "SELECT extract(epoch FROM pg_postmaster_start_time()), current_database(), to_regclass('redlock')::oid"
+    var server: String {
+        "SELECT extract(epoch FROM pg_postmaster_start_time()), current_database(), to_regclass('\(table)')::oid"
+    }
 
     /// Lets clients that start together wait for the claim of the first, also on a slow disk. If they waited for its row,
     /// each would lock that, and need a commit of its own.
@@ -221,20 +251,20 @@ enum PostgreSQLStatements: String, CaseIterable {
     ///
     /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID. If one process of the server
     /// crashes, the run stays the same: no commit is lost by that.
-    private static let factsText = """
+    private var factsText: String {
+        """
         SELECT CASE WHEN pg_is_in_recovery() THEN NULL
         WHEN current_setting('transaction_read_only')::bool
         THEN 'default_transaction_read_only is on; set it to off for this user'
         WHEN NOT (has_table_privilege(own.oid, 'INSERT') AND has_table_privilege(own.oid, 'UPDATE')
-        AND has_table_privilege(own.oid, 'DELETE')) THEN 'a right is missing; \(grant)'
+        AND has_table_privilege(own.oid, 'DELETE')) THEN 'a right is missing; \(Self.grant)'
         WHEN row_security_active(own.oid) THEN 'row security may hide locks; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
         WHEN own.relkind = 'p' OR EXISTS (SELECT FROM pg_inherits WHERE own.oid IN (inhparent, inhrelid))
         THEN 'its table has partitions or is one; drop it, and make it by redlock init'
         WHEN own.relpersistence <> 'p' THEN 'a crash would empty its table; ALTER TABLE redlock SET LOGGED'
         WHEN NOT EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indisprimary AND indimmediate AND indnkeyatts = 1
         AND indkey[0] = (SELECT attnum FROM pg_attribute WHERE attrelid = own.oid AND attname = 'resource'))
-        THEN '\(SQLServer.keyMissing)'
-        WHEN own.oid <> (SELECT min(oid) FROM \(tables)) THEN 'the database has an older table named redlock now' END,
+        THEN '\(SQLServer.keyMissing)' END,
         CASE WHEN pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
         ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled) THEN 'replica' ELSE 'primary' END,
         line.token, line.holder, \(microseconds("line.expires")), \(microseconds("clock_timestamp()")),
@@ -243,40 +273,43 @@ enum PostgreSQLStatements: String, CaseIterable {
         concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), own.oid,
         CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END),
         system_identifier || ':' || current_setting('port'), (pg_last_wal_replay_lsn() IS NOT NULL)::int, NULL,
-        (SELECT string_agg(relnamespace::regnamespace::text, ', ') FROM \(tables) AND oid <> own.oid), inet_server_addr()
-        FROM pg_control_system(), pg_class own LEFT JOIN redlock line ON line.\(isRecord)
-        WHERE own.oid = 'redlock'::regclass
+        NULL, inet_server_addr()
+        FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isRecord)
+        WHERE own.oid = '\(table)'::regclass
         """
+    }
 
-    private static func microseconds(_ time: String) -> String { "(extract(epoch FROM \(time)) * 1000000)::bigint" }
+    private func microseconds(_ time: String) -> String { "(extract(epoch FROM \(time)) * 1000000)::bigint" }
 
     /// An expired key stays for some seconds, because a waiter often takes it. A row that another transaction has locked is left alone. The
     /// commit need not be on the disk before others go on.
-    private static let cleanText = """
+    private var cleanText: String {
+        """
         WITH page AS MATERIALIZED (
-        SELECT resource, ctid AS place FROM redlock WHERE resource > decode($1::text, 'hex')
+        SELECT resource, ctid AS place FROM \(table) WHERE resource > decode($1::text, 'hex')
         ORDER BY resource LIMIT \(Cleaning.pageRows)),
-        gone AS (DELETE FROM redlock WHERE ctid = ANY (ARRAY (
-        SELECT ctid FROM redlock WHERE ctid = ANY (ARRAY (SELECT place FROM page))
+        gone AS (DELETE FROM \(table) WHERE ctid = ANY (ARRAY (
+        SELECT ctid FROM \(table) WHERE ctid = ANY (ARRAY (SELECT place FROM page))
         AND number = 0 AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED)))
         SELECT encode(resource, 'hex'), set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
         """
+    }
 
     /// See ``BlockingTable/forgetNumbers(upTo:prefix:after:isDry:)``.
-    static func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool) -> String {
+    func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool) -> String {
         let page = "resource > decode('\(place.filter(\.isHexDigit))', 'hex')"
         let numbers = """
-            FROM redlock WHERE \(page) AND resource <= (TABLE last) AND number > 0
+            FROM \(table) WHERE \(page) AND resource <= (TABLE last) AND number > 0
             AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
             """
         let old = "SELECT resource \(numbers) AND number <= \(horizon) AND expires < clock_timestamp()"
         // The floor is read again, because a pooler may have chosen another server since it was raised.
         let deletion = """
-            DELETE FROM redlock WHERE resource = ANY (ARRAY (
-            \(old) AND number <= (SELECT number FROM redlock WHERE resource = '') FOR UPDATE SKIP LOCKED)) RETURNING 1
+            DELETE FROM \(table) WHERE resource = ANY (ARRAY (
+            \(old) AND number <= (SELECT number FROM \(table) WHERE resource = '') FOR UPDATE SKIP LOCKED)) RETURNING 1
             """
         return """
-            WITH last AS (SELECT resource FROM (SELECT resource FROM redlock WHERE \(page)
+            WITH last AS (SELECT resource FROM (SELECT resource FROM \(table) WHERE \(page)
             ORDER BY resource LIMIT \(Cleaning.pageRows)) page ORDER BY resource DESC LIMIT 1),
             old AS (\(isDry ? old : deletion))
             SELECT (SELECT count(*) \(numbers)), count(*), encode((TABLE last), 'hex') FROM old
@@ -284,14 +317,16 @@ enum PostgreSQLStatements: String, CaseIterable {
     }
 
     /// Makes the table. Roles need the right to use it.
-    static let table = """
-        CREATE TABLE redlock (
+    var creation: String {
+        """
+        CREATE TABLE \(table) (
             resource bytea PRIMARY KEY,
             token text NOT NULL,
             expires timestamptz NOT NULL,
             number bigint NOT NULL DEFAULT 0,
             holder text NOT NULL DEFAULT ''
         ) WITH (fillfactor = 50);
-        INSERT INTO redlock (resource, token, expires) VALUES ('', '\(SQLServer.tableVersion)', 'epoch');
+        INSERT INTO \(table) (resource, token, expires) VALUES ('', '\(SQLServer.tableVersion)', 'epoch');
         """
+    }
 }

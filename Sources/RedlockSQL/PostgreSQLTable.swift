@@ -6,10 +6,10 @@ internal import Platform
 @safe
 final class PostgreSQLTable: BlockingTable {
     private let connection: OpaquePointer?
-    /// The schema of the table, quoted; nil if the database has no table.
-    private var schema: String?
+    private let statements: PostgreSQLStatements
 
     init(at address: NodeAddress) throws(SQLTable.Failure) {
+        statements = PostgreSQLStatements(schema: address.schema)
         if let failure = LibPQ.failure { throw SQLTable.Failure(failure) }
         let parameters =
             PostgreSQLParameters.all(for: address, hosts: []) + [("connect_timeout", String(SQLTable.patience))]
@@ -21,31 +21,38 @@ final class PostgreSQLTable: BlockingTable {
             throw SQLTable.Failure(
                 PostgreSQLMessage.outage(unsafe String(cString: libpq.PQerrorMessage(connection)!)).reason)
         }
-        schema = try run(PostgreSQLStatements.discovery).row.dropFirst().first.flatMap { $0 }
     }
 
     deinit { unsafe libpq.PQfinish(connection) }
 
-    var clock: String { PostgreSQLStatements.clock.text }
+    var name: String { statements.table }
+    var clock: String { statements.text(.clock) }
 
     func make() throws(SQLTable.Failure) -> SQLTable.Outcome {
-        guard schema == nil else { return .found }
-        try run(PostgreSQLStatements.table)
-        return .made
+        let exists = try transaction("SELECT (to_regclass('\(statements.table)') IS NOT NULL)::int")[0] == 1
+        try transaction((exists ? "" : statements.creation) + statements.text(.checkOwner))
+        return exists ? .found : .made
     }
 
     func forgetNumbers(
         upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult {
-        try run(PostgreSQLStatements.forgetNumbers(upTo: horizon, prefix: prefix, after: place, isDry: isDry))
+        try run(statements.forgetNumbers(upTo: horizon, prefix: prefix, after: place, isDry: isDry))
     }
 
-    /// The text may have several statements. They are one transaction, and the result is that of the last one.
     @discardableResult
     func run(_ text: String) throws(SQLTable.Failure) -> SQLResult {
+        try transaction("\(statements.text(.checkOwner)); \(text)")
+    }
+
+    /// The text may have several statements. The result is that of the last one.
+    @discardableResult
+    private func transaction(_ text: String) throws(SQLTable.Failure) -> SQLResult {
         // A pooler may give each transaction another session.
-        let path = schema.map { "SET LOCAL search_path = \($0); " } ?? ""
-        let settings = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '1s'; \(path)"
+        let settings = """
+            SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '1s';
+            SET LOCAL search_path = pg_catalog, pg_temp;
+            """
         guard unsafe libpq.PQsendQuery(connection, settings + text) == 1 else { throw Self.lost }
         var last = SQLResult()
         while let result = unsafe try nextResult() {

@@ -8,17 +8,12 @@ struct SQLFacts: Sendable {
     enum Role: String, Sendable {
         case primary
         case replica
-        /// It is set up as a replica, and applies nothing now. Either somebody stopped it to promote it, or it has failed.
-        case halted
         /// It takes writes, and does not show this user whether it replicates.
         case hidden
     }
 
     /// The times that are believed: 1970 to 2100.
     static let times: Range<Int64> = 0..<4_102_444_800_000_000
-
-    /// Follows the columns, if the rows of the server's sources come after it.
-    static let sourcesMark = "sources"
 
     /// Why the server gives no locks, with what to change; nil if there is no such reason.
     var problem: String?
@@ -43,14 +38,10 @@ struct SQLFacts: Sendable {
     var otherSchemas: String?
     /// The address at which the server took this connection, if its machine has no name. It may have several.
     var address = ""
-    /// Whether anybody has tried to stop replication in this run. The server also counts attempts without the right to it.
-    var hasStops = false
-    /// The same for a RESET, after which the server shows no source any more.
-    var hasResets = false
 
     /// Names this process of the server.
     var run: String { "\(machine)@\(startedAt)" }
-    var isReplica: Bool { role == .replica || role == .halted && !hasStops }
+    var isReplica: Bool { role == .replica }
 }
 
 extension SQLFacts {
@@ -60,15 +51,12 @@ extension SQLFacts {
         guard row.count >= 14, let role = row[1].flatMap(Role.init), let now = time(5), let startedAt = time(6),
             let server = row[8], let machine = row[9]
         else { return nil }
-        let counted = row[14...].prefix { $0 != Self.sourcesMark }
-        let hasSource = row.count > counted.endIndex + 1
         self.init(
-            problem: row[0], role: hasSource && role == .primary ? .halted : role, version: row[2], line: row[3] ?? "",
+            problem: row[0], role: role, version: row[2], line: row[3] ?? "",
             writtenAt: time(4) ?? 0, now: now,
             startedAt: startedAt, isDurable: row[7] == "1", server: server, machine: machine,
             wasRecovered: row[10] == "1", cluster: row[11], otherSchemas: row[12],
-            address: row[13] ?? "", hasStops: counted.contains { $0?.hasSuffix("_stop") == true },
-            hasResets: counted.contains("Com_reset"))
+            address: row[13] ?? "")
     }
 }
 
@@ -100,9 +88,7 @@ extension SQLFacts {
             (own.start, own.inherited) = (now, now)
             return .claim(own)
         }
-        guard var found = Claim(line), found.server == own.server,
-            !own.wasReplica || found.wasReplica && found.run == own.run
-        else {
+        guard var found = Claim(line), found.server == own.server else {
             if let doubt, claimant != .administrator, Claim(line)?.server != own.server {
                 return .greeting(.unfit(doubt))
             }
@@ -133,8 +119,7 @@ extension SQLFacts {
     private var ownClaim: Claim {
         Claim(
             server: (cluster ?? server).utf8.digest, since: now, isTakeover: false, run: (cluster ?? run).utf8.digest,
-            machine: (cluster ?? machine + address).utf8.digest, start: startedAt, inherited: writtenAt,
-            wasReplica: hasStops && (role == .halted || hasResets) && cluster == nil)
+            machine: (cluster ?? machine + address).utf8.digest, start: startedAt, inherited: writtenAt)
     }
 
     private var unfitness: String? {
@@ -190,13 +175,6 @@ extension SQLFacts {
 
     private var remarks: [NodeFacts.Remark] {
         var remarks: [NodeFacts.Remark] = []
-        if let otherSchemas {
-            remarks.append(
-                NodeFacts.Remark(
-                    seen: "the database has more tables named redlock, in the schemas \(otherSchemas.excerpt())",
-                    risk: "Clients use the oldest table. Programs that use another one are not excluded.",
-                    change: "Drop the others."))
-        }
         if role == .hidden {
             remarks.append(
                 NodeFacts.Remark(

@@ -26,12 +26,12 @@ package enum SQLNumbers {
         // A write to a replica would break its replication.
         try SQLTable.claim(at: address, as: .onlooker)
         let table = try SQLTable.open(address)
-        let line = try table.run("SELECT (\(table.clock)), number FROM redlock WHERE resource = ''")
+        let line = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
         guard let now = line[0], let floor = line[1] else { throw SQLTable.Failure("the table lacks its first line") }
         guard floor <= FencingFloor.highest else { throw SQLTable.Failure(FencingFloor.refusal) }
         let horizon = min(cutoff, now - age.count / 1_000)
         if !isDry {
-            try table.run("UPDATE redlock SET number = \(horizon) WHERE resource = '' AND number < \(horizon)")
+            try table.run("UPDATE \(table.name) SET number = \(horizon) WHERE resource = '' AND number < \(horizon)")
         }
         var report = Report(floor: max(floor, horizon))
         var place: String? = ""

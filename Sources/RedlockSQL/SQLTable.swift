@@ -19,11 +19,11 @@ package enum SQLTable {
     }
 
     /// The statements that make the table; nil for a store that needs none.
-    package static func statements(for store: Store) -> String? {
+    package static func statements(for address: NodeAddress) -> String? {
         #if MySQL
-        if store == .mariaDB { return MySQLStatements.table }
+        if address.store == .mariaDB { return MySQLStatements.table }
         #endif
-        return store == .postgreSQL ? PostgreSQLStatements.table : nil
+        return address.store == .postgreSQL ? PostgreSQLStatements(schema: address.schema).creation : nil
     }
 
     /// Makes the table unless it is there, and claims it for this server. Blocks for ``patience`` at most at each step.
@@ -68,6 +68,8 @@ package enum SQLTable {
 /// The table, over a connection that blocks. A statement waits for a lock for a second, and for the server for
 /// ``SQLTable/patience``. After a failure the connection is of no use.
 protocol BlockingTable {
+    /// The table as statements name it.
+    var name: String { get }
     /// The text of ``SQLStatement/clock``.
     var clock: String { get }
 

@@ -30,7 +30,7 @@ struct SQLCommandTests {
 
         let dry = try await Self.redlock("init", "--dry-run", "--node", admin)
         #expect(dry.status == .exited(0))
-        #expect(dry.text.contains(Self.words(in: try #require(store.table))))
+        #expect(dry.text.contains(Self.words(in: try #require(try store.table))))
         #expect(!dry.text.contains("secret"))
 
         let denied = try await Self.redlock("init", "--node", server.url)

@@ -84,17 +84,6 @@ struct SQLIdentityTests {
     }
 
     #if MySQL
-    @Test(
-        "A former primary is barred after it was a replica, although its table still has its own claim",
-        arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
-    func failBack(of product: MySQLServer.Product) async throws {
-        let server = try await MySQLServer.start(product)
-        try server.administrate("STOP REPLICA")
-        #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "it has no source")
-        let source = product(mariaDB: "MASTER TO MASTER_HOST", mySQL: "REPLICATION SOURCE TO SOURCE_HOST")
-        try server.administrate("CHANGE \(source) = 'nowhere.invalid'; STOP REPLICA; RESET REPLICA ALL")
-        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
-    }
 
     @Test("No statement makes a replica of a MariaDB without a source")
     func noSource() async throws {
@@ -105,24 +94,6 @@ struct SQLIdentityTests {
             _ = try? server.administrate(statement)
             #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "\(statement)")
         }
-    }
-
-    @Test("Any source makes a replica of a MariaDB. A user who cannot see it takes no table over")
-    func hiddenSource() async throws {
-        let server = try await MySQLServer.start(.mariaDB, settings: ["--skip-slave-start"])
-        try server.administrate("CHANGE MASTER 'named' TO MASTER_HOST = 'nowhere.invalid', MASTER_HEARTBEAT_PERIOD = 0")
-        try await server.restart()
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is a replica"))
-        try server.administrate("REVOKE \(server.product.rightToSources) FROM client@'%'")
-        try server.clearRecord()
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("does not show whether it is a replica"))
-    }
-
-    @Test("The name of a channel does not hide a source", .enabled(if: MySQLServer.Product.mySQL.isInstalled))
-    func channel() async throws {
-        let server = try await MySQLServer.start(.mySQL)
-        try server.administrate("CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'nowhere.invalid' FOR CHANNEL 'group1'")
-        #expect(try await Redlock.firstAnswer(of: server.url).contains("it is a replica"))
     }
 
     @Test("A held lock is refused although the table changes its row at each attempt")
@@ -211,32 +182,13 @@ struct PostgreSQLIdentityTests {
         #expect(await redlock.answer() == "granted")
         try server.administrate(
             """
-            CREATE SCHEMA restored; CREATE TABLE restored.redlock (LIKE redlock INCLUDING ALL);
-            INSERT INTO restored.redlock TABLE redlock; DROP TABLE redlock;
-            GRANT USAGE ON SCHEMA restored TO client; GRANT ALL ON restored.redlock TO client
+            CREATE TABLE restored (LIKE redlock INCLUDING ALL); INSERT INTO restored TABLE redlock; DROP TABLE redlock;
+            ALTER TABLE restored RENAME TO redlock; GRANT ALL ON redlock TO client
             """)
         #expect(await redlock.answer() != "granted")
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
         try await eventually("the client finds the new table") { await redlock.answer().contains(replaced) }
         await redlock.shutdown()
-    }
-
-    @Test("Users with schemas of their own lock in one table")
-    func schemas() async throws {
-        let server = try await PostgreSQLServer.start()
-        let other = server.url(user: "poor:secret")
-        try server.administrate("CREATE SCHEMA poor AUTHORIZATION poor; GRANT ALL ON redlock TO poor")
-        let made = try await Programs.run([Programs.redlock, "init", "--node", other])
-        #expect(made.lines.joined().contains("there already"), "\(made.lines)")
-        try server.administrate(
-            """
-            SET ROLE poor; CREATE TABLE poor.redlock (LIKE public.redlock INCLUDING ALL);
-            INSERT INTO poor.redlock TABLE public.redlock
-            """)
-        server.occupy("resource", for: Self.ttl)
-        #expect(try await Redlock.firstAnswer(of: other).hasPrefix("heldByAnother"))
-        let doctor = try await Programs.run([Programs.redlock, "doctor", "--timeout", "20s", "--node", other])
-        #expect(doctor.lines.joined().contains("more tables named redlock"), "\(doctor.lines)")
     }
 
     @Test("A lock survives a crash although the role of its holder does not wait for the disk")

@@ -214,7 +214,8 @@ struct SQLNodeTests {
     func documentation(of store: SQLStore) throws {
         let blocks = TextFile.lines(of: "docs/stores.md").split(separator: "```sql").dropFirst()
             .map { $0.prefix { $0 != "```" }.joined(separator: "\n") }
-        #expect(blocks.contains { $0 == store.table })
+        let table = try store.table
+        #expect(blocks.contains { $0 == table })
     }
 
     @Test("Settings of the user that would break the lock have no effect", arguments: SQLStore.allCases)
@@ -297,7 +298,7 @@ struct SQLNodeTests {
         let state = try server.administrate(
             """
             BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT dblink_exec('\(server.url)', $$\(during)$$);
-            PREPARE state AS \(PostgreSQLStatements.state.text); EXECUTE state('resource', 'mine')
+            PREPARE state AS \(Self.statements.text(.state)); EXECUTE state('resource', 'mine')
             """)
         #expect(state.hasSuffix("0|5|0") == asksSoon, "\(state)")
     }
@@ -309,17 +310,17 @@ struct SQLNodeTests {
         try server.administrate("BEGIN; SELECT txid_current(); PREPARE TRANSACTION 'old'")
         try server.administrate("DO $$BEGIN FOR turn IN 1..3000 LOOP UPDATE redlock SET holder = ''; END LOOP; END$$")
         let own = "'resource', 'other'"
-        let calls: [PostgreSQLStatements: String] = [
+        let calls: [PostgreSQLStatements.Name: String] = [
             .take: "(\(own), 1000, '')", .extend: "(\(own), 1000)", .shorten: "(\(own), 1000)", .raise: "(\(own), 7)",
             .state: "(\(own))", .free: "(\(own), '', '', 0)", .holder: "('resource')", .number: "('resource')",
             .facts: "", .record: "", .renew: "",
         ]
-        let refused = [(PostgreSQLStatements.free, "('resource', 'mine', '', '', 0)")]
+        let refused = [(PostgreSQLStatements.Name.free, "('resource', 'mine', '', '', 0)")]
         for (statement, arguments) in calls.map({ ($0, $1) }) + refused {
             let count = "pg_stat_get_xact_blocks_fetched('redlock'::regclass)"
             let output = try server.administrate(
                 """
-                BEGIN; SET LOCAL enable_seqscan = off; PREPARE tried AS \(statement.text);
+                BEGIN; SET LOCAL enable_seqscan = off; PREPARE tried AS \(Self.statements.text(statement));
                 SELECT set_config('pages.before', \(count)::text, true); EXECUTE tried\(arguments);
                 SELECT ' ' || \(count) - current_setting('pages.before')::int
                 """)
@@ -349,7 +350,7 @@ struct SQLNodeTests {
         let server = try await PostgreSQLServer.start()
         server.occupy("resource", for: .seconds(3_000))
         try server.administrate("CREATE EXTENSION dblink")
-        let extend = "PREPARE extend AS \(PostgreSQLStatements.extend.text); EXECUTE extend('resource', 'other', 9e6)"
+        let extend = "PREPARE extend AS \(Self.statements.text(.extend)); EXECUTE extend('resource', 'other', 9e6)"
         let output = try server.administrate(
             """
             SELECT dblink_connect('holder', '\(server.url)'); SELECT dblink_connect('mover', '\(server.url)');
@@ -379,6 +380,7 @@ struct SQLNodeTests {
         await redlock.shutdown()
     }
 
+    private static let statements = PostgreSQLStatements(schema: nil)
     private static let release = "UPDATE redlock SET expires = 'epoch' WHERE token = 'other'"
     #endif
 

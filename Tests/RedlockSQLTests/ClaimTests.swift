@@ -62,36 +62,6 @@ struct ClaimTests {
     }
 
     @Test(
-        "Another server, a former replica and a table without a claim are takeovers, also after a restart",
-        arguments: 0..<5)
-    func takeover(sign: Int) throws {
-        var facts = Self.original
-        switch sign {
-        case 0: facts.server = "two"
-        case 1: (facts.role, facts.hasStops) = (.halted, true)
-        case 2: facts.line = ""
-        case 3: (facts.hasStops, facts.hasResets) = (true, true)
-        default: facts.line = "1 2 3 4 5 6 ffffffffffffffff"
-        }
-        guard case .claim(let claim) = facts.verdict(for: .client) else { throw SQLTable.Failure("no claim") }
-        facts.line = claim.text
-        #expect(claim.text.utf8.count <= 103)
-        let first = try Self.greet { $0 = facts }
-        #expect(first.provenance?.sinceTakeover == .seconds(5))
-        #expect(try first.provenance?.name != Self.greet { _ in }.provenance?.name)
-        guard !facts.hasStops else { return }
-        (facts.startedAt, facts.now) = (Self.time(3_001), Self.time(3_002))
-        #expect(try Self.greet { $0 = facts }.provenance?.sinceTakeover == .seconds(5))
-    }
-
-    @Test(
-        "An attempt to stop replication changes nothing on a server without a source",
-        arguments: [SQLFacts.Role.primary, .hidden])
-    func stopWithoutSource(role: SQLFacts.Role) throws {
-        #expect(try Self.greet { ($0.role, $0.hasStops) = (role, true) }.provenance == Self.greet { _ in }.provenance)
-    }
-
-    @Test(
         "A server that has moved is not trusted after a restart either, until it has granted a lock",
         arguments: [false, true])
     func movedAndRestarted(hasGranted: Bool) throws {
@@ -144,35 +114,10 @@ struct ClaimTests {
         #expect(try Self.greet { ($0.server, $0.line) = ("two", claim.text) }.provenance?.sinceTakeover == .seconds(5))
     }
 
-    @Test("Nobody writes a claim on a replica", arguments: [SQLFacts.Role.replica, .halted])
-    func replica(role: SQLFacts.Role) throws {
-        let facts = try Self.greet(as: .administrator) { ($0.server, $0.role) = ("two", role) }
-        #expect(facts.isReplica && facts.provenance == nil)
-        #expect(
-            try Self.greet { ($0.server, $0.role, $0.hasStops) = ("two", role, true) }.isReplica == (role == .replica))
-    }
-
-    @Test("A server that hides its role takes a table over only if an administrator confirms it")
-    func hidden() throws {
-        #expect(throws: SQLTable.Failure.self) { try Self.greet { ($0.server, $0.role) = ("two", .hidden) } }
-        let confirmed = try Self.greet(as: .administrator) { ($0.server, $0.role) = ("two", .hidden) }
-        #expect(confirmed.provenance?.sinceTakeover == .seconds(5))
-        #expect(confirmed.remarks.count == 1)
-        let own = try Self.greet { ($0.role, $0.hasStops, $0.hasResets) = (.hidden, true, true) }
-        #expect(own.provenance?.sinceTakeover == .seconds(5), "its own table is only barred")
-        #expect(try Self.greet { ($0.startedAt, $0.role) = (Self.time(2_500), .hidden) }.uptime == .seconds(505))
-    }
-
     @Test("A cluster takes a table over only if an administrator confirms it")
     func clusterOfReplica() throws {
         #expect(throws: SQLTable.Failure.self) { try Self.greet { $0.cluster = "galera" } }
         #expect(try Self.greet(as: .administrator) { $0.cluster = "galera" }.provenance?.sinceTakeover == .seconds(5))
-    }
-
-    @Test("Rows after the mark are sources, whatever they say")
-    func sources() {
-        #expect(SQLFacts(SQLFacts.row() + [nil, SQLFacts.sourcesMark])?.role == .primary)
-        #expect(SQLFacts(SQLFacts.row() + [SQLFacts.sourcesMark, "named_stop"])?.isReplica == true)
     }
 
     @Test("Members of one cluster share a claim and a vote, and each has its own uptime")

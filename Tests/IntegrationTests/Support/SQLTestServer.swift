@@ -101,13 +101,8 @@ enum SQLStore: CaseIterable, Sendable, CustomTestStringConvertible {
 
     /// The statements that create the table.
     var table: String? {
-        switch self {
-        #if PostgreSQL
-        case .postgreSQL: return SQLTable.statements(for: .postgreSQL)
-        #endif
-        #if MySQL
-        case .mariaDB, .mySQL: return SQLTable.statements(for: .mariaDB)
-        #endif
+        get throws {
+            SQLTable.statements(for: try NodeAddress(self(postgreSQL: "postgres", mariaDB: "mysql") + "://db/locks"))
         }
     }
 }
