@@ -153,7 +153,7 @@ sim:
 	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" explore --depth 1; \
 	"$$sim" explore --states plain-2 fencing-2 extension-2 adoption-2; .ci/traces "$$sim"; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS); \
 	"$$sim" sweep --profile fencing --first 72000000 --seeds $(SIM_SEEDS); \
-	for profile in clock amnesia chaos fencing operators rollout modes stores; do \
+	for profile in clock amnesia chaos fencing operators rollout modes stores restarts; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \
 		"$$sim" sweep --profile $$profile --first 1000 --seeds 100 --regressions none; done
 

@@ -15,10 +15,8 @@ struct ClientConfiguration: Hashable, Sendable {
     var fencing: Bool
     /// The longest ttl that is requested, and therefore the upper limit of ttls.
     var longestTTL: Int64
-    /// Zero for none, negative for the longest ttl.
-    var quarantine: Int64
+    var quarantines: Bool
     var guardsClocks: Bool
-    var trustsDurableNodes: Bool
     var fallbackDelay: Int64
     /// Zero for the library's default.
     var maximumHold: Int64 = 0
@@ -33,11 +31,10 @@ struct ClientConfiguration: Hashable, Sendable {
         retryJitter = options.retryJitter
         driftPartsPerMillion = options.drift(of: client)
         lossMargin = options.lossMargin
-        longestTTL = options.clientSettings.isEmpty ? options.ttl : options.longestTTL(of: client)
+        longestTTL = options.longestTTL(of: client)
         fencing = client < options.fencedClients
-        quarantine = options.quarantine > 0 ? options.quarantineLength(of: client) : options.quarantine
+        quarantines = options.quarantineLength > 0
         guardsClocks = options.guardsClocks
-        trustsDurableNodes = options.trustsDurableNodes(client)
         fallbackDelay = options.fallbackDelay(of: client)
     }
 
@@ -52,10 +49,8 @@ struct ClientConfiguration: Hashable, Sendable {
         configuration.lossMargin = lossMargin < 0 ? nil : .nanoseconds(lossMargin)
         configuration.fencing = fencing
         configuration.ttlLimits = Swift.min(.nanoseconds(longestTTL), .milliseconds(10)) ... .nanoseconds(longestTTL)
-        if quarantine == 0 { configuration.quarantine = .off }
-        if quarantine > 0 { configuration.quarantine = .lasting(.nanoseconds(quarantine)) }
+        configuration.quarantine = quarantines ? .on : .off
         configuration.clockGuard = guardsClocks
-        configuration.trustsDurableNodes = trustsDurableNodes
         configuration.fallbackDelay = .nanoseconds(fallbackDelay)
         if maximumHold > 0 { configuration.maximumHold = .nanoseconds(maximumHold) }
         if maximumAttempts > 0 { configuration.maximumAttempts = maximumAttempts }
@@ -68,8 +63,8 @@ struct ClientConfiguration: Hashable, Sendable {
             "retry_delay_us": .number(retryDelay / 1_000), "retry_jitter_us": .number(retryJitter / 1_000),
             "drift_ppm": .number(driftPartsPerMillion), "loss_margin_us": .number(lossMargin / 1_000),
             "fencing": .bool(fencing), "longest_ttl_us": .number(longestTTL / 1_000),
-            "quarantine_us": .number(quarantine / 1_000), "clock_guard": .bool(guardsClocks),
-            "trusts_durable_nodes": .bool(trustsDurableNodes), "fallback_delay_us": .number(fallbackDelay / 1_000),
+            "quarantines": .bool(quarantines), "clock_guard": .bool(guardsClocks),
+            "fallback_delay_us": .number(fallbackDelay / 1_000),
             "maximum_hold_us": .number(maximumHold / 1_000), "maximum_attempts": JSON(maximumAttempts),
         ])
     }
@@ -83,8 +78,7 @@ struct ClientConfiguration: Hashable, Sendable {
             let retryDelay = time("retry_delay_us"), let retryJitter = time("retry_jitter_us"),
             let drift = time("drift_ppm"), let lossMargin = time("loss_margin_us"),
             let longestTTL = time("longest_ttl_us"), case .bool(let fencing)? = json["fencing"],
-            let quarantine = time("quarantine_us"), case .bool(let guardsClocks)? = json["clock_guard"],
-            case .bool(let trustsDurableNodes)? = json["trusts_durable_nodes"],
+            case .bool(let quarantines)? = json["quarantines"], case .bool(let guardsClocks)? = json["clock_guard"],
             let fallbackDelay = time("fallback_delay_us"), let maximumHold = time("maximum_hold_us"),
             let maximumAttempts = time("maximum_attempts")
         else { return nil }
@@ -96,9 +90,8 @@ struct ClientConfiguration: Hashable, Sendable {
         self.lossMargin = lossMargin * 1_000
         self.longestTTL = longestTTL * 1_000
         self.fencing = fencing
-        self.quarantine = quarantine * 1_000
+        self.quarantines = quarantines
         self.guardsClocks = guardsClocks
-        self.trustsDurableNodes = trustsDurableNodes
         self.fallbackDelay = fallbackDelay * 1_000
         self.maximumHold = maximumHold * 1_000
         self.maximumAttempts = Int(maximumAttempts)

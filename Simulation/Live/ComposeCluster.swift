@@ -7,7 +7,8 @@ package import RedlockSimulation
 package struct ComposeCluster: Sendable {
     /// Faults that a container cannot have. Its clock is the machine's, and its disk is out of reach.
     static let impossible: Set<Fault.Kind> = [
-        .nodeClockJump, .nodeClockRate, .nodeClockStrobe, .fsyncStall, .nodePowerLoss, .nodeFailover, .nodeReplica,
+        .nodeDeposed, .nodeClockJump, .nodeClockRate, .nodeClockStrobe, .fsyncStall, .nodePowerLoss, .nodeFailover,
+        .nodeReplica,
         .nodeSettings, .clientClockJump,
     ]
 
@@ -74,7 +75,7 @@ extension Schedule {
         schedule.options.nodeRates = []
         schedule.options.clientRates = []
         schedule.options.persistence = .aofAlways
-        schedule.options.trustsDurableNodes = true
+        schedule.options.quarantine = 0
         return schedule
     }
 

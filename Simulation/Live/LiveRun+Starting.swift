@@ -76,21 +76,9 @@ extension LiveRun {
         return path.split(separator: ":").contains { unsafe access("\($0)/\(program)", X_OK) == 0 }
     }
 
-    /// Waits until clients accept the votes of the new servers. Clients bar a server that is younger than the
-    /// quarantine, unless they trust that the nodes keep every write.
-    func awaitVotes() throws {
-        let areTrusted =
-            options.persistence == .aofAlways && (0..<options.clients).allSatisfy { options.trustsDurableNodes($0) }
-        guard setup.cluster == nil, !areTrusted, options.quarantineLength > 0 else { return }
-        // One second because the uptime is in whole seconds, and one for clocks that run slow.
-        let longest = (0..<options.clients).reduce(options.quarantineLength) {
-            max($0, options.quarantineLength(of: $1))
-        }
-        let end = MachineClock.now() + longest + longest / 10 + 2_000_000_000
-        while MachineClock.now() < end, !isInterrupted {
-            try checkProgress()
-            MachineClock.sleep(until: end)
-        }
+    /// Declares the new servers empty, so that the run does not begin with a quarantine.
+    func declareEmpty() {
+        for node in nodes { (node.server as? LocalNode)?.declareEmpty() }
     }
 
     func startClients() throws {

@@ -77,6 +77,7 @@ extension Fault {
     fileprivate var obstacle: String? {
         switch kind {
         case .clientStop: "no boot clock can be stopped for one process"
+        case .nodeDeposed: "the proxies of a real run end the connections of an old primary"
         case .clientBreak: "the history of a real run does not say who deleted a key"
         case .nodeGreeting: "a server answers INFO by what it is"
         case .nodeRestore: "a process cannot go back to an earlier memory"

@@ -30,7 +30,7 @@
 #define NUMBERS 0 /* fencing numbers go from 1 to this, at most 3; 0 is a lock without fencing */
 #endif
 #ifndef EXTENDS
-#define EXTENDS 0 /* 1 if holders extend and repair */
+#define EXTENDS 0 /* 1 if holders extend, repair and reclaim */
 #endif
 #ifndef RESTARTS
 #define RESTARTS 0 /* how often a node may restart without its memory, in all */
@@ -134,6 +134,18 @@
 #define NODE_REPAIRS(s) (is_free || is_ours(s))
 #endif
 
+#ifdef RECLAIM_ANYWHERE
+#define MAY_RECLAIM(n) (nodes[n].barred > 0)
+#else
+#define MAY_RECLAIM(n) (nodes[n].lost_key == me.token)
+#endif
+
+#ifdef REPAIR_IN_QUARANTINE
+#define IS_SENT_IN_QUARANTINE(s) (!is(s, SET))
+#else
+#define IS_SENT_IN_QUARANTINE(s) (is(s, EXTEND) || is(s, RECLAIM) || is(s, RELEASE))
+#endif
+
 #if defined(QUARANTINE_OFF)
 #define QUARANTINE 0
 #elif defined(QUARANTINE_TOO_SHORT)
@@ -144,7 +156,7 @@
 
 /* ---- State ---- */
 
-mtype = { SET, RAISE, EXTEND, REPAIR, RELEASE, IDLE, ASKING, HOLDING, EXTENDING };
+mtype = { SET, RAISE, EXTEND, REPAIR, RECLAIM, RELEASE, IDLE, ASKING, HOLDING, EXTENDING };
 
 typedef Command {
     mtype kind;
@@ -168,6 +180,9 @@ typedef Node {
     byte left; /* ticks until the key expires */
     byte number;
     byte barred; /* ticks of quarantine */
+    byte lost_key;    /* the token of a key that it has lost, until that key would have expired */
+    byte lost_left;
+    byte claim[2];    /* the token with which each client has sent it a reclaim, on the present connection */
     bool granted[2]; /* its answers to the attempt or extension that each client has under way */
     bool accepted[2];
     byte passed[2] /* IN_ORDER: how many commands of each client it has run or lost */
@@ -201,6 +216,7 @@ hidden byte one_holder, stays_lapsed, tokens_rise, unreached;
 #define REPAIRED_KEY 4
 #define GRANT_IN_QUARANTINE 5
 #define LOST_NUMBERS 6
+#define RECLAIMED_KEY 7
 #ifndef GOAL
 #define GOAL 0
 #endif
@@ -234,7 +250,7 @@ inline sort_nodes() {
     i = 0;
     do
     :: i < 2 && rank(i) > rank(i + 1) ->
-        swap(key); swap(left); swap(number); swap(barred);
+        swap(key); swap(left); swap(number); swap(barred); swap(lost_key); swap(lost_left); swap(claim[0]); swap(claim[1]);
         swap(granted[0]); swap(accepted[0]); swap(passed[0]);
         swap(granted[1]); swap(accepted[1]); swap(passed[1]);
         i = 0
@@ -320,6 +336,16 @@ inline hold_longer() {
 /* Repair, with what is left of the ttl of the last round that was won. */
 #define repair_ttl (me.valid + DRIFT)
 
+/*
+ * Reclaim: the holder sets its key again for the whole ttl, and that is a vote. It may do so on a node that has confirmed a key which
+ * would still be there. The model allows it wherever that is true; a client knows it of fewer nodes.
+ */
+#define may_reclaim (me.valid > 0 && (MAY_RECLAIM(0) || MAY_RECLAIM(1) || MAY_RECLAIM(2)))
+inline reclaim() {
+    for (i : 0 .. 2) { if :: MAY_RECLAIM(i) -> nodes[i].claim[c] = me.token :: else fi }
+    send(RECLAIM, 0)
+}
+
 /* Release a lease, or give up an attempt: at any time, so also for every timeout and refusal. */
 #define may_release (me.phase != IDLE)
 inline release() { send(RELEASE, 0); end_round(IDLE); me.token = 0; me.valid = 0; me.lapsed = false }
@@ -335,10 +361,11 @@ inline release() { send(RELEASE, 0); end_round(IDLE); me.token = 0; me.valid = 0
 /* A command that a node refuses changes nothing, so it is the same as one that is lost. */
 #define is(s, what) (commands[s].kind == what)
 #define obeys(s) (is(s, SET) && NODE_SETS(s) || is(s, RAISE) && is_ours(s) || is(s, EXTEND) && NODE_EXTENDS(s) \
-    || is(s, REPAIR) && NODE_REPAIRS(s) || is(s, RELEASE) && NODE_DELETES(s))
+    || is(s, REPAIR) && NODE_REPAIRS(s) || is(s, RELEASE) && NODE_DELETES(s) \
+    || is(s, RECLAIM) && here.claim[sender(s)] == commands[s].token && NODE_REPAIRS(s))
 
-/* A barred node is like one that is down. It does get extensions and releases, but it has no key that they could change. */
-#define can_run(s) (s < FIRST + SECOND && here.barred == 0 && obeys(s) \
+/* Clients send a node in quarantine only what keeps or ends a lease. */
+#define can_run(s) (s < FIRST + SECOND && (here.barred == 0 || IS_SENT_IN_QUARANTINE(s)) && obeys(s) \
     && s >= first_slot(sender(s)) + here.passed[sender(s)])
 
 inline set_key(ttl) {
@@ -348,6 +375,8 @@ inline set_key(ttl) {
 
 inline delete_key(which) { nodes[which].key = 0; nodes[which].left = 0 }
 
+inline forget_lost_key(which) { nodes[which].lost_key = 0; nodes[which].lost_left = 0 }
+inline end_claims(which) { nodes[which].claim[0] = 0; nodes[which].claim[1] = 0 }
 inline vote() { here.granted[c] = here.granted[c] || is_awaited }
 
 inline compare_number() {
@@ -369,6 +398,7 @@ inline run_command() {
         reach(REPAIRED_KEY, is_free && me.valid > 0);
         set_key(command.value);
         if :: REPAIR_IS_VOTE -> vote() :: else fi
+    :: command.kind == RECLAIM -> reach(RECLAIMED_KEY, is_free && is_awaited); set_key(TTL); vote()
     :: command.kind == RELEASE -> delete_key(n)
     fi
 }
@@ -385,7 +415,8 @@ inline lose_commands(which) {
 inline restart() {
     printf("node %d restarts\n", n);
     lost_number = max(lost_number, here.number);
-    delete_key(n); here.number = 0; here.barred = QUARANTINE;
+    if :: EXTENDS && !is_free -> here.lost_key = here.key; here.lost_left = here.left :: else fi;
+    delete_key(n); end_claims(n); here.number = 0; here.barred = QUARANTINE;
     lose_commands(n)
 }
 
@@ -402,6 +433,7 @@ inline tick() {
     c = 0;
     for (i : 0 .. 2) {
         if :: nodes[i].barred > 0 -> lose_commands(i); nodes[i].barred-- :: else fi;
+        if :: nodes[i].lost_left > 1 -> nodes[i].lost_left-- :: else -> forget_lost_key(i) fi;
         if :: nodes[i].left > 1 -> nodes[i].left-- :: else -> delete_key(i) fi
     }
     sort_nodes()
@@ -422,6 +454,7 @@ end:
         :: d_step { EXTENDS && may_extend && may_send -> extend() }
         :: d_step { may_hold_longer -> hold_longer() }
         :: d_step { EXTENDS && MAY_REPAIR && may_send -> send(REPAIR, repair_ttl) }
+        :: d_step { EXTENDS && may_reclaim && may_send -> reclaim() }
         :: d_step { may_release && may_send -> release() }
         fi;
         d_step { proposal = 0; sort_nodes() }

@@ -10,6 +10,7 @@
 #define FIRST 100
 #define SECOND 100
 #define TTL 3
+#define EXTENDS 1
 #include "redlock.pml"
 
 mtype = { BEGIN, TICK, RESTART, GRANTED, EXTENDED, OBEYS, REFUSES, END };
@@ -19,7 +20,7 @@ chan events = [0] of { mtype, byte, int, byte };
 
 inline begin_anew() {
     for (c : 0 .. 1) { end_round(IDLE); me.sent = 0; me.token = 0; me.valid = 0; me.lapsed = false }
-    for (n : 0 .. 2) { delete_key(n); here.number = 0; here.barred = 0 }
+    for (n : 0 .. 2) { delete_key(n); here.number = 0; here.barred = 0; forget_lost_key(n); end_claims(n) }
     last_number = 0; lost_number = 0
 }
 
@@ -40,6 +41,7 @@ active proctype follower() {
         :: event == EXTEND -> assert(may_extend); extend()
         :: event == EXTENDED -> assert(may_hold_longer); hold_longer(); assert(argument <= me.valid)
         :: event == REPAIR -> assert(MAY_REPAIR && argument <= repair_ttl); send(REPAIR, argument)
+        :: event == RECLAIM -> assert(me.valid > 0); reclaim()
         :: event == RELEASE -> assert(may_release); release()
         :: event == OBEYS -> n = c; slot = argument; c = sender(slot); assert(can_run(slot)); run_command()
         :: event == REFUSES -> n = c; slot = argument; assert(!can_run(slot))

@@ -1,5 +1,7 @@
 internal import HostSystem
 internal import Platform
+import RedlockCore
+import RedlockRedis
 
 /// A real redis-server process on this machine, with a folder of its own.
 ///
@@ -141,6 +143,14 @@ package final class LocalNode: Sendable {
     @discardableResult
     package func command(_ words: [String]) -> BlockingClient.Answer? {
         try? BlockingClient(port: port).command(words)
+    }
+
+    /// Does what `redlock init` does, so that clients do not wait for the quarantine of this server's start.
+    package func declareEmpty(keyPrefix: String = "") {
+        guard case .string(let info)? = command("INFO", "server"), let process = InfoText(info)["run_id"] else {
+            return
+        }
+        command("SET", keyPrefix + NodeRecord.name, NodeRecord(incarnation: String(process), id: 1).description)
     }
 }
 

@@ -26,13 +26,19 @@ package final class RenewingLinks: NodeLinks {
     }
 
     private let links: any NodeLinks
+    /// More links to the same nodes. They sign in with the last credentials, and cause no fetch.
+    private let followers: (any NodeLinks)?
     private let loop: EventLoop
     private let interval: Nanoseconds
     private var nodes: [Node]
 
     /// - Parameter sources: For each node; nil if its credentials never change.
-    package init(_ links: any NodeLinks, sources: [Source?], loop: EventLoop, interval: Nanoseconds = interval) {
+    package init(
+        _ links: any NodeLinks, followers: (any NodeLinks)? = nil, sources: [Source?], loop: EventLoop,
+        interval: Nanoseconds = interval
+    ) {
         self.links = links
+        self.followers = followers
         self.loop = loop
         self.interval = interval
         nodes = sources.map { Node(source: $0) }
@@ -109,6 +115,7 @@ extension RenewingLinks {
         switch outcome {
         case .success(let credentials):
             links.use(credentials, at: node)
+            followers?.use(credentials, at: node)
             nodes[node].isUntried = isForDial
             dial(node)
         case .failure(let error):

@@ -152,6 +152,8 @@ package struct StoredKeys: Sendable {
     package internal(set) var numbers: [Int64]
     /// The lower bound for a resource without a number: at or above every deleted number.
     package internal(set) var floor: Int64 = 0
+    /// The text of the ``NodeRecord``.
+    package var record: String?
     /// The wall clock at the acceptance of each number, in milliseconds; for one defect.
     var numberedAt: [Int64]
     var scripts = KnownScripts()
@@ -255,6 +257,7 @@ extension StoredKeys {
     package mutating func forgetAll() {
         for resource in keys.indices { forgetWithNumber(resource) }
         floor = 0
+        record = nil
     }
 
     package mutating func forgetLines() { lines = lines.map { _ in Line() } }
@@ -317,6 +320,11 @@ extension StoredKeys {
     ) -> (answer: Answer, effect: Effect) {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
         if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
+        if case .replaceRecord(let text, let expected) = command.operation {
+            guard record == expected else { return (.refused(), .nothing) }
+            record = text
+            return (.granted, .nothing)
+        }
         if command.usesLine, !command.mode.hasRows {
             return execute(command, on: [resource], origin: origin, subscribers: subscribers, at: reading)
         }

@@ -2,47 +2,26 @@ package import NodeLinks
 package import RedlockCore
 
 extension Redlock {
-    /// The settings of a ``Redlock``. The defaults suit nodes in one region and work that takes seconds.
+    /// The settings of a ``Redlock``. The defaults suit nodes up to 150 ms away, and work that takes seconds.
     public struct Configuration: Sendable {
-        /// The range of ttls that callers may request. Default 10 ms to 1 minute; at least 3 ms, at most 24 hours. The
+        /// The range of ttls that callers may request. Default 10 ms to 15 s; at least 3 ms, at most 24 hours. The
         /// shortest ttl must be longer than its drift.
         ///
-        /// The upper limit is also how long a node that may have lost locks is barred from voting (``quarantine``):
-        /// after a restart without its data, and right after the start of a new set of nodes. So keep it near the ttls
-        /// that you use. Longer work does not need a longer ttl: extend the lease. All clients of the same nodes should
-        /// have the same upper limit.
-        public var ttlLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
+        /// The upper limit is the *maximum TTL*, which sets the length of the ``quarantine``. So keep it near the ttls that you
+        /// use. Longer work does not need a longer ttl: the lease is renewed. Give all clients of the same nodes the same
+        /// maximum TTL. The nodes record the largest, and clients with a smaller one report ``Event/Kind/maximumTTLDiffers``.
+        public var ttlLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(15)
 
-        /// How long a node that may have lost locks is barred from voting. Default: the longest ttl, which is the upper
-        /// limit of ``ttlLimits``; at least that, at most 24 hours, or off.
+        /// Whether a node that may have lost locks waits before it grants new ones. Default on.
         ///
-        /// A node may have lost locks if it was started recently, or if its address now leads to another
-        /// server. It votes at once in three cases:
+        /// After its start, a failover or a `FLUSHALL`, a node grants no new lock for the maximum TTL (``ttlLimits``) and a third
+        /// of it more (1 to 5 s): about 20 s by default. Holders keep their locks meanwhile. The node records the end under the key
+        /// `redlock:node` after the ``keyPrefix``, so all clients wait together, and only once. `redlock init` declares new nodes
+        /// empty, so that nobody waits for them.
         ///
-        /// - This client has seen the same run of the server before.
-        /// - The server has been up for that time.
-        /// - This client saw, until moments before a restart, that the server writes every change to its disk before it
-        ///   answers (`appendonly yes`, `appendfsync always`).
-        ///
-        /// So a node that was started recently votes later if this client meets it for the first time; see
-        /// ``trustsDurableNodes``.
-        ///
-        /// The client learns this by INFO and CONFIG GET: when it connects to a node, and at most once a second along
-        /// with other commands. If a node denies INFO, the client knows nothing of it. The node then votes only when
-        /// this time has passed after each connection, and ``Event/Kind/nodeUnverified`` reports that once. The rule is
-        /// from "Distributed locks with Redis", the section on crash recovery.
-        public var quarantine = Quarantine.longestTTL
-
-        /// Whether this client trusts a node that says that it keeps every write on its disk. Default false.
-        ///
-        /// If true, such a node votes at once even if this client meets it for the first time, or did not see how the
-        /// node kept its writes before a restart. A node says how it keeps its writes now, not how it kept them before
-        /// it was started. So the client trusts that every node always had `appendonly yes` and `appendfsync always`:
-        /// nobody switches them on by a restart, or off and on again.
-        ///
-        /// If false, a start costs time: when all nodes were started at once, new processes get no lock for the longest
-        /// ttl. A lower upper limit of ``ttlLimits`` makes that time shorter.
-        public var trustsDurableNodes = false
+        /// While this client holds or acquires locks, it also opens a connection to each node every few seconds, to see whether the
+        /// address leads to another server. The rule follows the grace period of NFS (RFC 7530, section 9.6.2).
+        public var quarantine = Quarantine.on
 
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.
         ///
@@ -61,23 +40,23 @@ extension Redlock {
         /// If false, jumps go unnoticed. docs/algorithm.md says which jumps are not noticed even if true.
         public var clockGuard = true
 
-        /// How long a node may take to answer before its vote counts as failed. Default 100 ms; 1 ms to 1 minute.
+        /// How long a node may take to answer before its vote counts as failed. Default 500 ms; 1 ms to 1 minute.
         ///
         /// It limits how long an attempt takes if a majority of nodes is silent. A silent minority costs no time. Keep
-        /// it small compared with the ttl ("Distributed locks with Redis" suggests 5 to 50 ms for a ttl of 10 s).
+        /// it small compared with the ttl. The default suits a node in another region, and a busy machine.
         ///
         /// The time is for one round trip. If the list has a SQL server, a command may take three times as long, because it waits
         /// for the transaction under way. With etcd it may take four times as long.
         ///
         /// The silence timeout is ten times this, and at least 1 s. If a node leaves a command unanswered for that
         /// long, the client closes the connection and connects again.
-        public var nodeTimeout: Duration = .milliseconds(100)
+        public var nodeTimeout: Duration = .milliseconds(500)
 
-        /// How long each try to connect and sign in may take. Default 1 s; 1 ms to 1 minute.
+        /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute.
         ///
         /// Requests of a new instance wait for its first try, and the ``nodeTimeout`` begins after that. During later tries, a
         /// node has only the node timeout.
-        public var connectTimeout: Duration = .seconds(1)
+        public var connectTimeout: Duration = .seconds(2)
 
         /// How much the clocks of this machine and the nodes may differ in rate, as a share of the ttl. Default 0.01;
         /// 0 to 0.5. The validity is shorter than the ttl by this share and 2 ms.
@@ -131,7 +110,7 @@ extension Redlock {
         /// The bytes of ``keyPrefix``: any bytes are allowed, as in a ``Resource``. Default empty. 0 to 1,023 bytes.
         public var keyPrefixBytes: [UInt8] = []
 
-        /// Whether the client takes no locks, and so leaves the record of a store as it is. It needs the quarantine off.
+        /// Whether the client takes no locks.
         package var isOnlooker = false
 
         /// Whether every exclusive lease gets a ``Lease/fencingToken``, a number that is higher than those of all earlier leases
@@ -217,11 +196,9 @@ extension Redlock.Configuration {
 
 extension Redlock.Configuration {
     static let shortestTTL = Duration.milliseconds(3)
-    package static let longestTTL = Duration.seconds(86_400)
+    package static let longestTTL = Duration(Limits.maximumTTL)
     package static let nodeTimeoutLimits: ClosedRange<Duration> = .milliseconds(1) ... .seconds(60)
     package static let shortestMaximumHold = Duration.milliseconds(10)
-
-    var quarantineLength: Nanoseconds { Nanoseconds(quarantine.length ?? ttlLimits.upperBound) }
 
     /// Converts the settings to the numbers of the engine.
     ///
@@ -240,9 +217,8 @@ extension Redlock.Configuration {
         parameters.lossMargin = lossMargin.map { Nanoseconds($0) }
         parameters.reports = !observers.isEmpty
         parameters.watchesClocks = clockGuard
-        parameters.quarantine = quarantineLength
-        parameters.trustsDurableNodes = trustsDurableNodes
-        parameters.longestTTL = max(parameters.quarantine, Nanoseconds(ttlLimits.upperBound))
+        parameters.quarantines = quarantine == .on
+        parameters.maximumTTL = Nanoseconds(ttlLimits.upperBound)
 
         let drift = Rules().drift(
             of: Nanoseconds(ttlLimits.lowerBound), partsPerMillion: parameters.driftPartsPerMillion)
@@ -267,9 +243,6 @@ extension Redlock.Configuration {
         }
         try check("ttlLimits.lowerBound", ttlLimits.lowerBound, Self.shortestTTL...Self.longestTTL)
         try check("ttlLimits.upperBound", ttlLimits.upperBound, Self.shortestTTL...Self.longestTTL)
-        if let length = quarantine.length, length != .zero {
-            try check("quarantine", length, ttlLimits.upperBound...Self.longestTTL)
-        }
         if let lossMargin { try check("lossMargin", lossMargin, .zero...Self.longestTTL) }
         if let maximumAttempts, maximumAttempts < 1 {
             throw RedlockError(
@@ -297,6 +270,10 @@ extension Redlock.Configuration {
         guard !resource.bytes.isEmpty else {
             throw RedlockError(
                 .invalidArgument, "the resource name is empty; it must have 1 to \(Limits.resourceBytes) bytes")
+        }
+        guard !resource.bytes.elementsEqual(NodeRecord.name.utf8) else {
+            throw RedlockError(
+                .invalidArgument, "\(NodeRecord.name) is the key of the nodes' own record; use another name")
         }
         // Avoid a copy if there is no prefix.
         let key = keyPrefixBytes.isEmpty ? resource.bytes : keyPrefixBytes + resource.bytes

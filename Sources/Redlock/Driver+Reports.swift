@@ -116,6 +116,14 @@ extension Driver {
         case .unverified(let node, let reason):
             event = about(.nodeUnverified, node: node)
             event?.reason = reason
+        case .evicts(let node, let policy):
+            event = about(.nodeEvicts, node: node)
+            event?.reason =
+                "it evicts keys when its memory is full (\(policy)), and a lock then has two holders; set maxmemory-policy to noeviction"
+        case .largerMaximumTTL(let node, let ttl):
+            event = about(.maximumTTLDiffers, node: node)
+            event?.reason =
+                "other clients have a maximum TTL of \(ttl.secondsRoundedUp) s (Configuration.ttlLimits); give all the same, or lower it by `redlock set-max-ttl`"
         case .releaseDropped(let node):
             event = about(.releaseDropped, node: node)
         case .overloaded:

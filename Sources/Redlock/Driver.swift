@@ -63,6 +63,7 @@ final class Driver: @unchecked Sendable {
     /// The nodes' names in messages.
     let nodes: [String]
     private let links: any NodeLinks
+    private let confirmations: (any NodeLinks)?
     private var core: DriverCore
     private(set) var clients = Clients()
     /// The callers of acquires and releases that the current batch has answered. They are resumed at its end.
@@ -90,10 +91,10 @@ final class Driver: @unchecked Sendable {
 
     /// - Parameter nodes: The nodes' names in messages, in the order of the links.
     init(
-        _ links: any NodeLinks, nodes: [String], loop: EventLoop, _ parameters: Parameters, defect: Defect?,
+        _ links: ClientLinks, nodes: [String], loop: EventLoop, _ parameters: Parameters, defect: Defect?,
         observers: Observers
     ) {
-        self.links = links
+        (self.links, confirmations) = links
         self.nodes = nodes
         self.loop = loop
         clock = MonotonicClock(loop.time)
@@ -313,6 +314,11 @@ extension Driver {
             links.send(command, to: targets)
         case .send(let command, let node):
             links.send(command, to: NodeSet(node))
+        case .beginConfirmation(let node, let connection):
+            confirmations?.connect(node, handler(node, connection))
+        case .endConfirmation(let node):
+            // An orderly end, because servers log a reset.
+            confirmations?.disconnect(node, discardUnsent: false)
         case .listen(let node, let connection):
             links.listen(node, handler(node, connection))
         case .stopListening(let node, _):
@@ -453,6 +459,7 @@ extension Driver {
             self.loop.stop()
             // Its handlers hold this driver.
             self.links.close()
+            self.confirmations?.close()
             for waiter in self.shutdownWaiters { waiter.resume() }
             self.shutdownWaiters = []
         }

@@ -64,7 +64,7 @@ extension Redlock {
             public static let nodeStalled = Kind(rawValue: "nodeStalled")
             /// A stalled node has answered.
             public static let nodeAnswers = Kind(rawValue: "nodeAnswers")
-            /// A node is barred from voting for ``Event/remaining``, because it may have lost locks that it granted.
+            /// A node grants no new lock for ``Event/remaining``, because it may have lost locks that it granted.
             /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/clockGuard``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
             /// A quarantine is over. The node votes again.
@@ -75,6 +75,12 @@ extension Redlock {
             /// A fact about a node could not be read. ``Event/reason`` says which fact and why. Locking goes on
             /// without it. Reported once for each node and fact.
             public static let nodeUnverified = Kind(rawValue: "nodeUnverified")
+            /// A node has a memory limit and evicts keys, locks among them. ``Event/reason`` names the policy. Reported once for
+            /// each node.
+            public static let nodeEvicts = Kind(rawValue: "nodeEvicts")
+            /// Other clients of a node have a larger upper limit of ``Configuration/ttlLimits``. This client uses it for the
+            /// quarantine too. Reported once for each node.
+            public static let maximumTTLDiffers = Kind(rawValue: "maximumTTLDiffers")
             /// A release that a node had not confirmed was given up. The key on that node expires after its ttl.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
             /// This process asks for more than the nodes answer in time: a request was refused, or a lease was lost, while

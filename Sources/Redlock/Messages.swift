@@ -39,6 +39,8 @@ extension Refusal {
         switch (reason, ahead, changedHands) {
         case (.unavailable, nil, _) where votes.allSatisfy { $0 == .failed(.overloaded) }:
             "this process asks for more than the nodes answer in time, so they were not asked"
+        case (.unavailable, nil, _) where votes.contains(where: \.isInQuarantine):
+            "\(reason.message): after a start or a failover, new locks wait for the quarantine (Configuration.quarantine)"
         case (.heldByAnother, nil, _) where aheadInLine > 0:
             "another client holds the lock or is about to, and \(aheadInLine == 1 ? "one that came earlier waits" : "\(aheadInLine) that came earlier wait") for it"
         case (.heldByAnother, .holder, false):
@@ -70,6 +72,13 @@ extension Refusal {
         case (.contender, .notAsked): "other tasks of this process are ahead"
         case (_, _): ""
         }
+    }
+}
+
+extension Vote {
+    fileprivate var isInQuarantine: Bool {
+        guard case .failed(.quarantined(let quarantine, _)) = self else { return false }
+        return [.started, .replaced, .unidentified].contains(quarantine.reason)
     }
 }
 

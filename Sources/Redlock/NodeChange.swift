@@ -75,7 +75,7 @@ extension Redlock {
                 CarryOver(
                     key, reports.map { $0 == .failure(NodeError.tooLong.failure) ? KeyReport() : try? $0.get() },
                     lists: lists,
-                    longestTTL: Nanoseconds(longestTTL))
+                    maximumTTL: Nanoseconds(longestTTL))
             }
         }
         let before = await states()

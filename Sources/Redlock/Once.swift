@@ -16,7 +16,7 @@ extension Redlock {
     /// ```swift
     /// // Twenty machines start this at three o'clock.
     /// let slot = try Slot.due(every: .seconds(86_400), offset: .seconds(3 * 3_600))
-    /// try await redlock.once("nightly", slot: slot, ttl: .seconds(30), waitingUpTo: .seconds(3_600)) { lease in
+    /// try await redlock.once("nightly", slot: slot, ttl: .seconds(15), waitingUpTo: .seconds(3_600)) { lease in
     ///     try await report()
     /// }
     /// ```

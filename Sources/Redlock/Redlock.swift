@@ -102,7 +102,7 @@ public final class Redlock: Sendable {
         nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities] = [],
         configuration: Configuration,
         defect: Defect? = nil, after previous: Redlock? = nil, time: TimeSource = .machine,
-        links: (EventLoop) -> any NodeLinks
+        links: (EventLoop) -> ClientLinks
     ) throws(RedlockError) {
         var parameters = try configuration.parameters(nodes: nodes.count)
         parameters.lists = lists
@@ -121,7 +121,7 @@ public final class Redlock: Sendable {
         do throws(EventLoop.SystemError) {
             let loop = try EventLoop(time: time)
             let links = links(loop)
-            parameters.looksAgain = true
+            if links.confirmations == nil { parameters.confirmed = NodeSet() }
             driver = Driver(
                 links, nodes: nodes, loop: loop, parameters, defect: defect,
                 observers: previous?.driver.observers ?? Observers(configuration.observers))

@@ -9,35 +9,39 @@ internal import RedlockSQL
 internal import RedlockEtcd
 #endif
 
+/// The links of a client. Those for confirmations are only opened and closed; nil for nodes that cannot be deposed.
+package typealias ClientLinks = (commands: any NodeLinks, confirmations: (any NodeLinks)?)
+
 /// Makes the links to the nodes of a lock, by their stores.
 package enum StoreLinks {
-    /// The links of a client, whose credentials may change.
-    static func make(
-        to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration
-    ) -> any NodeLinks {
-        let links = make(
-            to: addresses, loop: loop, identity: configuration.holder.identity,
-            nodeTimeout: Nanoseconds(configuration.nodeTimeout), quarantine: configuration.quarantineLength,
-            isOnlooker: configuration.isOnlooker)
-        let sources = addresses.map(configuration.source)
-        return sources.contains { $0 != nil } ? RenewingLinks(links, sources: sources, loop: loop) : links
+    /// The links of a client, whose credentials may change, and a second set for ``Directive/beginConfirmation(node:_:)``.
+    static func make(to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration)
+        -> ClientLinks
+    {
+        func links() -> any NodeLinks {
+            make(
+                to: addresses, loop: loop, identity: configuration.holder.identity,
+                keyPrefix: configuration.keyPrefixBytes,
+                nodeTimeout: Nanoseconds(configuration.nodeTimeout), isOnlooker: configuration.isOnlooker)
+        }
+        let (commands, confirmations, sources) = (links(), links(), addresses.map(configuration.source))
+        guard sources.contains(where: { $0 != nil }) else { return (commands, confirmations) }
+        return (RenewingLinks(commands, followers: confirmations, sources: sources, loop: loop), confirmations)
     }
 
     /// - Parameters:
     ///   - nodeTimeout: For stores that choose among the members of a node; nil to stay with one.
-    ///   - quarantine: How long the client bars a server that may have lost locks.
-    ///   - isOnlooker: Whether the client takes no locks. Its greetings write nothing.
+    ///   - isOnlooker: Whether the client takes no locks.
     package static func make(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, nodeTimeout: Nanoseconds? = nil,
-        quarantine: Nanoseconds = .zero, isOnlooker: Bool = false
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keyPrefix: [UInt8] = [],
+        nodeTimeout: Nanoseconds? = nil, isOnlooker: Bool = false
     ) -> any NodeLinks {
         func links(of store: Store) -> any NodeLinks {
             switch store {
             #if PostgreSQL || MySQL
             case .postgreSQL, .mariaDB:
                 return SQLLinks(
-                    to: addresses, loop: loop, identity: identity, claimant: isOnlooker ? .onlooker : .client,
-                    quarantine: quarantine)
+                    to: addresses, loop: loop, identity: identity)
             #endif
             #if Etcd
             case .etcd:
@@ -45,7 +49,7 @@ package enum StoreLinks {
                     to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout, isOnlooker: isOnlooker)
             #endif
             // The URL of a store that is not built in is refused.
-            default: return RedisLinks(to: addresses, loop: loop, identity: identity)
+            default: return RedisLinks(to: addresses, loop: loop, identity: identity, keyPrefix: keyPrefix)
             }
         }
         #if PostgreSQL || MySQL || Etcd

@@ -1,9 +1,11 @@
 import CommandSupport
+import Platform
+import PrintableText
 import Redlock
 
 /// The options of all subcommands that hold locks, and the settings that they mean.
 enum ClientOptions {
-    static let names = ["max-ttl", "trust-durable", "node-timeout", "key-prefix", "holder", "anonymous"]
+    static let names = ["max-ttl", "quarantine", "node-timeout", "key-prefix", "holder", "anonymous"]
 
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
         var configuration = Redlock.Configuration()
@@ -13,7 +15,7 @@ enum ClientOptions {
         }
         configuration.tls = try Nodes.tls(arguments)
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
-        configuration.trustsDurableNodes = arguments.has("trust-durable")
+        configuration.quarantine = try quarantine(arguments)
         configuration.holder = try holder(arguments)
         return configuration
     }
@@ -22,6 +24,16 @@ enum ClientOptions {
         let usual = Redlock.Configuration().ttlLimits
         let longest = try arguments.time("max-ttl", usual.lowerBound...Redlock.Configuration.longestTTL)
         return usual.lowerBound...(longest ?? usual.upperBound)
+    }
+
+    static func quarantine(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.Quarantine {
+        let variable = unsafe getenv("REDLOCK_QUARANTINE").map { unsafe String(cString: $0) }
+        guard let word = arguments.value("quarantine") ?? (variable == "" ? nil : variable) else { return .on }
+        guard let quarantine = Redlock.Configuration.Quarantine(rawValue: word) else {
+            let name = arguments.has("quarantine") ? "--quarantine" : "REDLOCK_QUARANTINE"
+            throw UsageError("\(name) is '\(word.excerpt())'; it must be on or off. --max-ttl sets its length")
+        }
+        return quarantine
     }
 
     private static func holder(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.Holder {

@@ -17,11 +17,11 @@ struct DoctorArguments: Sendable {
 
     static let declared: [Option] =
         Nodes.options + [
-            .init("max-ttl", .text("TIME"), "highest ttl of any client of these nodes (60s)"),
-            .init("node-timeout", .text("TIME"), "node timeout of the lock's clients (100ms)"),
+            .init("max-ttl", .text("TIME"), "highest ttl of any client of these nodes (15s)"),
+            .init("node-timeout", .text("TIME"), "node timeout of the lock's clients (500ms)"),
             .init("key-prefix", .bytes("TEXT"), "prefix of the locks' keys, to check the rights"),
             .init("resource", .bytes("NAME"), "check the lock NAME and its numbers; repeatable"),
-            .init("trust-durable", "the lock's clients use this option too"),
+            .init("quarantine", .text("on|off"), "the setting of the lock's clients (on)"),
             .init("timeout", .text("TIME"), "time limit for all nodes together (3s)"),
             .init("watch", "repeat the examination, and print what changes"),
             .init("interval", .text("TIME"), "time between examinations with --watch (2s)"),
@@ -32,12 +32,12 @@ struct DoctorArguments: Sendable {
         _ = try arguments.words(atMost: 0)
         let defaults = Redlock.Configuration()
         var expected = Expectations()
-        expected.longestTTL = Nanoseconds(
+        expected.maximumTTL = Nanoseconds(
             try arguments.time("max-ttl", defaults.ttlLimits.lowerBound...Redlock.Configuration.longestTTL)
                 ?? defaults.ttlLimits.upperBound)
         expected.nodeTimeout = Nanoseconds(
             try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) ?? defaults.nodeTimeout)
-        expected.trustsDurableNodes = arguments.has("trust-durable")
+        expected.quarantines = try ClientOptions.quarantine(arguments) == .on
         expected.timeout = Nanoseconds(try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(3))
         let prefix = arguments.bytes("key-prefix")
         expected.knowsPrefix = prefix != nil
@@ -60,9 +60,10 @@ struct DoctorArguments: Sendable {
         let tls = try Nodes.tls(arguments)
         do {
             examination = try Examination(
-                urls, tls: tls.settings, key: key.bytes, resources: resources.map(\.bytes), timeout: expected.timeout,
-                makeLinks: { [ttl = expected.longestTTL] in
-                    StoreLinks.make(to: $0, loop: $1, identity: .anonymous, quarantine: ttl, isOnlooker: true)
+                urls, tls: tls.settings, key: key.bytes, keyPrefix: prefix ?? [], resources: resources.map(\.bytes),
+                timeout: expected.timeout,
+                makeLinks: {
+                    StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isOnlooker: true)
                 })
         } catch {
             throw UsageError("\(error)")

@@ -28,10 +28,10 @@ struct EventLog: Sendable {
     private let wait: Locked<Wait>
 
     /// - Parameter isEndless: Whether the program waits for the lock without a limit.
-    init(format: Format, _ configuration: Redlock.Configuration, isEndless: Bool = false) {
+    init(format: Format, isEndless: Bool = false) {
         self.format = format
         wait = Locked(
-            Wait(notice: WaitNotice(trustsDurableNodes: configuration.trustsDurableNodes, isEndless: isEndless)))
+            Wait(notice: WaitNotice(isEndless: isEndless)))
     }
 
     /// Creates the client whose events this prints.
@@ -81,9 +81,9 @@ struct EventLog: Sendable {
         case .atRisk:
             Console.complain("redlock: the lock is at risk: \(event.reason)\(event.failures)")
         case .recovered: Console.complain("redlock: the lock is at risk no longer")
-        case .sameServer:
-            // The list of nodes has a mistake: the set tolerates fewer failures than it seems to.
-            if let node = event.node { Console.complain("redlock: \(node): \(event.reason)") }
+        case .sameServer, .nodeEvicts, .maximumTTLDiffers:
+            // The set-up has a mistake, and is less safe than it seems.
+            if let node = event.node { Console.complain("redlock: \(node): \(Self.words(event.reason))") }
         case .noProgress: Console.complain("redlock: \(event.reason)")
         default: break
         }
@@ -93,7 +93,7 @@ struct EventLog: Sendable {
     static func words(_ text: String) -> String {
         let settings = [
             "Configuration.maximumHold": "--max-hold", "Configuration.ttlLimits": "--max-ttl",
-            "Configuration.clockGuard": "docs/algorithm.md",
+            "Configuration.clockGuard": "docs/algorithm.md", "Configuration.quarantine": "--quarantine",
         ]
         return settings.reduce(text) { text, setting in
             guard let range = text.firstRange(of: setting.key) else { return text }
@@ -144,7 +144,7 @@ extension EventLog {
     }
 
     private func waiting(for resource: Resource, _ text: String) {
-        warning("waiting for '\(resource)': \(text)", "waiting")
+        warning("waiting for '\(resource)': \(Self.words(text))", "waiting")
     }
 
     /// - Parameter mayLeave: Whether to name the option with which the program would not wait.

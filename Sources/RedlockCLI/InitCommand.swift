@@ -1,58 +1,76 @@
-#if PostgreSQL || MySQL
-import RedlockRedis
 import CommandSupport
-import Redlock
 import NodeLinks
-import RedlockSQL
+import RedlockCore
 
-/// `redlock init`: creates the tables of nodes that are SQL servers.
+#if PostgreSQL || MySQL
+import RedlockSQL
+#endif
+
+/// `redlock init`: prepares new nodes, so that they grant locks at once.
 enum InitCommand {
     static let subcommand = Subcommand(
-        "init", summary: "creates the tables of PostgreSQL and MariaDB nodes",
-        options: Nodes.options + [.init("dry-run", "change nothing; print the SQL")],
+        "init", summary: "prepares new nodes, so that they grant at once",
+        options: RecordEditor.options + [.init("dry-run", "change nothing; print the SQL")],
         notes: """
-            The user of the URL must be allowed to create tables. Clients need fewer
-            rights: docs/stores.md.
-            Redis nodes need no table, and are skipped.
-            exit: 0 done, 69 a table was not created, 64 wrong arguments
-            example: redlock init --node postgres://admin:secret@db/locks
+            It declares Redis nodes empty, unless clients have used any of the nodes. Never
+            run it after a restart. On SQL servers it creates the table: docs/stores.md.
+            exit: 0 done, 69 a node is in use or was not prepared, 64 wrong arguments
+            example: redlock init --node redis://a --node redis://b --node redis://c
             """,
         run: { try await run($0) })
 
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         _ = try arguments.words(atMost: 0)
-        let addresses: [NodeAddress]
-        do {
-            addresses = try NodeAddress.set(of: try Nodes.urls(arguments), tls: try Nodes.tls(arguments).settings)
-        } catch let error as NodeAddress.ParseError {
-            throw UsageError("\(error)")
-        }
-        var isComplete = true
-        for address in addresses {
-            guard let statements = SQLTable.statements(for: address) else {
-                Console.say("\(address): \(address.store.name) needs no table")
-                continue
-            }
-            guard !arguments.has("dry-run") else {
-                Console.say("-- \(address.databaseDescription), \(address.store.name)\n\(statements)")
-                continue
-            }
-            let outcome = await Task.detached { () -> Result<SQLTable.Outcome, SQLTable.Failure> in
-                do throws(SQLTable.Failure) {
-                    return .success(try SQLTable.make(at: address))
-                } catch {
-                    return .failure(error)
-                }
-            }.value
-            switch outcome {
-            case .success(.made): Console.say("\(address): the table redlock was created")
-            case .success(.found): Console.say("\(address): the table redlock is there already")
-            case .failure(let failure):
-                isComplete = false
-                Console.complain("redlock: \(address): \(failure)")
-            }
-        }
+        let (addresses, prefix) = (try RecordEditor.addresses(arguments), arguments.bytes("key-prefix") ?? [])
+        let isDry = arguments.has("dry-run")
+        let isComplete = await Task.detached {
+            let hasTables = addresses.count { makeTable(at: $0, isDry: isDry) } == addresses.count
+            return hasTables && (isDry || declareEmpty(addresses, keyPrefix: prefix))
+        }.value
         return isComplete ? 0 : ExitCode.unavailable
     }
+
+    /// Returns false if the node needs a table, and has none.
+    private static func makeTable(at address: NodeAddress, isDry: Bool) -> Bool {
+        #if PostgreSQL || MySQL
+        if let statements = SQLTable.statements(for: address) {
+            guard !isDry else {
+                Console.say("-- \(address.databaseDescription), \(address.store.name)\n\(statements)")
+                return true
+            }
+            guard let outcome = address.reportingFailure({ try SQLTable.make(at: address) }) else { return false }
+            Console.say("\(address): the table redlock \(outcome == .made ? "was created" : "is there already")")
+            return true
+        }
+        #endif
+        if isDry || address.store != .redis {
+            Console.say("\(isDry ? "-- " : "")\(address): \(address.store.name) needs no table")
+        }
+        return true
+    }
+
+    /// Gives each Redis node a record without a quarantine; other stores need none. An empty node beside a used one has lost its
+    /// locks, so every node must answer, and none may be in use.
+    private static func declareEmpty(_ addresses: [NodeAddress], keyPrefix: [UInt8]) -> Bool {
+        guard addresses.contains(where: { $0.store == .redis }) else { return true }
+        let nodes = addresses.compactMap { address in
+            address.reportingFailure {
+                let node = try RecordEditor(address, keyPrefix: keyPrefix)
+                guard node.facts.record == nil || node.record?.maximumTTL == .zero else {
+                    throw RecordEditor.Failure(description: "it is in use; a quarantine ends by itself")
+                }
+                return node
+            }
+        }
+        guard nodes.count == addresses.count else {
+            Console.complain("redlock: no node was declared empty")
+            return false
+        }
+        return nodes.filter { $0.address.store == .redis }.allSatisfy { node in
+            let record = NodeRecord(incarnation: node.facts.incarnation, id: .random(in: 0 ... .max))
+            guard node.address.reportingFailure({ try node.replace(by: record) }) != nil else { return false }
+            Console.say("\(node.address): declared empty; it grants at once")
+            return true
+        }
+    }
 }
-#endif

@@ -8,20 +8,11 @@ package enum RedlockCommand {
         notes: "Exit codes, environment and the lines of --json: docs/command.md.",
         [
             RunCommand.subcommand, StatusCommand.subcommand, BreakCommand.subcommand, HandOverCommand.subcommand,
-            DoctorCommand.subcommand,
+            DoctorCommand.subcommand, InitCommand.subcommand, SetMaximumTTLCommand.subcommand,
             TicketCommands.acquire, TicketCommands.extend, TicketCommands.release, CarryOverCommand.subcommand,
             ForgetNumbersCommand.subcommand,
             BenchLauncher.notLaunched,
-        ] + storeCommands)
-
-    /// Commands for nodes of stores that this build has.
-    private static var storeCommands: [Subcommand] {
-        #if PostgreSQL || MySQL
-        [InitCommand.subcommand]
-        #else
-        []
-        #endif
-    }
+        ])
 
     /// The inherited state of the process. It must be used before anything else.
     static let start = ProcessStart()

@@ -23,7 +23,7 @@ enum RunCommand {
     @MainThread
     private static func run(_ options: RunOptions) async -> Int32 {
         if options.job.hidesNodes { cprocess_hide_memory() }
-        let log = EventLog(format: options.format, options.configuration, isEndless: options.isForever)
+        let log = EventLog(format: options.format, isEndless: options.isForever)
         let redlock: Redlock
         do {
             redlock = try log.client(of: options.nodes, options.configuration)

@@ -37,8 +37,8 @@ struct RunOptions: Sendable {
     static let options: [Option] =
         Nodes.shortOptions + [
             .init("ttl", .text("TIME"), "how long the lock lasts if this machine dies (10s)"),
-            .init("max-ttl", .text("TIME"), "highest ttl of any client of these nodes (60s)"),
-            .init("trust-durable", "let nodes that keep every write vote right away"),
+            .init("max-ttl", .text("TIME"), "highest ttl of any client of these nodes (15s)"),
+            .init("quarantine", .text("on|off"), "off if nodes never lose locks (REDLOCK_QUARANTINE)"),
             .init("wait", short: "w", .text("TIME"), "how long to wait; without a unit, in seconds (30s)"),
             .init("nonblock", short: "n", "do not wait; same as --wait 0s").unlisted,
             .init(
@@ -55,7 +55,7 @@ struct RunOptions: Sendable {
             .init("release-at-exit", "release when COMMAND ends, though its children run on").unlisted,
             .init("hide-nodes", "keep REDLOCK_NODES and its passwords from COMMAND").unlisted,
             .init("max-hold", .text("TIME"), "longest time to hold the lock (no limit)").unlisted,
-            .init("node-timeout", .text("TIME"), "how long to wait for a node's answer (100ms)").unlisted,
+            .init("node-timeout", .text("TIME"), "how long to wait for a node's answer (500ms)").unlisted,
             .init("key-prefix", .bytes("TEXT"), "text before RESOURCE in its key (none)").unlisted,
             .init("fencing", "get a fencing token in REDLOCK_FENCING_TOKEN"),
             .init("holder", .text("TEXT"), "name on the nodes, after host and process").unlisted,

@@ -13,7 +13,7 @@ enum TicketCommands {
             Nobody extends the lock. If the script dies, it lasts for the rest of its ttl;
             if a step takes longer than the ttl, another client gets it. Prefer `run`.
             exit: as `redlock run`; 74 if the ticket cannot be written. example:
-              ticket=$(redlock acquire --ttl 50s deploy) && ./deploy &&
+              ticket=$(redlock acquire --ttl 15s deploy) && ./deploy &&
                 redlock release "$ticket"
             """,
         run: { try await acquire($0) })
@@ -120,7 +120,7 @@ enum TicketCommands {
         _ arguments: Arguments, _ configuration: Redlock.Configuration, conflict: Int32? = nil,
         _ body: (Redlock, EventLog) async throws -> Int32
     ) async throws -> Int32 {
-        let log = EventLog(format: .quiet, configuration)
+        let log = EventLog(format: .quiet)
         do {
             let redlock = try log.client(of: try Nodes.urls(arguments), configuration)
             return try await redlock.shuttingDown { try await body(redlock, log) }

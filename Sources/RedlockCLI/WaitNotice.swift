@@ -24,7 +24,6 @@ struct WaitNotice: Sendable {
         }
     }
 
-    let trustsDurableNodes: Bool
     let isEndless: Bool
     /// The end of each node's last quarantine.
     private var barred: [String: ContinuousClock.Instant] = [:]
@@ -32,8 +31,7 @@ struct WaitNotice: Sendable {
     private var noQuorumSince: ContinuousClock.Instant?
     private var printed: (cause: Cause, at: ContinuousClock.Instant)?
 
-    init(trustsDurableNodes: Bool, isEndless: Bool) {
-        self.trustsDurableNodes = trustsDurableNodes
+    init(isEndless: Bool) {
         self.isEndless = isEndless
     }
 
@@ -60,20 +58,17 @@ struct WaitNotice: Sendable {
         printed == nil && (cause != .holder || isWatched || isEndless) ? text(at: now) : nil
     }
 
-    /// When barred nodes vote, and what to do; nil if they are not the cause.
+    /// What to do about a refusal because of the quarantine; nil if that is not the cause.
     func advice(at now: ContinuousClock.Instant) -> String? {
+        guard let (text, seconds) = quarantine(at: now) else { return nil }
+        return isEndless ? text : "\(text). Use --wait \(seconds + 5)s or longer"
+    }
+
+    /// Why and for how long the nodes grant nothing; nil if the quarantine is not the cause.
+    private func quarantine(at now: ContinuousClock.Instant) -> (text: String, seconds: Int)? {
         guard cause == .quarantine, let end = barredVotes.compactMap({ barred[$0.node] }).max() else { return nil }
         let seconds = max(Int(((end - now) / .seconds(1)).rounded(.up)), 1)
-        let wait = isEndless ? "Wait" : "Use --wait \(seconds + 5)s or longer"
-        guard barredVotes.allSatisfy({ $0.detail.contains("it was started") }) else {
-            return "nodes may have lost locks, and vote in \(seconds) s. \(wait)"
-        }
-        let settings = "(on Redis: appendonly yes, appendfsync always)"
-        let trust =
-            trustsDurableNodes
-            ? "; --trust-durable is only for nodes that keep every write"
-            : ", or use --trust-durable if they keep every write"
-        return "nodes were just started, and vote in \(seconds) s. \(wait)\(trust) \(settings)"
+        return ("nodes may have lost locks, so they grant new ones in \(seconds) s", seconds)
     }
 
     private var barredVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
@@ -88,7 +83,7 @@ struct WaitNotice: Sendable {
 
     private func isDue(at now: ContinuousClock.Instant) -> Bool {
         guard let since = noQuorumSince else { return printed.map { $0.cause != .holder } ?? false }
-        guard now - since >= Self.outagePatience else { return false }
+        guard cause == .quarantine || now - since >= Self.outagePatience else { return false }
         return printed.map { now - $0.at >= (cause.isNews(after: $0.cause) ? Self.shortestPause : Self.repetition) }
             ?? true
     }
@@ -96,6 +91,6 @@ struct WaitNotice: Sendable {
     private mutating func text(at now: ContinuousClock.Instant) -> String {
         printed = (cause, now)
         guard let refusal else { return "no quorum of nodes has answered" }
-        return (advice(at: now) ?? refusal.reason) + refusal.failures
+        return (quarantine(at: now)?.text ?? refusal.reason) + refusal.failures
     }
 }

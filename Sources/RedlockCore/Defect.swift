@@ -67,15 +67,19 @@ package enum Defect: String, Sendable, CaseIterable {
     // Quarantine
     case quarantineOff = "quarantine-off"
     case quarantineTooShort = "quarantine-too-short"
-    case quarantineByNodeClock = "quarantine-by-node-clock"
-    case durabilityBelieved = "durability-believed"
-    case durabilityUnseen = "durability-unseen"
-    case promotionBelieved = "promotion-believed"
-    case rollbackIgnored = "rollback-ignored"
-    case takeoverIgnored = "takeover-ignored"
-    case oldDataTrusted = "old-data-trusted"
-    case unknownVotes = "unknown-votes"
+    case quarantineOmitsConfirmation = "quarantine-omits-confirmation"
     case serversForgotten = "servers-forgotten"
+    case promotionBelieved = "promotion-believed"
+    case recordNotShared = "record-not-shared"
+    case lostRecordIgnored = "lost-record-ignored"
+    case recordedTTLIgnored = "recorded-ttl-ignored"
+    case withoutConfirmation = "without-confirmation"
+
+    // Reclaim
+    case renewalsQuarantined = "renewals-quarantined"
+    case withoutReclaim = "without-reclaim"
+    case reclaimAnywhere = "reclaim-anywhere"
+    case reclaimWithoutLoss = "reclaim-without-loss"
 
     // Nodes' clocks
     case clockWatchOff = "guard-off"

@@ -137,6 +137,13 @@ extension Engine {
         guard let match = nodes.match(answer, of: node, connection, isWanted: { requests.isWanted($0) }, &batch) else {
             return
         }
+        if match.order.command.isExtension,
+            requests.reclaim(
+                after: match.vote, on: match.order.command, for: match.order.purpose, of: node, &nodes, &waiting, &batch
+            )
+        {
+            return
+        }
         if case .released(let subscribers?) = answer, subscribers > 0 || waiting.knowsRivals {
             waiting.countRivals(subscribers, after: match.order.command, on: node, &batch)
         }
@@ -150,6 +157,7 @@ extension Engine {
                 requests.count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch)
             case .distrusted(let quarantine):
                 requests.distrust(node, quarantine, .clockJumped, &nodes, &waiting, &batch)
+            case .lostData: requests.renewLeases(on: node, &nodes, &waiting, &batch)
             case .listening: waiting.subscribeAll(on: node, &nodes, &batch)
             case .deaf: waiting.forgetSubscriptions(on: node, &batch)
             case .subscription(let id, let isConfirmed):

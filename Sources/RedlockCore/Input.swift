@@ -46,6 +46,9 @@ package enum Directive: Sendable {
     /// Send to these nodes now. The broadcast is over when the part of each awaited node is over.
     case broadcast(Command, to: NodeSet, id: BroadcastID, awaiting: NodeSet)
     case send(Command, to: Int)
+    /// Dial a connection that serves only for its handshake; see ``Confirmation``.
+    case beginConfirmation(node: Int, ConnectionID)
+    case endConfirmation(node: Int)
     /// Dial a second connection, for subscriptions.
     case listen(node: Int, ConnectionID)
     case stopListening(node: Int, ConnectionID)
@@ -123,6 +126,10 @@ package enum Report: Sendable {
     case sameServer(node: Int, as: Int)
     /// A fact that should be known about a node cannot be found out, and why. Once for each node and fact.
     case unverified(node: Int, String)
+    /// The node evicts keys by this policy when its memory is full. Once for each node.
+    case evicts(node: Int, policy: String)
+    /// The node's record has a larger maximum TTL than this client. Once for each node.
+    case largerMaximumTTL(node: Int, Nanoseconds)
     /// ``Limits/owedReleasesPerNode`` was reached, so a key is left to its ttl.
     case releaseDropped(node: Int)
     /// A request was refused, or a lease was lost, while it waited for room at the nodes. Once, until nothing waits.
@@ -145,17 +152,7 @@ package enum Outage: Hashable, Sendable {
     case notReady
     /// The machine answers, but no process listens on the port. Reported as ``unreachable``.
     case refused
-    /// The server loads its data, and serves nobody until that is done. Reported as ``notReady``.
-    case loading
 
-    var reported: Outage {
-        switch self {
-        case .unreachable, .refused: .unreachable
-        case .notReady, .loading: .notReady
-        case .turnedAway: .turnedAway
-        }
-    }
+    var reported: Outage { self == .refused ? .unreachable : self }
 
-    /// Whether the server served nobody at that moment.
-    var servesNobody: Bool { self == .refused || self == .loading }
 }

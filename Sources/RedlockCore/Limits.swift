@@ -114,12 +114,15 @@ package enum Limits {
     /// The longest uptime that counts: 30 days, which is longer than any quarantine at any drift.
     package static let longestUptime = Nanoseconds.seconds(30 * 86_400)
 
-    /// How often a server is asked again what it is, at most.
-    package static let lookInterval = Nanoseconds.seconds(1)
+    /// The upper limit of a maximum TTL.
+    package static let maximumTTL = Nanoseconds.seconds(86_400)
 
-    /// The longest time between two checks of a server in which it still counts as durable. Looks are 1 s apart, and so are
-    /// dials of a node that is away.
-    package static let durabilityGap = Nanoseconds.seconds(3)
+    /// The shortest time between two probes of a server, and the same before a renewal.
+    package static let probeInterval = Nanoseconds.seconds(1)
+    static let probeIntervalOfRenewals = Nanoseconds.milliseconds(100)
+
+    /// For how long a ``Confirmation`` holds, at least and at most.
+    static let confirmationLifetime = Nanoseconds.seconds(1)...Nanoseconds.seconds(5)
 
     /// How many elements a reused array keeps room for after a large batch.
     @usableFromInline package static let keptElements = 1_024

@@ -34,12 +34,16 @@ final class Policy: Sendable {
     let quorum: Quorum
     let extensionQuorum: Quorum
     let acceptanceQuorum: Quorum
+    let confirmationLifetime: Nanoseconds
     /// What all leases at rest share. It is not global, because threads would contend for its count of references.
     let rest = OnHeap(Hold.Activity())
 
     init(_ parameters: Parameters, defect: Defect? = nil) {
         rules = Rules(defect)
         self.parameters = parameters
+        confirmationLifetime =
+            defect == .withoutConfirmation
+            ? Limits.longestUptime : rules.confirmationLifetime(maximumTTL: parameters.maximumTTL)
         let lists = rules.lists(parameters)
         quorum = Quorum(ofEach: lists, rules.quorum)
         extensionQuorum = Quorum(ofEach: lists, rules.extensionQuorum)
@@ -48,12 +52,6 @@ final class Policy: Sendable {
 
     /// Whether keys that are gone before their time count as a sign of a clock that jumped.
     var noticesLostKeys: Bool { parameters.watchesClocks && rules.noticesLostKeys }
-
-    /// Whether to believe a server that says that it keeps every write, for the time before this client met it.
-    func believesDurability(of facts: NodeFacts) -> Bool {
-        rules.believesDurability(isTrusted: parameters.trustsDurableNodes)
-            && rules.isRecent(gap: facts.provenance?.gap ?? .zero, quarantine: parameters.quarantine)
-    }
 
     func retryDelay(random: UInt64) -> Nanoseconds {
         rules.retryDelay(parameters.retryDelay, jitter: parameters.retryJitter, random: random)

@@ -25,14 +25,12 @@ package struct Parameters: Sendable {
     package var fallbackDelay: Nanoseconds = .seconds(1)
     /// How long before the end of validity a loss is reported; nil for a tenth of the ttl.
     package var lossMargin: Nanoseconds?
-    /// How long a node that may have lost locks is barred from voting; zero for never.
-    package var quarantine = Nanoseconds.zero
-    /// If a server says that it keeps every write, believe that it did so before this client met it.
-    package var trustsDurableNodes = false
-    /// Whether servers are asked again what they are, after the greeting.
-    package var looksAgain = false
-    /// The longest ttl that any client of these nodes asks for.
-    package var longestTTL = Nanoseconds.seconds(60)
+    /// Whether a node that may have lost locks grants no new ones for a time; see ``NodeMemory``.
+    package var quarantines = false
+    /// The nodes whose votes need a recent ``Confirmation``.
+    package var confirmed = NodeSet()
+    /// The longest TTL that this client expects of any client of these nodes.
+    package var maximumTTL = Nanoseconds.seconds(60)
     /// Whether to watch the nodes' wall clocks.
     package var watchesClocks = false
     /// Whether to append ``Directive/report(_:)`` from the start.

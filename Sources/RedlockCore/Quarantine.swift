@@ -1,21 +1,14 @@
-/// The time for which a node that may have lost locks is barred from voting.
+/// The time for which a node that may have lost locks grants no new ones.
 package struct Quarantine: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
         /// The server was started at ``Quarantine/since``.
         case started
-        /// Another server has answered at its address since ``Quarantine/since``: a promoted replica, a
-        /// restored copy, or another machine.
+        /// Its data is that of a promoted replica, a restored copy or another machine, or was deleted.
         case replaced
-        /// What the server said about itself at ``Quarantine/since`` makes no sense. It may be any server, started at
-        /// any time.
-        case malformed(String)
-        /// The server, connected at ``Quarantine/since``, may not be asked what it is. It may be any server, started at
-        /// any time.
-        case unknown(String)
+        /// It does not say who it is, and had no record.
+        case unidentified
         /// At ``Quarantine/since`` its wall clock was found to have gained this much on ours, so keys ended early.
         case clockJumped(by: Nanoseconds)
-        /// At ``Quarantine/since`` it reported a negative uptime: its wall clock was ahead when the server started.
-        case clockSetBack
         /// At ``Quarantine/since`` a key of this client was gone this long before its time, while another node had it.
         case keyGone(early: Nanoseconds)
     }

@@ -332,54 +332,32 @@ package struct Rules: Sendable {
 
     // MARK: Quarantine
 
-    /// The end of the quarantine of a server that may have lost locks. Until then it casts no votes.
+    /// How long after a loss of data a node grants no new lock. By then every lease that rests on the lost data is over,
+    /// also one that a deposed primary renewed with the last ``Confirmation``.
+    package func quarantineLength(maximumTTL: Nanoseconds, partsPerMillion: Int64) -> Nanoseconds {
+        let deposed = defect == .quarantineOmitsConfirmation ? .zero : confirmationLifetime(maximumTTL: maximumTTL)
+        let length = maximumTTL + deposed + drift(of: maximumTTL + deposed, partsPerMillion: partsPerMillion)
+        return defect == .quarantineOff ? .zero : defect == .quarantineTooShort ? maximumTTL / 2 : length
+    }
+
+    /// For how long votes count after a new connection has reached the server.
+    package func confirmationLifetime(maximumTTL: Nanoseconds) -> Nanoseconds {
+        let range = Limits.confirmationLifetime
+        return min(max(maximumTTL / 3, range.lowerBound), range.upperBound)
+    }
+
+    /// Whether the holder of a valid lease may set its key again on a node, and count that as a vote.
     ///
-    /// What this client saw with its own clock counts before what a server says: the server's uptime is the difference
-    /// of two readings of a clock that can be set.
+    /// If the node had kept its data, the key would have kept all other clients out until now. The quarantine has done that
+    /// instead. Without the first condition, the node may have lost its grant to another client, and would vote for both.
+    /// Without the second, somebody has deleted the key on purpose.
     ///
     /// - Parameters:
-    ///   - started: The latest moment at which the server can have started, according to its uptime.
-    ///   - isReplacement: It answers at the address of a server that this client knew.
-    package func quarantineEnd(
-        firstSeen: Instant, started: Instant, isReplacement: Bool, length: Nanoseconds
-    ) -> Instant {
-        switch defect {
-        case .quarantineOff: firstSeen
-        case .quarantineTooShort: (isReplacement ? firstSeen : started) + length / 2
-        case .quarantineByNodeClock: started + length
-        default: (isReplacement ? firstSeen : started) + length
-        }
-    }
-
-    /// Whether this client remembers the server that last answered at an address.
-    package var remembersServers: Bool { defect != .serversForgotten }
-
-    /// Whether to believe a server that says that it keeps every write, for the time before this client met it.
-    package func believesDurability(isTrusted: Bool) -> Bool { isTrusted || defect == .durabilityBelieved }
-
-    /// Whether a promoted replica counts as another server.
-    package var distrustsPromotion: Bool { defect != .promotionBelieved }
-
-    /// Whether data that lacks writes which this client saw counts as that of another server.
-    package var comparesProvenance: Bool { defect != .rollbackIgnored }
-
-    /// Whether a server that has taken over the data of another one is barred, also by clients that never met the other.
-    package var distrustsTakeover: Bool { defect != .takeoverIgnored }
-
-    /// Whether data is recent enough for trust in a server's durability. Older data may be a restored copy.
-    ///
-    /// - Parameter gap: See ``Provenance/gap``.
-    package func isRecent(gap: Nanoseconds, quarantine: Nanoseconds) -> Bool {
-        gap <= quarantine || defect == .oldDataTrusted
-    }
-
-    /// Whether a server that may not be asked what it is goes into quarantine.
-    package var barsUnknownServers: Bool { defect != .unknownVotes }
-
-    /// Whether two checks of a server are close enough in time. If both found it durable or serving nobody, it then counts as
-    /// durable in between.
-    package func isWatchedThroughout(gap: Nanoseconds) -> Bool {
-        defect == .durabilityUnseen || gap <= Limits.durabilityGap
+    ///   - isKeyDue: The node has confirmed a key of this lease that would not have expired yet.
+    ///   - hasLostData: The node is in a quarantine that began after that.
+    package func mayReclaim(isKeyDue: Bool, hasLostData: Bool) -> Bool {
+        (isKeyDue || defect == .reclaimAnywhere) && (hasLostData || defect == .reclaimWithoutLoss)
+            && defect != .withoutReclaim
     }
 
     // MARK: Nodes' clocks
@@ -406,14 +384,14 @@ package struct Rules: Sendable {
     /// With the ttl L, the time left R, the drift f, the allowed gain g = f / (1 − f), and the gain beyond that, E: the
     /// lease is in danger if f·L + 2 ms < E + g·(L − R), which is R < (E − 2 ms) / g + f·L.
     package func clockQuarantine(
-        gainedAtLeast least: Nanoseconds, atMost most: Nanoseconds, partsPerMillion: Int64, longestTTL: Nanoseconds
+        gainedAtLeast least: Nanoseconds, atMost most: Nanoseconds, partsPerMillion: Int64, maximumTTL: Nanoseconds
     ) -> Nanoseconds? {
         let grain = drift(of: .zero, partsPerMillion: partsPerMillion)
         guard least > grain, defect != .clockWatchOff else { return nil }
         let beyond = most - grain
-        let driftOfLongest = drift(of: longestTTL, partsPerMillion: partsPerMillion)
-        guard beyond < driftOfLongest - grain else { return longestTTL }
+        let driftOfLongest = drift(of: maximumTTL, partsPerMillion: partsPerMillion)
+        guard beyond < driftOfLongest - grain else { return maximumTTL }
         let length = beyond * 1_000 / clockGain(partsPerMillion: partsPerMillion) * 1_000 + driftOfLongest
-        return min(length, longestTTL)
+        return min(length, maximumTTL)
     }
 }

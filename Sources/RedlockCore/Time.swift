@@ -53,6 +53,7 @@ package struct Instant: Hashable, Comparable, Sendable {
         self.nanoseconds = nanoseconds
     }
 
+    package static let distantPast = Instant(nanoseconds: Int64.min / 2)
     package static let distantFuture = Instant(nanoseconds: Int64.max / 2)
 
     package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }

@@ -7,12 +7,12 @@ import Redlock
 @main
 struct Demo {
     static let resource: Resource = "demo:invoice-42"
-    static let ttl = Duration.seconds(2)
+    static let ttl = Duration.seconds(3)
 
     private static let help = """
         usage: redlock-demo
         Starts five redis-servers on this machine, kills some of them while two
-        contenders want one lock, and shows what becomes of it. About ten seconds.
+        contenders want one lock, and shows what becomes of it. About twenty seconds.
         """
 
     static func main() async throws {
@@ -33,7 +33,7 @@ struct Demo {
     private static func show() async throws {
         let cluster: LocalCluster
         do {
-            cluster = try LocalCluster(nodes: 5, persistence: .everyWrite)
+            cluster = try LocalCluster(nodes: 5, persistence: .none)
         } catch {
             print("the demo cannot start its servers: \(error); `make demo` installs what is missing")
             exit(1)
@@ -53,11 +53,19 @@ struct Demo {
     private static func play(
         _ cluster: LocalCluster, _ timeline: Timeline, _ anna: Contender, _ bert: Contender
     ) async throws {
-        timeline.scene("Anna acquires the lock and works. Bert requests it too, and has to wait.")
-        let annasWork = Task { await anna.work(for: .seconds(60), waitingUpTo: .zero) }
-        try await Task.sleep(for: .milliseconds(300))
-        let bertsTry = Task { await bert.work(for: .seconds(1), waitingUpTo: .milliseconds(500)) }
-        await bertsTry.value
+        timeline.scene(
+            "The servers are new, and cannot know that nobody holds a lock. So Anna waits for their quarantine.")
+        let annasWork = Task { await anna.work(for: .seconds(60), waitingUpTo: .seconds(20)) }
+        await timeline.waitForHolder()
+        timeline.scene("Anna works. Bert requests the lock too, and has to wait.")
+        let bertsWork = Task { await bert.work(for: .milliseconds(1_500), waitingUpTo: .seconds(60)) }
+        try await Task.sleep(for: .milliseconds(1_200))
+
+        timeline.scene(
+            "kill -9 of all five nodes. They come back empty. Anna reclaims her lock and works on; Bert waits.")
+        for node in cluster.nodes { node.kill() }
+        for node in cluster.nodes { try node.start() }
+        try await Task.sleep(for: .seconds(5))
 
         timeline.scene("kill -9 of nodes 1 and 2. Anna has three of five: a quorum. She keeps the lock and extends it.")
         cluster.nodes[0].kill()
@@ -69,15 +77,9 @@ struct Demo {
         cluster.nodes[2].kill()
         await annasWork.value
 
-        timeline.scene("Bert waits: nobody can have the lock now. Then the nodes come back, and he gets it.")
-        let bertsWork = Task { await bert.work(for: .milliseconds(1_500), waitingUpTo: .seconds(20)) }
-        try await Task.sleep(for: .seconds(1))
+        timeline.scene(
+            "Nobody can have the lock now. Then the nodes come back, and Bert gets it after their quarantine.")
         for node in cluster.nodes[..<3] { try node.start() }
-        timeline.say("nodes 1, 2 and 3 are back, with what they had on disk")
-
-        timeline.scene("Anna waits for Bert, and gets the lock when he is done: one at a time.")
-        try await Task.sleep(for: .milliseconds(600))
-        await anna.work(for: .milliseconds(300), waitingUpTo: .seconds(20))
         await bertsWork.value
     }
 }

@@ -12,6 +12,7 @@ final class Timeline: Sendable {
 
     private let start = ContinuousClock.now
     private let nodes: Int
+    private let entries = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     private let state = Locked(State())
 
     init(nodes: Int) {
@@ -25,7 +26,7 @@ final class Timeline: Sendable {
             Resource '\(resource)', ttl \(Self.text(ttl)), extended at every third of it.
             Nodes 1 to \(nodes): \(cluster.nodes.map { "127.0.0.1:\($0.port)" }.joined(separator: ", "))
 
-            Each node's vote, 1 to \(nodes):  + granted   - refused   x cannot be reached   . not needed, or not in yet
+            Each node's vote, 1 to \(nodes):  + granted   - refused   q in quarantine   x cannot be reached   . not in yet
             """)
     }
 
@@ -47,6 +48,11 @@ final class Timeline: Sendable {
             return state.inside
         }
         precondition(others.isEmpty, "\(name) and \(others) hold the lock at the same time")
+        entries.continuation.yield()
+    }
+
+    func waitForHolder() async {
+        for await _ in entries.stream { return }
     }
 
     func leave(_ name: String) {
@@ -87,7 +93,8 @@ final class Timeline: Sendable {
             switch vote.kind {
             case .granted: "+"
             case .heldByAnother, .missing: "-"
-            case .pending: "."
+            case .pending, .notAsked: "."
+            case .quarantined: "q"
             default: "x"
             }
         }.joined()

@@ -15,6 +15,7 @@ package final class Examination: Sendable {
     /// See ``Parameters/lists``.
     package let lists: [NodeSet]
     private let key: [UInt8]
+    private let keyPrefix: [UInt8]
     private let resources: [[UInt8]]
     private let timeout: Nanoseconds
     private let makeLinks: LinkMaker
@@ -29,12 +30,14 @@ package final class Examination: Sendable {
     ///   - makeLinks: Makes the links to nodes of other stores than Redis.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
     package init(
-        _ urls: [String], tls: TLSSettings = TLSSettings(), key: [UInt8], resources: [[UInt8]] = [],
+        _ urls: [String], tls: TLSSettings = TLSSettings(), key: [UInt8], keyPrefix: [UInt8] = [],
+        resources: [[UInt8]] = [],
         timeout: Nanoseconds, makeLinks: @escaping LinkMaker
     ) throws(NodeAddress.ParseError) {
         let nodes = try NodeLists(urls, tls: tls)
         (addresses, lists) = (nodes.addresses, nodes.lists)
         self.key = key
+        self.keyPrefix = keyPrefix
         self.resources = resources
         self.timeout = timeout
         self.makeLinks = makeLinks
@@ -55,9 +58,8 @@ package final class Examination: Sendable {
             }
         }
         var parameters = Parameters(nodes: addresses.count)
-        parameters.quarantine = expected.longestTTL
-        parameters.longestTTL = expected.longestTTL
-        parameters.trustsDurableNodes = expected.trustsDurableNodes
+        parameters.quarantines = expected.quarantines
+        parameters.maximumTTL = expected.maximumTTL
         let found: [Outcome]
         do throws(ThreadError) {
             found = try outcomes.get()
@@ -79,7 +81,7 @@ package final class Examination: Sendable {
                 let answers = try Probe.ask(address, by: makeLinks, until: deadline)
                 return .success { ServerReport(answers, $0) }
             }
-            let answers = try Probe.ask(address, key: key, resources: resources, until: deadline)
+            let answers = try Probe.ask(address, key: key, keyPrefix: keyPrefix, resources: resources, until: deadline)
             return .success { ServerReport(answers, $0) }
         } catch {
             return .failure(error)

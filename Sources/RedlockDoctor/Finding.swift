@@ -20,9 +20,9 @@ package struct Finding: Hashable, Sendable {
         // What a TLS connection shows: a certificate that expires soon, and a port without TLS.
         case tlsExpires, plainPort
         // What a node is.
-        case replica, cluster, sentinel, hasReplicas, oldVersion, loading, scriptRuns, notServing, malformed, infoDenied
+        case replica, cluster, sentinel, hasReplicas, oldVersion, loading, scriptRuns, notServing, unidentified
         // The durability of its data.
-        case noLog, fsyncNotAlways, fsyncPaused, logFailed, fsyncUnknown, inQuarantine, promoted, notDurable
+        case inQuarantine, maximumTTLDiffers, notDurable
         // Its memory.
         case evicts, wouldEvict, evicted, memoryNearlyFull, refusesWrites
         // Its speed and its clock.
@@ -78,11 +78,10 @@ extension Finding {
 
 /// The settings of the lock's clients, which the findings depend on.
 package struct Expectations: Sendable {
-    /// The longest ttl that any client requests.
-    package var longestTTL = Nanoseconds.seconds(60)
-    package var nodeTimeout = Nanoseconds.milliseconds(100)
-    /// Whether clients let a node that keeps every write vote at once.
-    package var trustsDurableNodes = false
+    package var maximumTTL = Nanoseconds.seconds(15)
+    package var nodeTimeout = Nanoseconds.milliseconds(500)
+    /// Whether the clients have the quarantine on.
+    package var quarantines = true
     /// How long a node had for all of its answers.
     package var timeout = Nanoseconds.seconds(3)
     /// The key that the rights were tried on, for display.

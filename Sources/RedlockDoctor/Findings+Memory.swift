@@ -2,108 +2,66 @@ import NodeLinks
 import RedlockCore
 
 extension NodeFindings {
-    /// Whether the locks that the node granted survive a crash of the node.
+    /// Without the quarantine, only the disk keeps a restart from making two holders.
     package static func persistence(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
-        let persistence = server.persistence
-        let ttl = expected.longestTTL.text
-        let risk: Wording =
-            "After a restart, {it|they} may have lost locks, so {it is|they are} barred from voting for \(ttl), the "
-            + "longest ttl. If a majority restarts, nobody can acquire a lock for that long."
-        func warning(_ code: Finding.Code, _ seen: Wording, _ change: Wording) -> [Finding] {
-            [Finding(.warning, code, seen: seen, risk: risk, change: change)]
-        }
-        guard let keepsLog = persistence.keepsLog, server.notReady == nil else { return [] }
-        if !keepsLog {
-            return warning(
-                .noLog, "{it has|they have} no append-only file",
-                "Set `appendonly yes` and `appendfsync always`.")
-        }
-        if persistence.lastWriteFailed {
-            return warning(
-                .logFailed, "{it could not write its append-only file|they could not write their append-only files}",
-                "Check {its disk|their disks}: full, read-only or broken?")
-        }
-        switch persistence.fsync {
-        case nil:
-            // If the right is missing, another finding reports that.
-            guard server.unverified != nil, !server.missingRights.contains(where: { $0.right.rule == "+config|get" })
-            else { return [] }
-            return warning(
-                .fsyncUnknown,
-                "{it does not report how often it syncs its|they do not report how often they sync their} append-only file",
-                "Make {it|them} answer CONFIG GET *appendfsync*.")
-        case "always" where persistence.pausesOnRewrite:
-            return warning(
-                .fsyncPaused,
-                "{it does not sync while it rewrites its|they do not sync while they rewrite their} append-only file",
-                "Set `no-appendfsync-on-rewrite no`.")
-        case "always": return []
-        case "everysec":
-            return warning(
-                .fsyncNotAlways,
-                "{it syncs its|they sync their} append-only file every second: a power failure loses the last second",
-                "Set `appendfsync always`.")
-        case .some(let policy):
-            return warning(
-                .fsyncNotAlways,
-                "{it leaves|they leave} syncing to the operating system (appendfsync \(policy))",
-                "Set `appendfsync always`.")
-        }
+        guard !expected.quarantines, server.persistence.keepsLog != nil, !server.persistence.isDurable,
+            server.notReady == nil
+        else { return [] }
+        return [
+            Finding(
+                .warning, .notDurable,
+                seen: "{it is|they are} not known to keep every write, and the quarantine is off",
+                risk: "After a restart, {it grants|they grant} locks that other clients still hold.",
+                change:
+                    "Leave the quarantine on. Or set `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`."
+            )
+        ]
     }
 
-    package static func quarantine(_ server: ServerReport) -> [Finding] {
+    /// What clients conclude from the node's record, and what they cannot see.
+    package static func quarantine(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
         // For a server that cannot be a node of a lock, another finding gives the reason.
-        guard let quarantine = server.quarantine, server.isReplica != true, !server.lacksHashSlots,
-            server.mode != .sentinel
-        else { return [] }
-        let left = server.quarantineLeft.secondsText
-        switch quarantine.reason {
-        case .started:
-            // How the server keeps its writes now does not show how it kept them before its start.
-            let sooner: Wording =
-                server.isDurable && !server.isDataOld
-                ? "Clients with `--trust-durable` do not wait: they assume that {it has|they have} always kept every write."
-                : "The wait is shorter if all clients use a lower `--max-ttl`."
-            return [
-                Finding(
-                    .problem, .inQuarantine,
-                    seen: "{it was|they were} started recently and may have lost locks",
-                    risk: "Clients that did not know {it|them} before bar {it|them} from voting for another \(left).",
-                    change: "Wait, and do not restart another node until then. " + sooner, costsVote: true)
-            ]
-        case .replaced where server.store != .redis:
-            return [
-                Finding(
-                    .problem, .promoted,
-                    seen:
-                        "{it has|they have} recently taken over the data of another server, and may not know all locks",
-                    risk: "Clients bar {it|them} from voting for another \(left).", change: "Wait.", costsVote: true)
-            ]
-        case .replaced:
-            return [
-                Finding(
-                    .problem, .promoted,
-                    seen:
-                        "{it has been a replica|they have been replicas} since {its|their} start and may not know all locks",
-                    risk: "A client that connects now bars {it|them} from voting for \(left).",
-                    change:
-                        "Restart {it|them}, so that {its|their} uptime counts. A node of a lock must have no replicas.",
-                    costsVote: true)
-            ]
-        case .clockSetBack:
-            return [
-                Finding(
-                    .problem, .inQuarantine,
-                    seen: "{its clock was|their clocks were} set back after the start, so locks may have ended early",
-                    risk: "A client that connects now bars {it|them} from voting for \(left).",
-                    change:
-                        "Synchronize the {clock|clocks} with a time server, then restart {it|them}.",
-                    costsVote: true)
-            ]
-        // These reasons have findings of their own, or cannot be seen by a single examination.
-        case .malformed, .unknown, .clockJumped, .keyGone:
+        guard expected.quarantines, server.isReplica != true, !server.lacksHashSlots, server.mode != .sentinel else {
             return []
         }
+        var findings: [Finding] = []
+        if let quarantine = server.quarantine {
+            let isStarted = quarantine.reason == .started
+            let left = server.quarantineLeft.secondsText
+            findings.append(
+                Finding(
+                    .problem, .inQuarantine,
+                    seen: isStarted
+                        ? "{it was|they were} started recently and may have lost locks"
+                        : "{it|they} may have lost locks in a failover, a restart or a restore",
+                    risk: isStarted || server.hasRecord
+                        ? "{It grants|They grant} no new lock for another \(left). Holders keep their locks."
+                        : "{It grants|They grant} no new lock until \(left) after the first client has connected. The doctor is none.",
+                    change: server.recordedTTL == nil
+                        ? "Wait. If all nodes are new, `redlock init` ends the wait." : "Wait.",
+                    costsVote: true))
+        }
+        if let hidden = server.hidden {
+            findings.append(
+                Finding(
+                    .warning, .unidentified,
+                    seen: "{it does|they do} not show everything that the quarantine needs (\(hidden))",
+                    risk:
+                        "Without run_id and role, clients do not notice a failover or a restart that keeps the record and loses locks. "
+                        + "Without TIME or the key \(NodeRecord.name), each process may wait for a whole quarantine.",
+                    change: "Grant what is denied, and check --key-prefix. If a proxy answers, name the server itself.")
+            )
+        }
+        if let recorded = server.recordedTTL, recorded > expected.maximumTTL {
+            findings.append(
+                Finding(
+                    .warning, .maximumTTLDiffers,
+                    seen: "{its|their} clients have a maximum TTL of \(recorded.text), not \(expected.maximumTTL.text)",
+                    risk: "If a restart loses the record, a client with the smaller value may not wait long enough.",
+                    change: "Give all clients the same --max-ttl. After lowering the value, run `redlock set-max-ttl`.")
+            )
+        }
+        return findings
     }
 
     /// Whether the server may evict locks, or run out of memory for them.
@@ -166,7 +124,7 @@ extension NodeFindings {
             case "MISCONF":
                 "Check {its log and its disk|their logs and their disks}: a snapshot or the append-only file cannot be "
                     + "written. To switch snapshots off, set `save \"\"`."
-            case "NOREPLICAS": "Set `min-replicas-to-write 0`: a node of a lock must have no replicas."
+            case "NOREPLICAS": "Attach a replica, or lower `min-replicas-to-write`."
             default: "Check {its log|their logs}."
             }
         return [

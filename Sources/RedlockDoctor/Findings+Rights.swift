@@ -21,12 +21,11 @@ extension NodeFindings {
                     change: grant(needed), costsVote: true))
         }
         for group in grouped(refused(.comfort)) {
-            let isInfo = group.contains { $0.rule == "+info" }
             findings.append(
                 Finding(
-                    isInfo ? .problem : .warning, isInfo ? .infoDenied : .rightsWanted,
+                    .warning, .rightsWanted,
                     seen: "{its user|their users} may not \(uses(of: group))",
-                    risk: group[0].loss, change: grant(group), costsVote: isInfo))
+                    risk: group[0].loss, change: grant(group)))
         }
         if missing.contains(where: { if case .otherNames = $0.verdict { true } else { false } }) {
             findings.append(otherNames(missing, expected))

@@ -2,8 +2,8 @@ import RedlockCore
 import RedlockRedis
 
 extension NodeFindings {
-    /// The kind of server. A lock needs independent servers.
-    package static func role(_ server: ServerReport) -> [Finding] {
+    /// The kind of server. A lock needs a primary.
+    package static func role(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
         let clustered = server.cluster.flatMap { cluster($0) }.map { [$0] } ?? []
         switch server.mode {
         case .sentinel:
@@ -22,23 +22,27 @@ extension NodeFindings {
             return [
                 Finding(
                     .problem, .replica, seen: "{it is a replica|they are replicas}",
-                    risk:
-                        "{It refuses|They refuse} writes (READONLY). "
-                        + "If promoted, {it grants|they grant} locks that other clients still hold.",
-                    change:
-                        "Make {it an independent server|them independent servers} (REPLICAOF NO ONE), or "
-                        + "remove {it|them} from the list.",
-                    costsVote: true)
+                    risk: "{It refuses|They refuse} writes (READONLY).",
+                    change: "Give the {address of the primary|addresses of the primaries}.", costsVote: true)
             ]
         }
         guard let replicas = server.replicas, replicas > 0 else { return clustered }
+        let seen: Wording = "{it has|they have} \(replicas == 1 ? "a replica" : "\(replicas) replicas")"
+        guard expected.quarantines else {
+            return clustered + [
+                Finding(
+                    .warning, .hasReplicas, seen: seen,
+                    risk: "With the quarantine off, a promoted replica grants locks that are still held.",
+                    change: "Leave the quarantine on.")
+            ]
+        }
+        guard !server.needsReplicas else { return clustered }
         return clustered + [
             Finding(
-                .warning, .hasReplicas,
-                seen: "{it has|they have} \(replicas == 1 ? "a replica" : "\(replicas) replicas")",
-                risk: "A promoted replica lacks the latest writes, and grants locks that are still held.",
+                .note, .hasReplicas, seen: seen,
+                risk: "After a failover, clients with a stale DNS entry may go on locking on the old primary.",
                 change:
-                    "Remove the replicas: the other nodes are the replication. At least make sure that none is promoted."
+                    "With two replicas or more, set `min-replicas-to-write 1`: a primary that has lost them stops granting."
             )
         ]
     }
@@ -90,34 +94,8 @@ extension NodeFindings {
         ]
     }
 
-    /// Whether the server is ready and reports what it is.
-    package static func readiness(_ server: ServerReport) -> [Finding] {
-        if let notReady = server.notReady { return [finding(notReady)] }
-        // If the user lacks the right, the finding about the rights reports that.
-        if let refusal = server.infoRefusal, let right = Right.all.first(where: { $0.rule == "+info" }),
-            !server.missingRights.contains(where: { $0.right == right })
-        {
-            return [
-                Finding(
-                    .problem, .infoDenied,
-                    seen: "{it does not report what it is|they do not report what they are} (\(refusal))",
-                    risk: right.loss,
-                    change:
-                        "Check what answers at {this address|these addresses}: a proxy? Give the {server's own address|servers' own addresses}.",
-                    costsVote: true)
-            ]
-        }
-        guard case .malformed(let what)? = server.quarantine?.reason else { return [] }
-        return [
-            Finding(
-                .problem, .malformed,
-                seen: "{its description of itself is|their descriptions of themselves are} invalid (\(what))",
-                risk:
-                    "Nobody knows when {it was|they were} started, so clients bar {it|them} from voting for the "
-                    + "longest ttl.",
-                change: "Check what answers at {this address|these addresses}: a proxy?", costsVote: true)
-        ]
-    }
+    /// Whether the server is ready.
+    package static func readiness(_ server: ServerReport) -> [Finding] { server.notReady.map { [finding($0)] } ?? [] }
 }
 
 extension NodeFindings {

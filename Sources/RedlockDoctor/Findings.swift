@@ -12,8 +12,9 @@ package enum NodeFindings {
             findings = store(server, expected)
         case .success(let server):
             findings =
-                role(server) + version(server) + readiness(server) + persistence(server, expected)
-                + quarantine(server) + memory(server) + writing(server) + speed(server, expected) + clock(server)
+                role(server, expected) + version(server) + readiness(server) + persistence(server, expected)
+                + quarantine(server, expected) + memory(server) + writing(server) + speed(server, expected)
+                + clock(server)
                 + rights(server, expected) + access(server, host: report.host) + certificates(server)
                 + plainPort(server)
         }

@@ -118,7 +118,7 @@ package struct KeySearch: Sendable {
             key.reversed().starts(with: Command.numberSuffix.utf8.reversed()) && key.contains(UInt8(ascii: "}"))
             || key.elementsEqual(Command.floorKey.utf8)
         return key.starts(with: prefix) && key.count > keyPrefix.count && key.count <= Limits.resourceBytes
-            && !(isNumber && skipsNumbers)
+            && !(isNumber && skipsNumbers) && !key.reversed().starts(with: NodeRecord.name.utf8.reversed())
             && !Command.SideKey.allCases.contains { key.reversed().starts(with: $0.suffix.utf8.reversed()) }
     }
 

@@ -21,7 +21,7 @@ package enum ProbeFailure: Error, Hashable, Sendable {
 /// The answers of a node, unchanged.
 package struct NodeAnswers: Sendable {
     /// The commands that are sent in addition to those that every client sends.
-    static let questions = [["INFO", "memory"], ["INFO", "stats"], ["INFO", "cpu"]]
+    static let questions = [["INFO", "cpu"], ["INFO", "persistence"], ["CONFIG", "GET", "*appendfsync*"]]
 
     /// Sent on connections by TLS.
     static let plainPortQuestion = ["CONFIG", "GET", "port"]
@@ -40,8 +40,7 @@ package struct NodeAnswers: Sendable {
         }
     }
 
-    /// When the node was dialled, and when its facts had arrived.
-    package var dialledAt: Instant
+    /// When the node's facts had arrived.
     package var answeredAt: Instant
     /// The answers to the questions of ``NodeFactsReader``.
     package var facts: [Reply]
@@ -67,10 +66,9 @@ package struct NodeAnswers: Sendable {
     package var stranger: Reply?
 
     package init(
-        dialledAt: Instant, answeredAt: Instant, facts: [Reply], info: [Reply], rights: [Reply], clock: [ClockSample],
+        answeredAt: Instant, facts: [Reply], info: [Reply], rights: [Reply], clock: [ClockSample],
         hasPassword: Bool = false, stranger: Reply? = nil
     ) {
-        self.dialledAt = dialledAt
         self.answeredAt = answeredAt
         self.facts = facts
         self.info = info

@@ -58,6 +58,9 @@ package struct ServerReport: Sendable {
         /// Whether the server syncs nothing while a child process of it writes.
         package var pausesOnRewrite = false
         package var lastWriteFailed = false
+
+        /// Whether every write is on the disk before it is answered.
+        package var isDurable: Bool { keepsLog == true && fsync == "always" && !pausesOnRewrite && !lastWriteFailed }
     }
 
     package struct Memory: Hashable, Sendable {
@@ -120,6 +123,8 @@ package struct ServerReport: Sendable {
     package var cluster: Cluster?
     package var isReplica: Bool?
     package var replicas: Int64?
+    /// Whether it refuses writes while it has too few replicas.
+    package var needsReplicas = false
     /// The same for two names of one server, and for members of one cluster that share their keys.
     package var runID: String?
     /// What another store than Redis remarks about itself.
@@ -140,14 +145,12 @@ package struct ServerReport: Sendable {
     package var refusal: String?
     /// The quarantine that a client would impose if it connected now; nil if the client would let the node vote.
     package var quarantine: Quarantine?
-    /// Whether every write is on the disk before it is answered.
-    package var isDurable = false
-    /// Whether its data had not been written for so long before its start that it may be a restored copy.
-    package var isDataOld = false
+    /// The maximum TTL in its record; nil if it has none.
+    package var recordedTTL: Nanoseconds?
+    /// Whether it has a record for its present incarnation. If not, a quarantine may count only from the first client.
+    package var hasRecord = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
-    /// The error for INFO, if it is permanent.
-    package var infoRefusal: String?
     /// The fencing numbers of the named resources, in their order.
     package var numbers: [StoredNumber] = []
     /// The floor, which replaces missing numbers; nil if no resource was named.
@@ -156,8 +159,8 @@ package struct ServerReport: Sendable {
     package var locks: [KeyReport?] = []
     /// Nil for a connection without TLS.
     package var security: Security?
-    /// The reason why a client could not verify this server.
-    package var unverified: String?
+    /// What clients cannot see of this server, and why.
+    package var hidden: String?
 
     package init() {}
 

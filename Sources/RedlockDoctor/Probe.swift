@@ -15,12 +15,12 @@ enum Probe {
     ///   - resources: Keys of locks that are read, with their fencing numbers.
     ///   - deadline: A time on ``BootClock``. It limits everything except the name lookup.
     static func ask(
-        _ address: NodeAddress, key: [UInt8], resources: [[UInt8]] = [], until deadline: Int64
+        _ address: NodeAddress, key: [UInt8], keyPrefix: [UInt8], resources: [[UInt8]] = [], until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
         // A plain Redis server never answers a TLS handshake. So keep some time to try a plain connection.
         let reserve = address.tls == nil ? 0 : min(detectionLimit, (deadline - BootClock.nanoseconds) / 5)
         do throws(ProbeFailure) {
-            return try askAll(address, key: key, resources: resources, until: deadline - reserve)
+            return try askAll(address, key: key, keyPrefix: keyPrefix, resources: resources, until: deadline - reserve)
         } catch {
             if isUnexpectedEnd(error), speaksTLS(address, deadline) { throw .speaksTLS }
             if error == .connection(.answerTimedOut), address.tls != nil, address.speaksPlainRedis(until: deadline) {
@@ -43,12 +43,12 @@ enum Probe {
     }
 
     private static func askAll(
-        _ address: NodeAddress, key: [UInt8], resources: [[UInt8]], until deadline: Int64
+        _ address: NodeAddress, key: [UInt8], keyPrefix: [UInt8], resources: [[UInt8]], until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
-        let dialledAt = now
         var connection = try connect(address, deadline)
         try signIn(address, &connection)
-        let replies = try ask(NodeFactsReader.questions + NodeAnswers.questions, &connection)
+        let facts = try ask(NodeFactsReader.handshake(recordKey: keyPrefix + NodeRecord.name.utf8), &connection)
+        let info = try ask(NodeAnswers.questions, &connection)
         let answeredAt = now
         var samples: [NodeAnswers.ClockSample] = []
         for _ in 0..<clockSamples {
@@ -64,14 +64,13 @@ enum Probe {
         }
         let locks = questions.isEmpty ? [] : try ask(questions, &connection)
         var cluster: Reply?
-        if case .text(let server)? = replies.first, InfoText(server).mode == "cluster" {
+        if case .text(let server)? = facts.first, InfoText(server).mode == "cluster" {
             cluster = try ask([["CLUSTER", "INFO"]], &connection)[0]
         }
         let rights = try ask(Right.all.map { $0.trial(on: key) }, &connection)
-        let facts = NodeFactsReader.questions.count
         var answers = NodeAnswers(
-            dialledAt: dialledAt, answeredAt: answeredAt, facts: Array(replies[..<facts]),
-            info: Array(replies[facts...]), rights: rights, clock: samples, hasPassword: address.password != nil,
+            answeredAt: answeredAt, facts: facts, info: info, rights: rights, clock: samples,
+            hasPassword: address.password != nil,
             stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
         answers.numbers = numbers
         answers.locks = locks

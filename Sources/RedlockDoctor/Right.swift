@@ -34,17 +34,10 @@ package struct Right: Hashable, Sendable {
             ["CLIENT", "SETNAME", "redlock-doctor"]),
         Right(
             "+info", .comfort, "ask for the server's state",
-            "Clients cannot see whether {it|they} may have lost locks, so they bar {it|them} from voting for the "
-                + "longest ttl after each connection.",
-            ["INFO", "server"]),
-        Right(
-            "+config|get", .comfort, "ask how often the append-only file is synced",
-            "Even with an append-only file, {it counts|they count} as not durable: after a restart, {it is|they are} "
-                + "barred from voting for the longest ttl.",
-            NodeFactsReader.questions[3]),
+            "Clients do not notice a failover or a restart that keeps the node's record.", ["INFO", "server"]),
         Right(
             "+time", .comfort, "read the clock",
-            "If the clock jumps and ends locks early, clients do not notice. Waiters can starve, and readers and permits fail.",
+            "If the clock jumps and ends locks early, clients do not notice. Clients share no quarantine. Waiters can starve, and readers and permits fail.",
             ["TIME"]),
         // With XX, the command sets nothing.
         Right("+set", .vote, "acquire", failedVote, ["SET", key, "doctor", "XX", "PX", "1"]),

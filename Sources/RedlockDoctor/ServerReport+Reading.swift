@@ -8,9 +8,12 @@ extension ServerReport {
     package init(_ answers: NodeAnswers, _ parameters: Parameters) {
         self.init()
         var info = InfoText("")
-        for case .text(let text) in answers.facts + answers.info { info.add(text) }
+        // The fourth reply is the record, which anybody may have written.
+        for case .text(let text) in answers.facts.prefix(2) + answers.facts.dropFirst(4) + answers.info {
+            info.add(text)
+        }
         read(info)
-        persistence = Persistence(info, settings: answers.facts.last)
+        persistence = Persistence(info, settings: answers.info.last)
         memory = Memory(info)
         loop = LoopUse(info)
         roundTrip = RoundTrip(answers.clock)
@@ -35,6 +38,7 @@ extension ServerReport {
         mode = info.mode.flatMap { Mode(rawValue: String($0)) }
         isReplica = info["role"].map { $0 == "slave" || $0 == "replica" }
         replicas = info.number("connected_slaves")
+        needsReplicas = info["min_slaves_good_slaves"] != nil
         runID = info["run_id"].map { InfoText.printable($0) }
         uptime = info.number("uptime_in_seconds").flatMap {
             (0...Self.longestUptimeSeconds).contains($0) ? .seconds($0) : nil
@@ -52,22 +56,19 @@ extension ServerReport {
 
     private mutating func greet(_ answers: NodeAnswers, _ parameters: Parameters) {
         do throws(NodeFactsReader.NotReady) {
-            let greeting = try NodeFactsReader.greeting(answers.facts)
-            quarantine = Quarantine.atFirstSight(
-                of: greeting, dialledAt: answers.dialledAt, at: answers.answeredAt, parameters)
-            if let quarantine { quarantineLeft = quarantine.until - answers.answeredAt }
-            switch greeting {
-            case .server(let facts):
-                isDurable = facts.durability == .everyWrite
-                if case .unknown(let reason) = facts.durability { unverified = reason }
-            case .unknown(let reason):
-                unverified = reason
-                infoRefusal = reason
-            case .malformed, .unfit: break
-            }
+            guard case .server(let facts) = try NodeFactsReader.greeting(answers.facts) else { return }
+            judge(facts, at: answers.answeredAt, parameters)
         } catch {
             notReady = error
         }
+    }
+
+    /// Decides what a client would decide that connected now.
+    mutating func judge(_ facts: NodeFacts, at now: Instant, _ parameters: Parameters) {
+        quarantine = Quarantine.atFirstSight(of: facts, at: now, parameters)
+        if let quarantine { quarantineLeft = quarantine.until - now }
+        (hidden, hasRecord) = (facts.hidden, facts.ownRecord != nil)
+        recordedTTL = facts.record.flatMap { NodeRecord($0)?.maximumTTL }
     }
 
     /// Who may take and delete locks. Nil if that is unknown: the client without credentials got no answer, or this

@@ -10,8 +10,7 @@ package typealias LinkMaker = @Sendable ([NodeAddress], EventLoop) -> any NodeLi
 struct StoreAnswers: Sendable {
     var store: Store
     var greeting: Greeting
-    /// When the node was dialled, and when its greeting had arrived.
-    var dialledAt: Instant
+    /// When its greeting had arrived.
     var answeredAt: Instant
     var clock: [NodeAnswers.ClockSample]
 }
@@ -21,7 +20,6 @@ extension Probe {
     static func ask(
         _ address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64
     ) throws(ProbeFailure) -> StoreAnswers {
-        let dialledAt = now
         let link: BlockingLink
         do throws(EventLoop.SystemError) {
             link = try BlockingLink { makeLinks([address], $0) }
@@ -30,7 +28,7 @@ extension Probe {
         }
         defer { link.end() }
         var answers = StoreAnswers(
-            store: address.store, greeting: .unknown(""), dialledAt: dialledAt, answeredAt: dialledAt, clock: [])
+            store: address.store, greeting: .unfit(""), answeredAt: now, clock: [])
         while true {
             guard let event = link.next(until: deadline) else { throw .connection(.connectTimedOut) }
             if case .connected(let greeting) = event {
@@ -57,7 +55,7 @@ extension Probe {
         switch kind {
         case .refused: throw .connection(.refused)
         case .unreachable: throw .connection(.unreachable(reason))
-        case .turnedAway, .notReady, .loading: throw .givesNoLocks(reason)
+        case .turnedAway, .notReady: throw .givesNoLocks(reason)
         }
     }
 }
@@ -70,18 +68,11 @@ extension ServerReport {
         version = Version(product: answers.store.name)
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
-        quarantine = Quarantine.atFirstSight(
-            of: answers.greeting, dialledAt: answers.dialledAt, at: answers.answeredAt, parameters)
-        if let quarantine { quarantineLeft = quarantine.until - answers.answeredAt }
         guard case .server(let facts) = answers.greeting else { return }
-        runID = facts.voterName.excerpt()
+        judge(facts, at: answers.answeredAt, parameters)
+        runID = facts.name?.excerpt()
         remarks = facts.remarks
-        uptime = facts.uptime
         isReplica = facts.isReplica
-        isDurable = facts.durability == .everyWrite
-        isDataOld = !Rules().isRecent(gap: facts.provenance?.gap ?? .zero, quarantine: parameters.quarantine)
-        persistence.keepsLog = true
-        persistence.fsync = isDurable ? "always" : "not always"
     }
 }
 
@@ -94,22 +85,14 @@ extension NodeFindings {
                 Finding(
                     .problem, .replica, seen: "{it is a replica|they are replicas}",
                     risk: "{It takes no writes, so its vote does|They take no writes, so their votes do} not count.",
-                    change: "Give the {address of the primary|addresses of the primaries}, without failover.",
+                    change: "Give the {address of the primary|addresses of the primaries}.",
                     costsVote: true))
-        } else if !server.isDurable {
-            findings.append(
-                Finding(
-                    .warning, .notDurable, seen: "{it does not keep|they do not keep} every commit",
-                    risk:
-                        "After a crash, {it|they} may have lost locks, so {it is|they are} barred from voting for "
-                        + "\(expected.longestTTL.text), the longest ttl.",
-                    change: "Check the settings that docs/stores.md names under Durability."))
         }
         findings += server.remarks.map {
             Finding(
                 $0.costsVote ? .problem : .warning, .storeRemark, seen: "\($0.seen)", risk: "\($0.risk)",
                 change: "\($0.change)", costsVote: $0.costsVote)
         }
-        return findings + quarantine(server) + speed(server, expected) + clock(server)
+        return findings + quarantine(server, expected) + speed(server, expected) + clock(server)
     }
 }

@@ -4,8 +4,8 @@ internal import RedlockCore
 enum EtcdKeys {
     static let prefix = "redlock/"
 
-    /// What the data is, as ``EtcdIdentity`` has it. The first client makes the key, and it is gone if the data is lost.
-    static let identity = [UInt8]((prefix + "identity").utf8)
+    /// The ``NodeRecord``.
+    static let record = [UInt8]((prefix + "identity").utf8)
     static let locks = [UInt8]((prefix + "lock/").utf8)
 
     /// Its value is `TOKEN LABEL`, as ``StoredValue`` has it. It belongs to a lease.

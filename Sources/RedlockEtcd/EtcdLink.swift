@@ -5,13 +5,9 @@ internal import NodeLinks
 
 /// The link for commands to one etcd cluster. It makes the requests that its ``EtcdQueue`` asks for.
 ///
-/// The link watches the identity of the data. So it notices at once if the data changes, or if the server ends. Each transaction checks
-/// it too, because it may take a new connection, which a proxy may pass to another cluster.
+/// Requests may take new connections, so the link keeps a watch open: its end shows at once that the server has ended. And each
+/// answer must be of the same cluster, because a proxy may pass a new connection to another one.
 final class EtcdLink {
-    /// How often a link that is in use reads the list of members, in nanoseconds. The identity must follow that list, or members
-    /// that are replaced one by one would look like a new cluster.
-    private static let membersInterval: Int64 = 60_000_000_000
-
     private enum Phase {
         case connecting
         case ready
@@ -27,12 +23,10 @@ final class EtcdLink {
     private var queue = EtcdQueue(voteTime: nil, revision: 0)
     /// Whether the queue has changed since the last ``flush()``.
     private var hasChanged = false
-    private var known: EtcdGreeting.Outcome?
-    private let memory: EtcdMemory
-    private var membersDue = Int64.max
+    /// The ID of the cluster that was greeted.
+    private var cluster: String?
 
-    init(_ search: EtcdSearch, memory: EtcdMemory, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
-        self.memory = memory
+    init(_ search: EtcdSearch, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
         self.search = search
         self.handler = handler
         time = loop.time
@@ -63,7 +57,6 @@ final class EtcdLink {
     func flush() {
         guard hasWork else { return }
         hasChanged = false
-        if time.nanoseconds >= membersDue { compareMembers() }
         for request in queue.nextRequests(at: time.nanoseconds) {
             switch request {
             case .transaction(let requests): transact(requests)
@@ -91,43 +84,30 @@ extension EtcdLink {
             case .failure(let failure): end(failure)
             case .success(let member):
                 session = member.session
-                let greeting = EtcdGreeting(session: member.session, isOnlooker: isOnlooker, memory: memory) {
-                    [self] result in
-                    member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : nil }
-                    switch result {
-                    case .success(let outcome): watch(outcome, voteTime: isOnlooker ? nil : timeLimit)
-                    case .failure(let failure): end(failure)
-                    }
+                member.session.timeLimit = { [search] in search.hasAlternative ? timeLimit : nil }
+                guard let revision = member.answer["header"]?.integer("revision"), (0..<Int64.max).contains(revision),
+                    let id = member.answer["header"]?.identifier("cluster_id")
+                else { return end(.noHeader) }
+                var facts = NodeFacts(cluster: id, read: member.answer, date: member.date)
+                guard isOnlooker else { return watch(facts, revision: revision, voteTime: timeLimit) }
+                member.session.askForRemarks(revision: revision) { [self] in
+                    facts.remarks = $0
+                    watch(facts, revision: revision, voteTime: nil)
                 }
-                greeting.begin(with: member.answer, date: member.date)
             }
         }
     }
 
-    private func watch(_ outcome: EtcdGreeting.Outcome, voteTime: Nanoseconds?) {
-        let request = EtcdRequest.watch(EtcdKeys.identity, from: outcome.revision + 1, onlyDeletions: false)
-        session?.follow("/v3/watch", request) { [self] part in
+    private func watch(_ facts: NodeFacts, revision: Int64, voteTime: Nanoseconds?) {
+        session?.follow("/v3/watch", EtcdRequest.watch(EtcdKeys.record, onlyDeletions: true)) { [self] part in
             guard phase == .connecting, part["created"] == .bool(true), part["canceled"] == nil else {
-                return end(
-                    EtcdFailure(text: "its identity was written anew, or the watch of it ended", kind: .unreachable))
+                return end(EtcdFailure(text: "its record was deleted, or the watch of it ended", kind: .unreachable))
             }
-            (phase, known) = (.ready, outcome)
-            queue = EtcdQueue(voteTime: voteTime, revision: outcome.revision)
-            if !outcome.cluster.members.isEmpty { membersDue = time.nanoseconds + Self.membersInterval }
-            handler(.connected(outcome.greeting))
+            (phase, cluster) = (.ready, facts.name)
+            queue = EtcdQueue(voteTime: voteTime, revision: revision)
+            handler(.connected(.server(facts)))
         } ended: { [self] in
             end($0)
-        }
-    }
-
-    /// Ends the link if the members have changed. The next greeting judges the change.
-    private func compareMembers() {
-        membersDue = time.nanoseconds + Self.membersInterval
-        session?.ask("/v3/cluster/member/list", .object([])) { [self] answer in
-            guard case .success(let (list, _)) = answer, EtcdCluster.members(in: list) != known?.cluster.members else {
-                return
-            }
-            end(EtcdFailure(text: "the members of the cluster have changed", kind: .unreachable))
         }
     }
 }
@@ -153,14 +133,15 @@ extension EtcdLink {
     }
 
     private func transact(_ requests: [JSON]) {
-        guard let known else { preconditionFailure("commands follow the greeting") }
-        let request = EtcdRequest.transaction(if: [known.condition], requests.map(EtcdRequest.nested))
+        let request = EtcdRequest.transaction(requests.map(EtcdRequest.nested))
         ask("/v3/kv/txn", request) { [self] value, date in
-            guard value.succeeded, value["header"]?.identifier("cluster_id") == known.cluster.id,
-                let revision = value["header"]?.integer("revision"),
-                known.name.map({ memory.admits($0, of: known.cluster.id, revision: revision) }) != false
-            else { return end(EtcdFailure(text: "its data is not the same any more", kind: .unreachable)) }
-            let results = value.responses.map(\.transaction)
+            guard value.succeeded, value["header"]?.identifier("cluster_id") == cluster,
+                let revision = value["header"]?.integer("revision")
+            else { return end(EtcdFailure(text: "another cluster answers", kind: .unreachable)) }
+            // Only the outer transaction names its cluster.
+            let results = value.responses.map(\.transaction).map {
+                JSON.record(["header": value["header"], "succeeded": $0["succeeded"], "responses": $0["responses"]])
+            }
             guard results.count == requests.count else {
                 return end(EtcdFailure(text: "its answer to a transaction is of another length"))
             }

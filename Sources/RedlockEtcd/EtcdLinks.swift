@@ -7,7 +7,6 @@ package final class EtcdLinks: NodeLinks {
     private struct Node {
         var address: NodeAddress
         let resolvers: [Resolver]
-        let memory = EtcdMemory()
         var link: EtcdLink?
         /// Each link has its own. If a link has failed, its idle connections may be dead too.
         var client: HTTPClient?
@@ -26,7 +25,7 @@ package final class EtcdLinks: NodeLinks {
     /// - Parameters:
     ///   - addresses: Those of other stores are never used.
     ///   - nodeTimeout: A link leaves a member if its vote has timed out; nil to stay.
-    ///   - isOnlooker: Whether the client takes no locks. Its greetings write nothing, and have the remarks that cost a request.
+    ///   - isOnlooker: Whether the client takes no locks. Its greetings have the remarks that cost a request.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
         nodeTimeout: Nanoseconds? = nil, isOnlooker: Bool = false
@@ -45,7 +44,7 @@ package final class EtcdLinks: NodeLinks {
         let client = HTTPClient(loop: loop)
         exchange(&nodes[node].client, with: client)?.close()
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
-        let link = EtcdLink(search, memory: nodes[node].memory, loop: loop, handler: handler)
+        let link = EtcdLink(search, loop: loop, handler: handler)
         nodes[node].link = link
         link.open(timeLimit: timeLimit, isOnlooker: isOnlooker)
     }

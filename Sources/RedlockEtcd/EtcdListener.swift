@@ -40,7 +40,7 @@ final class EtcdListener {
             }
             if part["created"] == .bool(true) {
                 isOpen = true
-                return handler(.connected(.unknown("not asked")))
+                return handler(.connected(.server(NodeFacts())))
             }
             let pushes = part.elements(of: "events").compactMap { push($0["kv"] ?? .null) }
             if !pushes.isEmpty { handler(.pushes(pushes)) }

@@ -47,7 +47,7 @@ extension EtcdScript {
 
     private init(of command: Command, _ label: String) {
         let identity: @Sendable (Context) -> JSON = { _ in
-            EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])
+            EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.record)])
         }
         switch (command.operation, Capabilities.etcd.refusal(of: command)) {
         // The request shows that the node answers.
@@ -57,12 +57,15 @@ extension EtcdScript {
         case (.ask(.key), nil): self.init(reading: command.key)
         case (.ask(.identity), nil):
             self.init(request: identity) { result, date in
-                guard let response = result.responses.first,
-                    let identity = response.pair.flatMap({ EtcdIdentity($0.value) }),
-                    let revision = response["response_range"]?["header"]?.integer("revision")
-                else { return .answer(.identity(.unfit("its data has no identity any more"))) }
-                return .answer(.identity(.server(identity.facts(at: date, revision: revision))))
+                let id = result["header"]?.identifier("cluster_id") ?? ""
+                return .answer(.identity(.server(NodeFacts(cluster: id, read: result, date: date))))
             }
+        case (.replaceRecord(let text, let old), nil):
+            let place = EtcdKeys.record
+            let isExpected =
+                old.map { EtcdRequest.value(of: place, is: .equal, [UInt8]($0.utf8)) } ?? EtcdRequest.isMissing(place)
+            let request = EtcdRequest.transaction(if: [isExpected], [EtcdRequest.put(place, [UInt8](text.utf8))])
+            self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
         case (.ask(.clock), nil), (.announce, nil): preconditionFailure("etcd has no wall clock and no channels")
         }
     }

@@ -12,12 +12,9 @@ final class EtcdSearch {
         var answer: JSON
         var date: Int64?
 
-        /// Whether both cannot be members of one cluster. The identity may be missing because it is just being made.
+        /// Whether both cannot be members of one cluster.
         fileprivate func contradicts(_ other: Finding) -> Bool {
-            let names = [self, other].compactMap {
-                $0.answer.responses.first?.pair.flatMap { EtcdIdentity($0.value) }?.name
-            }
-            return Set(names).count > 1 || answer["header"]?["cluster_id"] != other.answer["header"]?["cluster_id"]
+            answer["header"]?["cluster_id"] != other.answer["header"]?["cluster_id"]
         }
     }
 
@@ -74,7 +71,7 @@ final class EtcdSearch {
         candidates += 1
         session.signIn { [self] result in
             if case .failure(let failure) = result { return drop(failure) }
-            session.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])) {
+            session.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.record)])) {
                 [self] answer in
                 switch answer {
                 case .success(let (value, date)): take(Finding(session: session, answer: value, date: date))

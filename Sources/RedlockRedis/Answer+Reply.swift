@@ -125,7 +125,7 @@ extension Question {
     package var replies: Int {
         switch self {
         case .clock: 1
-        case .identity: NodeFactsReader.questions.count
+        case .identity: NodeFactsReader.probeReplies
         case .key: 5
         }
     }

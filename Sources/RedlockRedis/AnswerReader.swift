@@ -75,6 +75,9 @@ struct AnswerReader {
             } else {
                 answers.append(.failed(NodeError(reply)))
             }
+        case .replaceRecord:
+            answers.append(
+                reply == .integer(1) ? .granted : reply == .integer(0) ? .refused() : .failed(NodeError(reply)))
         case .ask(let question):
             gathered.append(reply)
             guard gathered.count == question.replies else { return }

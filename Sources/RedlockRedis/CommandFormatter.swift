@@ -18,9 +18,13 @@ package struct CommandFormatter {
     private var oldestLayout = 0
     /// Follows the token in the value of every key that is set: a space and the holder's label, or nothing.
     private let label: [UInt8]
+    private let recordKey: [UInt8]
 
-    /// - Parameter label: Says on the nodes who holds a lock. Printable ASCII, at most ``Limits/labelBytes``; empty for none.
-    package init(label: String = "") {
+    /// - Parameters:
+    ///   - label: Says on the nodes who holds a lock. Printable ASCII, at most ``Limits/labelBytes``; empty for none.
+    ///   - keyPrefix: Begins the key of the ``NodeRecord``.
+    package init(label: String = "", keyPrefix: [UInt8] = []) {
+        recordKey = keyPrefix + NodeRecord.name.utf8
         self.label = label.isEmpty ? [] : [0x20] + label.utf8
     }
 
@@ -58,6 +62,9 @@ package struct CommandFormatter {
         switch command.operation {
         case .verb(let verb): return spell(verb, of: command)
         case .ask(let question): return spell(question, command.key)
+        case .replaceRecord(let text, let old):
+            let head = ["EVAL", Script.replaceRecord, "1"].map { [UInt8]($0.utf8) }
+            return format(head + [recordKey] + [text, old].compactMap { $0.map { [UInt8]($0.utf8) } })
         case .announce:
             return format([[UInt8]("PUBLISH".utf8), Channel.name(of: command.key), Channel.Message.released.payload])
         }
@@ -110,7 +117,8 @@ package struct CommandFormatter {
     private mutating func spell(_ question: Question, _ key: [UInt8]) -> WireCommand {
         switch question {
         case .clock: return format(["TIME"])
-        case .identity: return WireCommand(bytes: NodeFactsReader.questions.flatMap { format($0).bytes })
+        case .identity:
+            return WireCommand(bytes: NodeFactsReader.probe(recordKey: recordKey).flatMap { format($0).bytes })
         case .key:
             let commands = [
                 (["GET"], key), (["PTTL"], key), (["GET"], Command.numberKey(of: key)),
@@ -131,7 +139,7 @@ package struct CommandFormatter {
             case .verb(.repair(let ttl)): ("repair", ttl, nil)
             case .verb(.release(.nothing)): ("release", 0, nil)
             case .announce: ("announce", 0, nil)
-            case .verb(.release), .ask:
+            case .verb(.release), .ask, .replaceRecord:
                 preconditionFailure("\(command.operation) has no form for \(command.mode)")
             }
         addScriptAndKeys(command, withNumbers: number != nil)

@@ -33,7 +33,7 @@ final class CommandLayout {
             case .verb(.release(.nothing)) where command.isBareRelease: (shape, milliseconds) = (.releaseToLine, 0)
             case .verb(.release(.nothing)) where command.line == nil:
                 (shape, milliseconds) = (delete.map { $0 == .delifeq ? .delifeq : .delex } ?? .release, 0)
-            case .verb, .announce, .ask: return nil
+            case .verb, .announce, .ask, .replaceRecord: return nil
             }
             notice = command.notice
         }

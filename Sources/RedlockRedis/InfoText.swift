@@ -3,25 +3,19 @@ internal import PrintableText
 /// A reply to INFO: lines `name:value`, and headings without a colon.
 package struct InfoText {
     private var fields: [Substring: Substring] = [:]
-    /// The first name that occurs twice. Its first value counts.
-    package private(set) var repeated: Substring?
 
     package init(_ text: String) {
         add(text)
     }
 
-    /// Adds another section of the same server.
+    /// Adds another section of the same server. If a name occurs twice, its first value counts.
     ///
     /// By bytes, because clients read this every second, and a search by characters takes several times as long.
     package mutating func add(_ text: String) {
         for line in text.utf8.split(whereSeparator: { $0 == UInt8(ascii: "\r") || $0 == UInt8(ascii: "\n") }) {
             guard line.first != UInt8(ascii: "#"), let colon = line.firstIndex(of: UInt8(ascii: ":")) else { continue }
             let name = Substring(line[..<colon])
-            if fields[name] != nil {
-                if repeated == nil { repeated = name }
-            } else {
-                fields[name] = Substring(line[line.index(after: colon)...])
-            }
+            if fields[name] == nil { fields[name] = Substring(line[line.index(after: colon)...]) }
         }
     }
 

@@ -29,6 +29,7 @@ package final class NodeConnection {
     private let connector: TLSConnector?
     /// The name of the connection on the node; nil for none.
     private let name: String?
+    private let recordKey: [UInt8]
     /// Nil for a connection without TLS, and before the socket is connected.
     private var security: (any TransportSecurity)?
     private let handler: (LinkEvent) -> Void
@@ -51,13 +52,14 @@ package final class NodeConnection {
 
     init(
         to address: NodeAddress, loop: EventLoop, resolver: Resolver, connector: TLSConnector? = nil,
-        name: String? = nil, isListener: Bool = false, mayRun: Bool = false,
+        name: String? = nil, recordKey: [UInt8], isListener: Bool = false, mayRun: Bool = false,
         use: @escaping (Shortcuts) -> Void = { _ in },
         handler: @escaping (LinkEvent) -> Void
     ) {
         self.address = address
         self.connector = connector
         self.name = name
+        self.recordKey = recordKey
         self.isListener = isListener
         self.loop = loop
         self.resolver = resolver
@@ -231,9 +233,10 @@ extension NodeConnection {
         // PING comes first of these: a server that refuses everything says why in its first reply.
         commands.append(["PING"])
         if let name { commands.append(["CLIENT", "SETNAME", name]) }
-        commands += NodeFactsReader.questions
-        for command in commands { formatter.format(command).append(to: &output) }
-        phase = .greeting(unanswered: commands.map { $0[0] }[...], facts: [], complaint: nil)
+        let words = commands.map { $0.map { [UInt8]($0.utf8) } } + NodeFactsReader.handshake(recordKey: recordKey)
+        for command in words { formatter.format(command).append(to: &output) }
+        phase = .greeting(
+            unanswered: words.map { String(decoding: $0[0], as: UTF8.self) }[...], facts: [], complaint: nil)
         flush()
     }
 
@@ -278,7 +281,7 @@ extension NodeConnection {
             phase = .open
             handler(.connected(greeting))
         } catch {
-            end(error.reason, error.cause == .loading ? .loading : .notReady)
+            end(error.reason, .notReady)
         }
     }
 

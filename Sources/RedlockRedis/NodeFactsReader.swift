@@ -1,23 +1,24 @@
 internal import PrintableText
 package import RedlockCore
 
-/// Reads ``NodeFacts`` from a server's replies to the questions of the greeting.
+/// Reads ``NodeFacts`` from a server's replies to the questions of a handshake or a probe.
 ///
-/// It checks every field. If a field is missing, occurs twice or has an impossible value, the greeting is malformed,
-/// and the reason is reported.
+/// Compatible servers and proxies leave out fields, and users may lack permissions. Such a fact is nil, and so is one that makes
+/// no sense.
 package enum NodeFactsReader {
-    /// The commands that ask for the facts. Redis before 7.0 accepts one section of INFO at a time. The pattern matches
-    /// `appendfsync` and `no-appendfsync-on-rewrite` in all versions.
-    package static let questions = [
-        ["INFO", "server"], ["INFO", "persistence"], ["INFO", "replication"], ["CONFIG", "GET", "*appendfsync*"],
-    ]
-
-    /// Valid lengths of a run ID, in bytes. Those of Redis have 40.
-    private static let runIDBytes = 1...128
-
-    private struct Malformed: Error {
-        let reason: String
+    /// The commands of a probe. Redis before 7.0 accepts one section of INFO at a time.
+    package static func probe(recordKey: [UInt8]) -> [[[UInt8]]] {
+        [["INFO", "server"], ["INFO", "replication"], ["TIME"]].map(words) + [words(["GET"]) + [recordKey]]
     }
+
+    /// The commands of a handshake: those of a probe, and those whose answers matter only when a server is first met.
+    package static func handshake(recordKey: [UInt8]) -> [[[UInt8]]] {
+        probe(recordKey: recordKey) + ["memory", "stats", "commandstats"].map { words(["INFO", $0]) }
+    }
+
+    static let probeReplies = 4
+
+    private static func words(_ words: [String]) -> [[UInt8]] { words.map { [UInt8]($0.utf8) } }
 
     /// The server cannot serve yet. Ask it again later.
     package struct NotReady: Error, Hashable {
@@ -34,35 +35,29 @@ package enum NodeFactsReader {
         package let reason: String
     }
 
-    /// - Parameter answers: The replies to ``questions``, in the same order.
-    package static func greeting(_ answers: [Reply]) throws(NotReady) -> Greeting {
-        guard answers.count == questions.count else { return .malformed("\(answers.count) answers") }
-        if case .text(let text) = answers[0], InfoText(text).mode == "sentinel" {
-            return .unfit("it is a Sentinel, not a server of data")
-        }
-        for (question, answer) in zip(questions, answers).prefix(3) {
-            if case .error(let text) = answer {
-                let words = "\(question[0]): \(text)"
-                if let cause = passing(text) { throw NotReady(cause: cause, reason: words) }
-                return .unknown(words)
+    /// - Parameter replies: To a ``probe(recordKey:)`` or a ``handshake(recordKey:)``, in the same order.
+    package static func greeting(_ replies: [Reply]) throws(NotReady) -> Greeting {
+        var info = InfoText("")
+        for case .text(let text) in replies.prefix(2) + replies.dropFirst(probeReplies) { info.add(text) }
+        guard info.mode != "sentinel" else { return .unfit("it is a Sentinel, not a server of data") }
+        var facts = NodeFacts()
+        for (command, reply) in zip(["INFO", "INFO", "TIME", "GET of the record"], replies) {
+            guard case .error(let text) = reply else { continue }
+            // A cluster without the record's slot refuses the locks too, and their votes say why.
+            if let cause = passing(text), command == "INFO" || cause != .other {
+                throw NotReady(cause: cause, reason: "\(command): \(text)")
             }
+            facts.hidden = facts.hidden ?? "\(command): \(text)"
         }
-        // While Redis loads its append-only file, INFO says that there is none.
-        if case .text(let text) = answers[1], InfoText(text)["loading"] == "1" {
-            throw NotReady(cause: .loading, reason: "it is loading its data")
+        if let wall = Answer([replies[2]], to: .clock).wallClock {
+            if case .text(let text) = replies[3] { (facts.clock, facts.record) = (wall, text) }
+            if case .null = replies[3] { facts.clock = wall }
         }
-        do throws(Malformed) {
-            let server = try fields(of: answers[0])
-            let persistence = try fields(of: answers[1])
-            let replication = try fields(of: answers[2])
-            return .server(
-                NodeFacts(
-                    runID: try runID(server), uptime: try uptime(server),
-                    durability: try durability(persistence, answers[3]), isReplica: try isReplica(replication),
-                    lineage: lineage(replication)))
-        } catch {
-            return .malformed(error.reason)
+        readIdentity(info, into: &facts)
+        if let policy = info["maxmemory_policy"], policy != "noeviction", info["maxmemory"] ?? "0" != "0" {
+            facts.evictionPolicy = InfoText.printable(policy)
         }
+        return .server(facts)
     }
 }
 
@@ -95,94 +90,39 @@ extension NodeFactsReader {
 // MARK: - INFO
 
 extension NodeFactsReader {
-    private static func fields(of answer: Reply) throws(Malformed) -> InfoText {
-        guard case .text(let text) = answer else { throw Malformed(reason: "the reply to INFO is not text") }
-        let fields = InfoText(text)
-        if let name = fields.repeated { throw Malformed(reason: "INFO says \(quoted(name)) twice") }
-        return fields
+    private static func readIdentity(_ info: InfoText, into facts: inout NodeFacts) {
+        facts.isReplica = info["role"] == "slave" || info["role"] == "replica"
+        let hasRole = facts.isReplica || info["role"] == "master"
+        facts.name = word(info["run_id"])
+        guard let process = facts.name, hasRole else {
+            facts.hidden = facts.hidden ?? "INFO lacks \(hasRole ? "run_id" : "role")"
+            return
+        }
+        // A promotion keeps the process. The second replication ID is then that of the former primary.
+        let former = word(info["master_replid2"]).flatMap { $0.allSatisfy { $0 == "0" } ? nil : $0 }
+        // Redis forgets that ID when it has had no replica for an hour. That is no new incarnation.
+        let recorded = facts.record.flatMap { NodeRecord($0)?.incarnation }.flatMap {
+            $0.hasPrefix("\(process)/") ? $0 : nil
+        }
+        facts.incarnation = former.map { "\(process)/\($0)" } ?? recorded ?? process
+        if former == nil || wasNeverReplica(info), let seconds = info["uptime_in_seconds"].flatMap({ UInt32($0) }) {
+            facts.uptime = .seconds(Int64(seconds))
+        }
     }
 
-    private static func value(_ name: String, _ fields: InfoText) throws(Malformed) -> Substring {
-        guard let value = fields[name] else { throw Malformed(reason: "INFO lacks \(name)") }
-        return value
+    /// Since 7.0, a primary that starts from a snapshot has a second replication ID too. Unlike a promoted replica, it has neither
+    /// received data from a primary nor been told to stop following one.
+    private static func wasNeverReplica(_ info: InfoText) -> Bool {
+        info["total_net_repl_input_bytes"] == "0" && info["cmdstat_info"] != nil
+            && info["cmdstat_replicaof"] == nil && info["cmdstat_slaveof"] == nil
     }
 
-    private static func runID(_ fields: InfoText) throws(Malformed) -> String {
-        let text = try value("run_id", fields)
-        guard runIDBytes.contains(text.utf8.count), text.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else {
-            throw Malformed(reason: "INFO says run_id is \(quoted(text))")
+    /// An ID that fits into a record: 1 to 128 visible ASCII characters. Those of Redis have 40.
+    private static func word(_ text: Substring?) -> String? {
+        guard let text, (1...128).contains(text.utf8.count), text.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else {
+            return nil
         }
         return String(text)
-    }
-
-    /// The uptime. Negative if the server's clock was set back after the start. More than a million days is malformed.
-    private static func uptime(_ fields: InfoText) throws(Malformed) -> Nanoseconds {
-        let text = try value("uptime_in_seconds", fields)
-        guard let seconds = Int64(text), (-86_400_000_000...86_400_000_000).contains(seconds) else {
-            throw Malformed(reason: "INFO says uptime_in_seconds is \(quoted(text))")
-        }
-        let longest = Limits.longestUptime.count / 1_000_000_000
-        return .seconds(min(max(seconds, -longest), longest))
-    }
-
-    private static func isReplica(_ fields: InfoText) throws(Malformed) -> Bool {
-        let role = try value("role", fields)
-        switch role {
-        case "master": return false
-        case "slave", "replica": return true
-        default: throw Malformed(reason: "INFO says role is \(quoted(role))")
-        }
-    }
-
-    /// The replication IDs. Nil for Redis before 4.0 and some compatible servers.
-    private static func lineage(_ fields: InfoText) -> NodeFacts.Lineage? {
-        guard let present = fields["master_replid"], let earlier = fields["master_replid2"] else { return nil }
-        let hasEarlier = !earlier.allSatisfy { $0 == "0" }
-        return NodeFacts.Lineage(present: String(present), beforePromotion: hasEarlier ? String(earlier) : nil)
-    }
-
-    private static func quoted(_ text: Substring) -> String { "'\(text.excerpt(40))'" }
-}
-
-// MARK: - Durability
-
-extension NodeFactsReader {
-    /// Whether the server syncs every write. INFO says whether it keeps an append-only file, and only CONFIG says how
-    /// often that is synced.
-    ///
-    /// With `no-appendfsync-on-rewrite`, "always" is not enough: the server does not sync while a child process writes.
-    ///
-    /// If the append-only file is switched on at run time, it counts only after its first rewrite. A crash before that
-    /// loses all writes since then. Servers do not distinguish the first rewrite from later ones, so the file does not
-    /// count during any of them.
-    private static func durability(
-        _ fields: InfoText, _ settings: Reply
-    ) throws(Malformed) -> NodeFacts.Durability {
-        // Compatible servers with another storage do not report a log. They may vote once they have been up for long
-        // enough.
-        guard let isEnabled = fields["aof_enabled"] else { return .unknown("INFO does not say aof_enabled") }
-        guard isEnabled == "1" else {
-            guard isEnabled == "0" else { throw Malformed(reason: "INFO says aof_enabled is \(quoted(isEnabled))") }
-            return .no
-        }
-        guard let status = fields["aof_last_write_status"] else {
-            return .unknown("INFO does not say aof_last_write_status")
-        }
-        guard status == "ok" else { return .no }
-        guard fields["aof_rewrite_in_progress"] == "0", fields["aof_rewrite_scheduled"] == "0",
-            fields["aof_last_bgrewrite_status"] == "ok"
-        else { return .no }
-        switch settings {
-        case .error(let text):
-            return .unknown("CONFIG GET appendfsync: \(text)")
-        case .list(let words):
-            guard let policy = setting("appendfsync", words),
-                let exception = setting("no-appendfsync-on-rewrite", words)
-            else { return .unknown("CONFIG GET does not return appendfsync and no-appendfsync-on-rewrite") }
-            return policy == "always" && exception == "no" ? .everyWrite : .no
-        default:
-            return .unknown("the reply to CONFIG GET is not a list")
-        }
     }
 
     /// Finds a setting in the reply to CONFIG GET, where names and values alternate.

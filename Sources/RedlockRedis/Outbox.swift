@@ -46,9 +46,9 @@ struct Outbox {
     /// split their stream, and each later command of the turn would be formatted for each of them.
     private var askedForClock = NodeSet()
 
-    /// - Parameter label: See ``CommandFormatter/init(label:)``.
-    init(label: String = "") {
-        formatter = CommandFormatter(label: label)
+    /// See ``CommandFormatter/init(label:keyPrefix:)``.
+    init(label: String = "", keyPrefix: [UInt8] = []) {
+        formatter = CommandFormatter(label: label, keyPrefix: keyPrefix)
     }
 
     var isEmpty: Bool { streams.isEmpty && askedForClock.isEmpty }

@@ -20,13 +20,17 @@ package final class RedisLinks: NodeLinks {
     private let loop: EventLoop
     private var nodes: [Node]
     private let identity: ClientIdentity
+    private let recordKey: [UInt8]
     private var outbox: Outbox
     private var listenerOutbox = Outbox()
 
-    package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
+    package init(
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous, keyPrefix: [UInt8] = []
+    ) {
+        recordKey = keyPrefix + NodeRecord.name.utf8
         self.loop = loop
         self.identity = identity
-        outbox = Outbox(label: identity.label)
+        outbox = Outbox(label: identity.label, keyPrefix: keyPrefix)
         let contexts = TLSContextCache()
         nodes = addresses.map {
             Node(
@@ -46,7 +50,7 @@ package final class RedisLinks: NodeLinks {
         }
         let connection = NodeConnection(
             to: nodes[node].address, loop: loop, resolver: nodes[node].resolver, connector: nodes[node].connector,
-            name: identity.connectionName, mayRun: nodes[node].mayRun, use: use, handler: handler)
+            name: identity.connectionName, recordKey: recordKey, mayRun: nodes[node].mayRun, use: use, handler: handler)
         nodes[node].connection = connection
         outbox.drop(node)
         connection.open(attempt: nodes[node].dials)
@@ -66,7 +70,8 @@ package final class RedisLinks: NodeLinks {
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         let listener = NodeConnection(
             to: nodes[node].address, loop: loop, resolver: nodes[node].listenerResolver,
-            connector: nodes[node].listenerConnector, name: identity.connectionName, isListener: true, handler: handler)
+            connector: nodes[node].listenerConnector, name: identity.connectionName, recordKey: recordKey,
+            isListener: true, handler: handler)
         nodes[node].listener = listener
         listenerOutbox.drop(node)
         listener.open(attempt: nodes[node].dials)

@@ -21,7 +21,7 @@ package struct Run {
                 (milliseconds, notice, looksForLine) = (time, .nothing, false)
             case .verb(.release(.nothing)) where command.line == nil || command.isBareRelease:
                 (milliseconds, notice, looksForLine) = (nil, command.notice, command.line != nil)
-            case .verb, .announce, .ask:
+            case .verb, .announce, .ask, .replaceRecord:
                 return nil
             }
         }

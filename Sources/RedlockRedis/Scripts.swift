@@ -49,6 +49,14 @@ package enum Script {
         return 1
         """
 
+    /// Replaces the ``NodeRecord`` if it is the expected one. ARGV: the new text, and the expected text unless none is expected.
+    /// Returns 1 if it was replaced, and 0 if not.
+    static let replaceRecord = """
+        if redis.call('get', KEYS[1]) ~= (ARGV[2] or false) then return 0 end
+        redis.call('set', KEYS[1], ARGV[1])
+        return 1
+        """
+
     /// Reads the token that the key holds into `owner`; false if there is no key.
     static let owner =
         "local owner=redis.call('get',KEYS[1]) owner=owner and string.sub(owner,1,\(Token.digits))"

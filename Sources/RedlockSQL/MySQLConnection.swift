@@ -219,11 +219,11 @@ extension MySQLConnection {
         let phase = phase
         self.phase = .idle
         switch phase {
-        case .preparing:
+        case .preparing where !dialect.isMariaDB:
             self.phase = .probing
             dialect.showsSources = true
-            query([dialect.sourcesQuery], owners: [nil])
-        case .probing: handler(.opened)
+            query(["SELECT 1 \(MySQLStatements.sources)"], owners: [nil])
+        case .preparing, .probing: handler(.opened)
         case .running: handler(.committed(results, server: server))
         case .undoing(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("a query ended that nobody began")

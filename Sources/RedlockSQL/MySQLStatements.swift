@@ -38,11 +38,9 @@ enum MySQLStatements {
     /// The servers differ in where they keep their status.
     struct Dialect: Hashable {
         var isMariaDB = true
-        /// Whether the user may read the server's sources.
+        /// Whether the user may read the sources of a MySQL server.
         var showsSources = false
 
-        /// Has a row for each source.
-        var sourcesQuery: String { isMariaDB ? "SHOW ALL SLAVES STATUS" : "SELECT 1 \(sources)" }
     }
 
     /// What to do if the user lacks a right.
@@ -118,17 +116,9 @@ enum MySQLStatements {
             [clock]
         case .facts:
             facts(dialect)
-        case .record:
-            ["SELECT holder FROM redlock WHERE resource = ''"]
-        case .claim(let claim, let earlier):
-            ["UPDATE redlock SET holder = '\(claim.text)' WHERE resource = '' AND holder = \(literal(earlier.utf8))"]
-        case .renew:
+        case .replaceRecord(let text, let earlier):
             [
-                """
-                SET @stale = (SELECT 1 FROM redlock WHERE resource = '' AND expires < UTC_TIMESTAMP(6) - INTERVAL 1 SECOND
-                FOR UPDATE SKIP LOCKED)
-                """,
-                "UPDATE redlock SET expires = UTC_TIMESTAMP(6) WHERE resource = '' AND @stale = 1",
+                "UPDATE redlock SET holder = \(literal(text.utf8)) WHERE resource = '' AND holder = \(literal(earlier.utf8))"
             ]
         case .clean(let place):
             // An expired key stays for some seconds, because a waiter often takes it.
@@ -206,7 +196,7 @@ enum MySQLStatements {
         ]
     }
 
-    /// For the columns, see ``SQLFacts``.
+    /// For the columns, see ``Greeting/init(facts:)``.
     ///
     /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
     /// primary.
@@ -214,7 +204,6 @@ enum MySQLStatements {
         let isMariaDB = dialect.isMariaDB
         let applies = dialect.showsSources ? "EXISTS (SELECT 1 \(sources) AND SERVICE_STATE = 'ON')" : "@@read_only"
         let replicates = isMariaDB ? "replicating > 0" : applies
-        let otherwise = dialect.showsSources ? "'primary'" : "'hidden'"
         let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
         let text = """
@@ -226,13 +215,11 @@ enum MySQLStatements {
             THEN 'its table has no transactions; ALTER TABLE redlock ENGINE = InnoDB'
             WHEN NOT (SELECT GROUP_CONCAT(column_name, COALESCE(sub_part, '')) FROM information_schema.statistics \(table)
             AND index_name = 'PRIMARY') <=> 'resource' THEN '\(SQLServer.keyMissing)' END,
-            IF(\(replicates), 'replica', \(otherwise)),
-            token, holder, \(microseconds("expires")), \(microseconds("UTC_TIMESTAMP(6)")),
-            (UNIX_TIMESTAMP() - uptime) * 1000000,
+            \(replicates), token, holder, \(microseconds("UTC_TIMESTAMP(6)")),
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
-            CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port), 0,
-            NULLIF(galera, ''), NULL, NULL
+            CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port, UNIX_TIMESTAMP() - uptime),
+            NULLIF(galera, '')
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
             SUM(IF(VARIABLE_NAME = 'SLAVES_RUNNING', VARIABLE_VALUE, 0)) AS replicating,
             SUM(VARIABLE_VALUE = 'Primary') AS quorate,

@@ -69,11 +69,8 @@ extension SQLStatement {
             return [.prepared(.subscribers, [.text(String(PostgreSQLChannel(key).number))])]
         case .clock: return [.prepared(.clock, [])]
         case .facts: return [.prepared(.facts, [])]
-        case .record: return [.prepared(.record, [])]
         case .clean(let place): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(place)])]
-        case .claim(let claim, let earlier):
-            return [.text(PostgreSQLStatements.turnToClaim), .prepared(.claim, [.text(claim.text), .text(earlier)])]
-        case .renew: return [.prepared(.renew, [])]
+        case .replaceRecord(let text, let earlier): return [.prepared(.replaceRecord, [.text(text), .text(earlier)])]
         case .subscribe(let key): return subscriptions.add(key)
         case .unsubscribe(let key): return subscriptions.remove(key)
         }

@@ -16,7 +16,7 @@ enum PostgreSQLMessage {
         let reason = "PostgreSQL: " + line[mark...].dropFirst(7).excerpt()
         switch code {
         // Starting, recovering or shutting down: it serves nobody.
-        case "57P03": return (reason, .loading)
+        case "57P03": return (reason, .notReady)
         case "57P01", "57P02": return (reason, .unreachable)
         default: return (reason, .turnedAway)
         }

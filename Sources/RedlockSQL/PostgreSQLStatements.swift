@@ -24,9 +24,7 @@ struct PostgreSQLStatements {
         case subscribers
         case clock
         case facts
-        case record
-        case claim
-        case renew
+        case replaceRecord
         case limitCleaning
         case clean
     }
@@ -91,15 +89,8 @@ struct PostgreSQLStatements {
             "SELECT \(microseconds("clock_timestamp()"))"
         case .facts:
             factsText
-        case .record:
-            "SELECT holder, tableoid FROM \(table) WHERE \(isRecord)"
-        case .claim:
+        case .replaceRecord:
             "UPDATE \(table) SET holder = $1::text WHERE resource = '' AND holder = $2::text"
-        case .renew:
-            """
-            UPDATE \(table) SET expires = clock_timestamp() WHERE ctid = (SELECT ctid FROM \(table)
-            WHERE \(isRecord) AND expires < clock_timestamp() - interval '1 s' FOR NO KEY UPDATE SKIP LOCKED)
-            """
         case .limitCleaning:
             "SELECT set_config('statement_timeout', '\(Cleaning.longestMilliseconds)ms', true)"
         case .clean:
@@ -236,21 +227,15 @@ struct PostgreSQLStatements {
         "SELECT extract(epoch FROM pg_postmaster_start_time()), current_database(), to_regclass('\(table)')::oid"
     }
 
-    /// Lets clients that start together wait for the claim of the first, also on a slow disk. If they waited for its row,
-    /// each would lock that, and need a commit of its own.
-    static let turnToClaim =
-        "SELECT set_config('lock_timeout', '2s', true), pg_advisory_xact_lock(\("redlock: claim".utf8.digest >> 1))"
-
     /// Ends the transactions of a machine that is gone.
     static let keepAlive = """
         SELECT set_config('tcp_keepalives_idle', '5', false), set_config('tcp_keepalives_interval', '1', false),
         set_config('tcp_keepalives_count', '3', false)
         """
 
-    /// For the columns, see ``SQLFacts``.
+    /// For the columns, see ``Greeting/init(facts:)``.
     ///
-    /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID. If one process of the server
-    /// crashes, the run stays the same: no commit is lost by that.
+    /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID.
     private var factsText: String {
         """
         SELECT CASE WHEN pg_is_in_recovery() THEN NULL
@@ -265,15 +250,13 @@ struct PostgreSQLStatements {
         WHEN NOT EXISTS (SELECT FROM pg_index WHERE indrelid = own.oid AND indisprimary AND indimmediate AND indnkeyatts = 1
         AND indkey[0] = (SELECT attnum FROM pg_attribute WHERE attrelid = own.oid AND attname = 'resource'))
         THEN '\(SQLServer.keyMissing)' END,
-        CASE WHEN pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
-        ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled) THEN 'replica' ELSE 'primary' END,
-        line.token, line.holder, \(microseconds("line.expires")), \(microseconds("clock_timestamp()")),
-        \(microseconds("pg_postmaster_start_time()")),
+        (pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel JOIN pg_subscription feed
+        ON feed.oid = srsubid WHERE srrelid = own.oid AND feed.subenabled))::int,
+        line.token, line.holder, \(microseconds("clock_timestamp()")),
         (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
         concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), own.oid,
         CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END),
-        system_identifier || ':' || current_setting('port'), (pg_last_wal_replay_lsn() IS NOT NULL)::int, NULL,
-        NULL, inet_server_addr()
+        concat_ws(':', system_identifier, current_setting('port'), \(microseconds("pg_postmaster_start_time()"))), NULL
         FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isRecord)
         WHERE own.oid = '\(table)'::regclass
         """

@@ -36,14 +36,9 @@ struct SQLBatch {
         if joins { statements = statements.joined }
     }
 
-    /// Whether the next transaction may set a key, or make one last longer.
-    var grants: Bool { open.contains { scripts[$0].grants } }
-
-    var hasExtension: Bool { scripts.contains { $0.grants && $0.newKey == nil } }
-
     /// All answers, in the order of the commands; nil while one is missing.
     var result: [Answer]? {
-        open.isEmpty ? scripts.indices.compactMap { scripts[$0].isOwn ? nil : answers[$0] } : nil
+        open.isEmpty ? answers.compactMap { $0 } : nil
     }
 
     /// The transaction was committed.

@@ -5,15 +5,11 @@ internal import RedlockCore
 final class SQLLink {
     /// Commands of one transaction. More wait for the next, so that rows are not locked for long.
     static let commandsPerBatch = 256
-    /// The time between two renewals of the table's first line by one client, in nanoseconds.
-    static let renewalInterval: Int64 = 1_000_000_000
-    /// Claims that one greeting writes. One is enough, unless another server writes the same table.
-    static let claims = 2
 
     private enum Phase {
         case connecting
         /// Waiting for what the server says about itself.
-        case greeting(claimsLeft: Int)
+        case greeting
         case idle
         case busy(SQLBatch)
         case cleaning
@@ -25,26 +21,18 @@ final class SQLLink {
     private let handler: (LinkEvent) -> Void
     private var phase = Phase.connecting
     private var queue: [SQLScript] = []
-    private let claimant: Claimant
-    private let quarantine: Nanoseconds
     /// The server that was greeted.
     private var server: SQLResult?
-    /// What ``SQLStatement/record`` reads of the table that was greeted.
-    private var record: [String?] = []
     private var cleaning = Cleaning()
-    private var nextRenewal = Int64.min
-    private var hasGranted = false
 
     /// - Parameter connect: Makes the connection, which passes its events to this function.
     init(
-        loop: EventLoop, claimant: Claimant = .client, quarantine: Nanoseconds = .zero,
+        loop: EventLoop,
         by connect: (@escaping (SQLEvent) -> Void) -> any SQLConnection,
         handler: @escaping (LinkEvent) -> Void
     ) {
         self.handler = handler
         time = loop.time
-        self.claimant = claimant
-        self.quarantine = quarantine
         let relay = Relay()
         connection = connect { relay.link?.handle($0) }
         relay.link = self
@@ -92,21 +80,10 @@ final class SQLLink {
     }
 
     private func nextBatch() -> SQLBatch {
-        var scripts = Array(queue.prefix(Self.commandsPerBatch))
+        let scripts = Array(queue.prefix(Self.commandsPerBatch))
         queue.removeFirst(scripts.count)
         for script in scripts { if let key = script.newKey { cleaning.count(key) } }
-        // A barred server gets extensions too, and what an onlooker copies. If they renewed the line, a restored table would
-        // look recent.
-        let mayGrant = scripts.contains { $0.newKey != nil || $0.grants && hasGranted }
-        if mayGrant, beginRenewal() { scripts.append(.renewal) }
         return SQLBatch(scripts)
-    }
-
-    /// False if this client is not to renew the table's first line now.
-    private func beginRenewal() -> Bool {
-        guard claimant != .onlooker, case let now = time.nanoseconds, now >= nextRenewal else { return false }
-        nextRenewal = now + Self.renewalInterval
-        return true
     }
 
     private func run(_ batch: SQLBatch) {
@@ -115,15 +92,10 @@ final class SQLLink {
         if batch.statements.isEmpty { batch.succeeded([]) }
         if let answers = batch.result {
             phase = .idle
-            if !hasGranted, answers.contains(.granted) {
-                hasGranted = true
-                // The extension of a ticket is the only one of its process.
-                if batch.hasExtension, beginRenewal() { queue.append(.renewal) }
-            }
             return handler(.answers(answers))
         }
         phase = .busy(batch)
-        connection.run(batch.statements + (batch.grants ? [.record] : []))
+        connection.run(batch.statements)
     }
 
     private func handle(_ event: SQLEvent) {
@@ -131,22 +103,16 @@ final class SQLLink {
         case (_, .closed):
             break
         case (.opened, _):
-            phase = .greeting(claimsLeft: Self.claims)
-            connection.run([.record, .facts])
+            phase = .greeting
+            connection.run([.facts])
         case (.committed(_, let server), _) where server != self.server ?? server:
             // Its answers must not count: nothing is known about that server.
             end("a proxy has led the connection to another server", .unreachable)
-        case (.committed(let results, let server), .greeting(let claimsLeft)):
+        case (.committed(let results, let server), .greeting):
             self.server = server
-            let facts = results.last.flatMap { SQLFacts($0.row) }
-            // Another client may have written its claim between the two statements.
-            record = [facts?.line] + (results.dropLast().last?.row.dropFirst() ?? [])
-            greeted(facts, claimsLeft: claimsLeft)
+            greeted(Greeting(facts: results.last?.row ?? []))
         case (.rolledBack(let failure), .greeting):
             end(failure.reason, .turnedAway)
-        case (.committed(let results, _), .busy(let batch)) where batch.grants && results.last?.row != record:
-            // The next look would notice it too, but this table may lack locks now.
-            end("its table or the table's record was replaced", .unreachable)
         case (.committed(let results, _), .busy(var batch)):
             batch.succeeded(results)
             run(batch)
@@ -175,27 +141,10 @@ final class SQLLink {
         }
     }
 
-    private func greeted(_ facts: SQLFacts?, claimsLeft: Int) {
-        // A maker writes its claim whatever it finds, so it reads that claim back as a client does.
-        switch facts?.verdict(for: claimsLeft == Self.claims ? claimant : .client, quarantine: quarantine) {
-        case .greeting(.unfit(let reason)):
-            end(reason, .turnedAway)
-        case .greeting(let greeting):
-            phase = .idle
-            handler(.connected(greeting))
-        case .claim(let claim) where claimsLeft > 0:
-            phase = .greeting(claimsLeft: claimsLeft - 1)
-            // A new table has all its writes so far.
-            connection.run(
-                [.claim(claim, insteadOf: facts?.line ?? "")] + (claimant == .maker ? [.renew] : []) + [
-                    .record, .facts,
-                ])
-        case .claim:
-            end("another server writes its table too; name one server, the primary", .turnedAway)
-        case nil:
-            phase = .idle
-            handler(.connected(SQLScript.malformedFacts))
-        }
+    private func greeted(_ greeting: Greeting) {
+        if case .unfit(let reason) = greeting { return end(reason, .turnedAway) }
+        phase = .idle
+        handler(.connected(greeting))
     }
 
     private func end(_ reason: String, _ kind: Outage) {

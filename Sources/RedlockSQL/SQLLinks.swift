@@ -18,20 +18,13 @@ package final class SQLLinks: NodeLinks {
 
     private let loop: EventLoop
     private let label: String
-    private let claimant: Claimant
-    private let quarantine: Nanoseconds
     private var nodes: [Node]
 
-    /// - Parameters:
-    ///   - addresses: Those of other stores are never used.
-    ///   - quarantine: How long the client bars a server that may have lost locks.
+    /// - Parameter addresses: Those of other stores are never used.
     package init(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
-        claimant: Claimant = .client, quarantine: Nanoseconds = .zero
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous
     ) {
         self.loop = loop
-        self.claimant = claimant
-        self.quarantine = quarantine
         label = identity.label
         nodes = addresses.map {
             Node(
@@ -44,7 +37,7 @@ package final class SQLLinks: NodeLinks {
 
     private func link(to server: SQLServer, _ handler: @escaping (LinkEvent) -> Void) -> SQLLink {
         SQLLink(
-            loop: loop, claimant: claimant, quarantine: quarantine, by: { server.connection(loop, $0) },
+            loop: loop, by: { server.connection(loop, $0) },
             handler: handler)
     }
 

@@ -24,7 +24,7 @@ package enum SQLNumbers {
         progress: (Report) -> Void
     ) throws(SQLTable.Failure) {
         // A write to a replica would break its replication.
-        try SQLTable.claim(at: address, as: .onlooker)
+        try SQLTable.checkPrimary(at: address)
         let table = try SQLTable.open(address)
         let line = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
         guard let now = line[0], let floor = line[1] else { throw SQLTable.Failure("the table lacks its first line") }

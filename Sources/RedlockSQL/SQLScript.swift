@@ -13,11 +13,7 @@ struct SQLScript: Sendable {
     var sequel: @Sendable ([SQLResult]) -> SQLScript? = { _ in nil }
     /// The key that it may add a row for; nil if it adds none.
     var newKey: [UInt8]?
-    /// Whether it may set a key, or make one last longer.
-    var grants = false
     var isRelease = false
-    /// Whether the link has added it for itself. Then nobody gets its answer.
-    var isOwn = false
 
     /// How long a key that another client is taking is said to be held, in milliseconds: the client that waits is to ask again soon.
     private static let undecidedTime: Int64 = 5
@@ -34,13 +30,16 @@ extension SQLScript {
         case .verb(let verb):
             self.init(verb, of: command, notifies: store.hasChannels, label)
             newKey = command.setsKey ? command.key : nil
-            grants = command.setsKey || command.isExtension
             isRelease = command.isRelease
         case .announce:
             self.init(command.key, [.announce(key: command.key, message: Channel.Message.released.payload)]) { _ in
                 .granted
             }
         case .ask(.clock): self.init(statements: [.clock]) { .clock(microseconds: $0[0][0]) }
+        case .replaceRecord(let text, let old):
+            self.init(statements: [.replaceRecord(text, insteadOf: old ?? "")]) {
+                $0[0].changed > 0 ? .granted : .refused()
+            }
         case .ask(.identity): self = .facts
         case .ask(.key): self.init(reading: command.key, notifies: store.hasChannels)
         }
@@ -131,7 +130,6 @@ extension SQLScript {
         self.init(key, first + [extend, .state(key: key, token: token)]) {
             answer($0) ?? .failed(.other, "another process was extending the key")
         }
-        grants = true
         sequel = {
             answer($0) == nil ? SQLScript(extending: key, token, milliseconds, after: first, without: absent) : nil
         }
@@ -158,19 +156,7 @@ extension SQLScript {
     /// Reads only the holder of a key, and its remaining time.
     static func holder(of key: [UInt8]) -> SQLScript { SQLScript(key, [.holder(key: key)]) { .key(report($0[0])) } }
 
-    /// A look. Only a greeting writes a claim, so a table without one of this run ends the link.
-    static let facts = SQLScript(statements: [.facts]) { results in
-        switch SQLFacts(results[0].row)?.verdict(for: .client) {
-        case .greeting(let greeting): .identity(greeting)
-        case .claim: .identity(.unfit("its table is now that of another server or run"))
-        case nil: .identity(malformedFacts)
-        }
-    }
-
-    static let malformedFacts = Greeting.malformed("the server did not say since when it runs, or what it is")
-
-    /// Goes with a grant, so that the table shows until when it has the grants.
-    static let renewal = SQLScript(statements: [.renew], answer: { _ in .granted }, isOwn: true)
+    static let facts = SQLScript(statements: [.facts]) { .identity(Greeting(facts: $0[0].row)) }
 
     /// A subscription to the channel of a key, or its end. ``LinkEvent/ofListener`` reads the answer.
     static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLScript {

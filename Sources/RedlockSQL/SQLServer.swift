@@ -4,7 +4,7 @@ internal import RedlockCore
 /// A SQL server that is a node, and what differs between stores.
 struct SQLServer {
     /// The table's first line: its key is empty, so it is no resource. Its number is the floor of all fencing numbers, and its
-    /// holder is a ``Claim``.
+    /// holder is the ``NodeRecord``.
     static let tableVersion = "redlock table version 1"
     /// Without the key, two clients could each insert a row for one lock.
     static let keyMissing = "the table redlock lacks its primary key; ALTER TABLE redlock ADD PRIMARY KEY (resource)"

@@ -36,14 +36,10 @@ enum SQLStatement: Hashable, Sendable {
     case subscribers(key: [UInt8])
     /// Reads the server's clock, in microseconds since 1970.
     case clock
-    /// Reads the columns of ``SQLFacts``.
+    /// Reads the columns of a ``Greeting``.
     case facts
-    /// Reads the holder of the table's first line, and then what else distinguishes the table from a copy.
-    case record
     /// Replaces the holder of the table's first line, if that is still the earlier one.
-    case claim(Claim, insteadOf: String)
-    /// Sets the expiry of the table's first line to now, unless that was done within a second or is being done.
-    case renew
+    case replaceRecord(String, insteadOf: String)
     /// Deletes the keys of one page that were released, or expired some time ago. Returns where to go on; null after the last key. Both places are
     /// keys, as hexadecimal digits.
     case clean(after: String)

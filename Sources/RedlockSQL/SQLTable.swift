@@ -26,18 +26,18 @@ package enum SQLTable {
         return address.store == .postgreSQL ? PostgreSQLStatements(schema: address.schema).creation : nil
     }
 
-    /// Makes the table unless it is there, and claims it for this server. Blocks for ``patience`` at most at each step.
+    /// Makes the table unless it is there. Blocks for ``patience`` at most at each step.
     package static func make(at address: NodeAddress) throws(Failure) -> Outcome {
         let outcome = try open(address).make()
-        try claim(at: address, as: outcome == .made ? .maker : .administrator)
+        try checkPrimary(at: address)
         return outcome
     }
 
-    /// Greets the server, which writes the claim. Throws if the server would give a client no locks.
-    package static func claim(at address: NodeAddress, as claimant: Claimant) throws(Failure) {
+    /// Throws if the server would give a client no locks.
+    static func checkPrimary(at address: NodeAddress) throws(Failure) {
         let link: BlockingLink
         do throws(EventLoop.SystemError) {
-            link = try BlockingLink { SQLLinks(to: [address], loop: $0, claimant: claimant) }
+            link = try BlockingLink { SQLLinks(to: [address], loop: $0) }
         } catch {
             throw Failure(error.description)
         }

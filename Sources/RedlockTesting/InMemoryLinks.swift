@@ -313,7 +313,7 @@ extension Redlock {
     ) throws(RedlockError) {
         let names = nodes.map(\.name)
         try self.init(nodes: names, databases: names, configuration: configuration, after: previous, time: nodes.time) {
-            InMemoryLinks(to: nodes, loop: $0, label: configuration.holder.identity.label)
+            (InMemoryLinks(to: nodes, loop: $0, label: configuration.holder.identity.label), nil)
         }
     }
 

@@ -71,8 +71,8 @@ public final class InMemoryNodes: Sendable {
     /// - Parameters:
     ///   - count: 1 to 15.
     ///   - clock: The clock of the nodes and of every `Redlock` on them. Default: the machine's.
-    ///   - keepsKeys: Whether a node has its keys after a restart, as a Redis server with `appendfsync always`. Default true. If
-    ///     false, it has lost them, and clients let it vote again after the longest ttl.
+    ///   - keepsKeys: Whether a node has its keys after a restart, and grants at once, as a database does. Default true. If
+    ///     false, it has lost them, as Redis may: holders reclaim their locks, and new locks wait for the quarantine.
     public init(_ count: Int, clock: ManualClock? = nil, keepsKeys: Bool = true) {
         precondition((1...Limits.nodes).contains(count), "1 to \(Limits.nodes) nodes, not \(count)")
         let time = clock.map { TimeSource.manual($0.time) } ?? .machine
@@ -405,10 +405,14 @@ extension InMemoryNodes.Node {
     }
 
     func greeting(_ now: InMemoryNodes.Moment, _ index: Int, keepsKeys: Bool) -> Greeting {
-        .server(
+        let (name, clock) = ("memory-\(index + 1)", Nanoseconds(now.wall + clockLead))
+        guard !keepsKeys else {
+            return .server(NodeFacts(name: name, durableAs: name, clock: clock, record: stored.record))
+        }
+        return .server(
             NodeFacts(
-                runID: "memory-\(index + 1)-run-\(run)", uptime: Nanoseconds(now.time - startedAt),
-                durability: keepsKeys ? .everyWrite : .no))
+                name: name, incarnation: "\(name).\(run)", uptime: Nanoseconds(now.time - startedAt), clock: clock,
+                record: stored.record))
     }
 
     /// Executes a command, and returns its answer.

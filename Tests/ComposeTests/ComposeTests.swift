@@ -22,7 +22,7 @@ struct ComposeTests {
         var configuration = Redlock.Configuration()
         configuration.nodeTimeout = nodeTimeout
         // The containers may have just started.
-        configuration.trustsDurableNodes = true
+        configuration.quarantine = .off
         return try Redlock(nodes: cluster.urls, configuration: configuration)
     }
 

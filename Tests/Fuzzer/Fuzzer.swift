@@ -57,19 +57,23 @@ private func readKeys(_ replies: [Reply]) {
         }
         show(status.description)
         _ = try? Break([1], keys, lists: lists, digits: "a")
-        _ = CarryOver([1], keys, lists: lists, longestTTL: .seconds(60))
+        _ = CarryOver([1], keys, lists: lists, maximumTTL: .seconds(60))
     }
 }
 
 private func examine(_ replies: [Reply]) {
     var answers = NodeAnswers(
-        dialledAt: Instant(nanoseconds: 1), answeredAt: Instant(nanoseconds: 2), facts: Array(replies[..<4]),
-        info: Array(replies[4..<7]), rights: Right.all.map { _ in replies[7] },
-        clock: [.init(sentAt: 1_796_094_000_000_000, roundTrip: .milliseconds(1), reply: replies[8])])
+        answeredAt: Instant(nanoseconds: 2), facts: Array(replies[..<7]),
+        info: Array(replies[15..<18]), rights: Right.all.map { _ in replies[7] },
+        clock: [
+            .init(sentAt: 1_796_094_000_000_000, roundTrip: .milliseconds(1), answer: Answer([replies[8]], to: .clock))
+        ])
     (answers.cluster, answers.numbers, answers.locks) = (replies[9], Array(replies[10..<12]), Array(replies[12..<15]))
     var expected = Expectations()
     expected.resources = [[1]]
-    let server = ServerReport(answers, Parameters(nodes: 2))
+    var parameters = Parameters(nodes: 2)
+    parameters.quarantines = true
+    let server = ServerReport(answers, parameters)
     let reports = ["a", "b"].map { NodeReport(node: $0, host: $0, outcome: .success(server)) }
     for finding in Diagnosis(reports, expected).findings { show(finding.seen) }
 }

@@ -18,7 +18,7 @@ struct AccessTests {
     private static let notifications = ["+publish", "+subscribe", "+unsubscribe", "+pubsub|numsub"]
 
     private func cluster(_ rules: [String]) async throws -> (cluster: LocalCluster, urls: [String]) {
-        let cluster = try await startCluster(nodes: 1)
+        let cluster = try await startDeclaredCluster(nodes: 1)
         #expect(cluster.nodes[0].command(["ACL", "SETUSER"] + rules) == .status("OK"))
         return (cluster, cluster.nodes.map { "redis://redlock:secret@127.0.0.1:\($0.port)" })
     }
@@ -27,7 +27,7 @@ struct AccessTests {
     private func works(
         _ cluster: LocalCluster, _ urls: [String], fencing: Bool = false, wait: Duration = .seconds(10)
     ) async throws -> Bool {
-        let (redlock, events) = try Redlock.observed(urls) { $0.fencing = fencing }
+        let (redlock, events) = try Redlock.observed(urls) { ($0.quarantine, $0.fencing) = (.on, fencing) }
         var didAll = true
         do {
             let lease = try await redlock.acquire("lock:r", ttl: .seconds(30), waitingUpTo: wait)
@@ -83,7 +83,7 @@ struct AccessTests {
     @Test(
         "Each of the rights is needed",
         arguments: rights.filter {
-            !["+ping", "+client|setname", "+mget", "+exists"].contains($0) && !$0.hasPrefix("+@")
+            !["+ping", "+client|setname", "+config|get", "+mget", "+exists"].contains($0) && !$0.hasPrefix("+@")
                 && !notifications.contains($0)
         })
     func needed(_ right: String) async throws {
@@ -104,7 +104,7 @@ struct AccessTests {
         await Task(executorPreference: redlock.taskExecutor) { [leases] in
             await withDiscardingTaskGroup { group in for lease in leases { group.addTask { await lease.release() } } }
         }.value
-        #expect(cluster.nodes[0].command("DBSIZE") == .integer(0))
+        #expect(cluster.nodes[0].command("KEYS", "lock:*") == .array([]))
         let statistics = "\(cluster.nodes[0].command("INFO", "commandstats") as Any)"
         #expect(statistics.contains("cmdstat_del:calls=2,"), "the first by itself, and the others together")
         #expect((cluster.nodes[0].command("ACL", "LOG") == .array([])) == rule.isEmpty)

@@ -8,7 +8,8 @@ import Testing
 @Suite("redlock run and the end of its command")
 struct CommandEndingTests {
     private func words(_ cluster: LocalCluster, _ rest: [String]) -> [String] {
-        [Programs.redlock, "run", "--trust-durable", "--node-timeout", "10s"] + cluster.urls.flatMap { ["--node", $0] }
+        [Programs.redlock, "run", "--quarantine", "off", "--max-ttl", "60s", "--node-timeout", "10s"]
+            + cluster.urls.flatMap { ["--node", $0] }
             + rest
     }
 
@@ -364,7 +365,7 @@ struct CommandEndingTests {
         // A lock with another key prefix or in another database is not its own.
         let database = cluster.urls.flatMap { ["--node", "\($0)/1"] }
         let elsewhere =
-            [Programs.redlock, "run", "--trust-durable", "--node-timeout", "10s"] + database + ["r", "--", "true"]
+            [Programs.redlock, "run", "--quarantine", "off", "--node-timeout", "10s"] + database + ["r", "--", "true"]
         #expect(try await Programs.run(words(cluster, ["r", "--"]) + elsewhere) == ([], .exited(0)))
         let prefixed = words(cluster, ["--key-prefix", "p:", "r", "--", "true"])
         #expect(try await Programs.run(words(cluster, ["r", "--"]) + prefixed) == ([], .exited(0)))

@@ -9,7 +9,8 @@ import Testing
 struct CommandSurroundingsTests {
     /// The arguments that all tests share, before the given ones.
     private func words(_ cluster: LocalCluster, _ rest: [String]) -> [String] {
-        [Programs.redlock, "run", "--trust-durable", "--node-timeout", "10s"] + cluster.urls.flatMap { ["--node", $0] }
+        [Programs.redlock, "run", "--quarantine", "off", "--node-timeout", "10s"]
+            + cluster.urls.flatMap { ["--node", $0] }
             + rest
     }
 

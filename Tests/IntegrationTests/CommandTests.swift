@@ -181,7 +181,7 @@ struct CommandTests {
         let cluster = try await startCluster(nodes: 1)
         // The shell makes bytes that are not valid text.
         let script =
-            #"exec "$1" run --trust-durable --node-timeout 10s --node "$2" --key-prefix "$(printf '\377é:')" r -- "#
+            #"exec "$1" run --quarantine off --node-timeout 10s --node "$2" --key-prefix "$(printf '\377é:')" r -- "#
         let command = #"sh -c 'echo "$REDLOCK_RESOURCE"; read line'"#
         let program = try Conversation(["sh", "-c", script + command, "sh", Programs.redlock, cluster.urls[0]])
         #expect(await program.readLine() == "r")
@@ -261,7 +261,7 @@ struct CommandTests {
         let cluster = try await startCluster(nodes: 2)
         let port = cluster.nodes[0].port
         let program = try Conversation(
-            [Programs.redlock, "run", "--trust-durable", "--node", cluster.urls[0]]
+            [Programs.redlock, "run", "--quarantine", "off", "--node", cluster.urls[0]]
                 + ["--node", cluster.urls[1], "--node", "redis://127.1:\(port)", "r", "--", "cat"])
         let line = await program.readLine()
         #expect(line?.contains(":\(port): it is the same server as 127.") == true, "\(line ?? "nothing")")

@@ -5,7 +5,7 @@ import Redlock
 import TestSupport
 import Testing
 
-/// More ways in which a server gets the data of another one. All clients are new, and trust durable nodes.
+/// More ways in which a server gets the data of another one. All clients are new.
 @Suite("A SQL server with the data of another", .slow("each test has two servers"), .timeLimit(.minutes(4)))
 struct CopiedServerTests {
     /// Starts a server on the backup of another one, and returns what a client is told.
@@ -17,19 +17,10 @@ struct CopiedServerTests {
         return try await Redlock.firstAnswer(of: target.url)
     }
 
-    @Test("A volume that was moved to another server is barred", arguments: SQLStore.allCases)
-    func movedVolume(on store: SQLStore) async throws {
-        let (source, target) = (try await store.start(), try await store.start())
-        #expect(try await Redlock.firstAnswer(of: source.url) == "granted")
-        source.kill()
-        try source.backUp()
-        let vote = try await answer(of: target, onBackUpOf: source)
-        #expect(vote.hasPrefix("quarantined"))
-    }
-
     @Test("A delayed replica gives no locks, and is barred after its promotion", arguments: SQLStore.allCases)
     func delayedReplica(on store: SQLStore) async throws {
         let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
+        #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         let replica = try await primary.standby()
         let delay = store(
             postgreSQL: ["ALTER SYSTEM SET recovery_min_apply_delay = '1h'", "SELECT pg_reload_conf()"],
@@ -47,6 +38,7 @@ struct CopiedServerTests {
     @Test("A former primary is barred after `pg_rewind`, which takes its last locks away")
     func rewound() async throws {
         let old = try await PostgreSQLServer.start(settings: ["-c", "wal_log_hints=on", "-c", "wal_keep_size=64MB"])
+        #expect(try await Redlock.firstAnswer(of: old.url) == "granted")
         let new = try await onOwnThread { try old.startedStandby() }
         try new.promote()
         old.occupy("resource", for: .seconds(600))
@@ -91,13 +83,13 @@ struct CopiedServerTests {
         let first = try await start(0, joining: "")
         let second = try await start(1, joining: "127.0.0.1:\(reserved[0].port)")
         try await eventually("the second member serves") {
-            try await Redlock.firstAnswer(of: second.url, longestTTL: .seconds(1)) == "granted"
+            try await Redlock.firstAnswer(of: second.url, maximumTTL: .seconds(1)) == "granted"
         }
         let (both, events) = try Redlock.observed([first.url, second.url])
         await events.wait(for: .sameServer)
         await both.shutdown()
         first.occupy("resource", for: .seconds(600))
-        #expect(try await Redlock.firstAnswer(of: second.url, longestTTL: .seconds(1)).hasPrefix("heldByAnother"))
+        #expect(try await Redlock.firstAnswer(of: second.url, maximumTTL: .seconds(1)).hasPrefix("heldByAnother"))
     }
     #endif
 }

@@ -93,23 +93,15 @@ struct DoctorTests {
         #expect(Set(report.nodes.map(\.run_id)).count == 5)
     }
 
-    @Test(
-        "Nodes without a log do not vote right after their start; with a shorter longest ttl they vote, with warnings"
-    )
+    @Test("New nodes wait for their quarantine; without it they vote, with a warning if they keep nothing")
     func forgetful() async throws {
         let cluster = try await startCluster(nodes: 3, persistence: .none)
-        let waiting = try await report(cluster.urls, ["--max-ttl", "24h"])
+        let waiting = try await report(cluster.urls, ["--quarantine", "on", "--max-ttl", "24h"])
         #expect(waiting.exit_code == 69 && waiting.voting == 0)
         #expect(waiting.nodes.allSatisfy { $0.reachable && !$0.votes && $0.quarantine_left_us! > 0 })
-        try await eventually("they are two seconds old") {
-            cluster.nodes.allSatisfy {
-                guard case .string(let info) = $0.command("INFO", "server") else { return false }
-                return !info.contains("uptime_in_seconds:0") && !info.contains("uptime_in_seconds:1\r\n")
-            }
-        }
-        let voting = try await report(cluster.urls, ["--max-ttl", "10ms"])
+        let voting = try await report(cluster.urls, ["--quarantine", "off"])
         #expect(voting.exit_code == 1 && voting.voting == 3)
-        #expect(voting.codes == ["noLog", "noLog", "noLog"])
+        #expect(voting.codes == ["notDurable", "notDurable", "notDurable"])
     }
 
     /// Takes the timeout of 10 s.
@@ -182,7 +174,7 @@ extension DoctorTests {
 
     @Test("The doctor tries the same rights as the page lists, in its ACL rule and its table")
     func sameRights() {
-        #expect(Set(Right.all.map(\.rule)) == Set(Self.rules.filter { $0.hasPrefix("+") }))
+        #expect(Set(Right.all.map(\.rule)) == Set(Self.rules.filter { $0.hasPrefix("+") && $0 != "+config|get" }))
         let rows = TextFile.lines(of: "docs/operations.md").filter { $0.hasPrefix("| `+") }
         for right in Right.all {
             let rule = right.rule.split(separator: "|").joined(separator: "\\|")
@@ -234,7 +226,7 @@ extension DoctorTests {
         try Self.closeToStrangers(node)
         func doctor(_ prefix: String) async throws -> Programs.Outcome {
             let script =
-                #"exec "$1" doctor --trust-durable --timeout 30s --node-timeout 1m --node "$2" --key-prefix "$(printf '\#(prefix)')""#
+                #"exec "$1" doctor --quarantine off --timeout 30s --node-timeout 1m --node "$2" --key-prefix "$(printf '\#(prefix)')""#
             let url = "redis://redlock:secret@127.0.0.1:\(node.port)"
             return try await Programs.run(["sh", "-c", script, "sh", Programs.redlock, url])
         }
@@ -300,8 +292,7 @@ extension DoctorTests {
             ["redis://redlock:secret@127.0.0.1:\(node.port)"], ["--key-prefix", "lock:", "--max-ttl", "24h"])
         #expect(report.nodes[0].missing_rights == [rule])
         let right = Right.all.first { $0.rule == rule }!
-        // If a node does not say how it keeps its log, it counts as one that forgets, and it started just now.
-        #expect(report.exit_code == (right.need == .vote || ["+info", "+config|get"].contains(rule) ? 69 : 1))
+        #expect(report.exit_code == (right.need == .vote ? 69 : 1))
         #expect(report.findings.contains { $0.change.contains("Grant \(rule) ") })
     }
 

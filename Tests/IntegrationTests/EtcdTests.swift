@@ -35,22 +35,6 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("If the data was replaced, the node has no vote for the longest ttl, and a new client makes a new identity")
-    func replaced() async throws {
-        let server = try await EtcdServer.start()
-        let (redlock, events) = try Redlock.observed([server.url])
-        await events.nodesConnected(1)
-        // As after the restore of a backup of another cluster.
-        let old = EtcdIdentity(name: "backup", since: 1_000_000_000, cluster: EtcdCluster(id: "7"))
-        try server.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.put(EtcdKeys.identity, old.value)]))
-        await events.wait(for: .nodeQuarantined)
-        #expect(await Self.refusal(of: redlock).contains("may not know all locks"))
-        await redlock.shutdown()
-        let range = EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.identity)])
-        let present = try server.ask("/v3/kv/txn", range).responses.first?.pair.flatMap { EtcdIdentity($0.value) }
-        #expect(present != nil && present?.name != "backup")
-    }
-
     @Test("An extension that arrives after a later one leaves the key with the later lease")
     func lateExtension() async throws {
         let server = try await EtcdServer.start()
@@ -158,7 +142,7 @@ struct EtcdTests {
         let proxy = try LinkProxy(links: [LinkSettings(port: old.port)])
         try proxy.start()
         defer { proxy.stop() }
-        let (redlock, events) = try Redlock.observed(["etcd://127.0.0.1:\(proxy.ports[0])"])
+        let (redlock, events) = try Redlock.guarded(["etcd://127.0.0.1:\(proxy.ports[0])"])
         let rival = try Redlock.patient([old.url])
         let held = try await rival.acquire("resource", ttl: Self.ttl)
         await #expect(throws: RedlockError.self) { try await redlock.acquire("resource", ttl: Self.ttl) }
@@ -172,23 +156,6 @@ struct EtcdTests {
         }
         await held.release()
         for client in [redlock, rival] { await client.shutdown() }
-    }
-
-    @Test("A client that has seen a later revision bars a cluster that is started on a copy of its disk")
-    func recentCopy() async throws {
-        let server = try await EtcdServer.start()
-        let (redlock, events) = try Redlock.observed([server.url])
-        await events.nodesConnected(1)
-        server.pause()
-        try server.backUp()
-        server.resume()
-        #expect(await redlock.answer() == "granted")
-        server.kill()
-        try server.restore()
-        try await server.start()
-        try await eventually("the client connects again") { events.events.count { $0.kind == .nodeConnected } > 1 }
-        #expect(await redlock.answer() != "granted")
-        await redlock.shutdown()
     }
 
     @Test("If all connections go silent, the client does not try its idle ones in turn")
@@ -396,19 +363,19 @@ struct EtcdTests {
         let made = try await redlock("init", "--node", server.url)
         #expect(made == ("\(server.name): etcd needs no table", 0))
         #endif
-        let doctor = try await redlock("doctor", "--trust-durable", "--timeout", "20s", "--node", server.url)
+        let doctor = try await redlock("doctor", "--quarantine", "off", "--timeout", "20s", "--node", server.url)
         // A single node is a warning.
         #expect(doctor.status == 1)
         #expect(doctor.text.contains("votes") && doctor.text.contains("etcd"), "\(doctor.text)")
 
         let held = try await redlock(
-            "run", "--trust-durable", "--node", server.url, "--holder", "nightly", "job", "--", Programs.redlock,
+            "run", "--quarantine", "off", "--node", server.url, "--holder", "nightly", "job", "--", Programs.redlock,
             "status",
             "--node", server.url, "job")
         #expect(held.text.contains("nightly") && held.text.contains(" revision "), "\(held.text)")
         // Each line of the table has the number of its socket.
         let files = try await redlock(
-            "run", "--trust-durable", "--node", server.url, "job", "--", "sh", "-c",
+            "run", "--quarantine", "off", "--node", server.url, "job", "--", "sh", "-c",
             "ls -l /proc/self/fd; grep -i ' 0100007F:\(String(server.port, radix: 16)) 01' /proc/net/tcp")
         let words = Set(files.text.split(separator: " ").map { String($0) })
         let inherited = words.filter { $0.hasPrefix("socket:[") && words.contains(String($0.dropFirst(8).dropLast())) }

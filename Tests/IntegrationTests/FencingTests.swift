@@ -253,7 +253,7 @@ struct FencingTests {
         // The functions, the command for a number, and that for a floor.
         let blocks = page.matches(of: /```bash\n([^`]*)```/).map { block in
             String(block.1).replacing("-h ", with: "-p ").replacing("BAD", with: String(cluster.nodes[1].port))
-                .replacing("redlock run", with: "\(Programs.redlock) run --trust-durable --key-prefix lock:")
+                .replacing("redlock run", with: "\(Programs.redlock) run --quarantine off --key-prefix lock:")
                 .replacing("--node … invoice:42", with: "\(nodes) r").replacing("invoice:42", with: "lock:r")
                 .replacing("sleep 60", with: "true").replacing("FLOOR", with: String(token))
         }
@@ -311,10 +311,8 @@ struct FencingTests {
         try await withThrowingTaskGroup { group in
             for _ in 0..<4 {
                 group.addTask {
-                    var configuration = Redlock.Configuration()
+                    var configuration = Redlock.Configuration.patient
                     configuration.fencing = true
-                    configuration.trustsDurableNodes = true
-                    configuration.nodeTimeout = .seconds(10)
                     configuration.retryDelay = .milliseconds(1)
                     configuration.retryJitter = .milliseconds(10)
                     let redlock = try nodes.redlock(configuration)

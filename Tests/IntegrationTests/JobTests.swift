@@ -135,7 +135,7 @@ struct JobTests {
         try await old.expect(
             "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'{b\\xff}:fencing' -- true; $ACQUIRE --ttl 60s c")
         old.onAll("SET", "d", String(repeating: "x", count: 300_000))
-        let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R carry-over $LOOK"
+        let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R carry-over $LOOK --max-ttl 60s"
         TestNodes(new)[0].refuse(.outOfMemory)
         try await old.expect(carry, exits: 69, saying: "2 could not be copied")
         TestNodes(new)[0].accept()
@@ -188,8 +188,7 @@ struct JobTests {
     func notices() async throws {
         let cluster = try await startCluster(nodes: 1)
         let run = "exec $R run --node-timeout 10s --max-ttl 1h"
-        try await cluster.expect("\(run) -n r -- true", exits: 69, saying: "nodes were just started, and vote in 3")
-        try await cluster.start("\(run) r -- true").skip(to: "s or longer, or use --trust-durable")
+        try await cluster.expect("\(run) -n r -- true", exits: 69, saying: "grant new ones in 3", "s or longer")
         cluster.onAll("CONFIG", "SET", "requirepass", "right")
         let wrong = cluster.urls[0].replacing("//", with: "//:wrong@")
         for (url, reason) in [

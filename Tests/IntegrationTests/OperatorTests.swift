@@ -120,16 +120,16 @@ struct OperatorTests {
         try await cluster.expect(
             """
             log=$(mktemp)
-            lead() { exec $R run --forever --trust-durable --node-timeout 10s $2 r -- sh -c "echo $1 >>$log; exec sleep 600"; }
+            lead() { exec $R run --forever --quarantine off --node-timeout 10s $2 r -- sh -c "echo $1 >>$log; exec sleep 600"; }
             await() { for _ in $(seq 600); do eval "$1" && return; sleep 0.1; done; echo "never: $1"; }
             lead abroad & one=$!; await 'grep -q abroad $log'
             lead home --priority=1 & two=$!; await 'grep -q home $log'
             await '$R status $LOOK r | grep -q "in line"'
-            $R hand-over --trust-durable --node-timeout 10s r; code=$?
+            $R hand-over --quarantine off --node-timeout 10s r; code=$?
             await '[ $(wc -l <$log) = 4 ]'; kill $one $two; wait; echo $(cat $log); rm $log; exit $code
             """, saying: "the leader steps down", "abroad home abroad home")
         try await cluster.expect(
-            "$ACQUIRE --ttl 60s s; $R hand-over --trust-durable --node-timeout 10s --wait 100ms s", exits: 75)
+            "$ACQUIRE --ttl 60s s; $R hand-over --quarantine off --node-timeout 10s --wait 100ms s", exits: 75)
         try await cluster.expect("$R run --priority 1 r -- true", exits: 64, saying: "needs --forever")
     }
 
@@ -156,7 +156,7 @@ struct OperatorTests {
     @Test("extend does not call a lease over that a node which is away may still guard")
     func extend() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let extend = "$R extend --trust-durable --node-timeout 10s redlock1.\(token).60000.-.72"
+        let extend = "$R extend --quarantine off --max-ttl 60s --node-timeout 10s redlock1.\(token).60000.-.72"
         cluster.nodes[0].kill()
         try await cluster.expect(extend, exits: 76)
         cluster.nodes[1].command("SET", "r", token, "PX", "60000")

@@ -39,11 +39,11 @@ struct SQLCommandTests {
         #expect(denied.text.contains(words), "\(denied.text)")
 
         for words in ["created", "there already"] {
-            let made = try await Self.redlock("init", "--node", admin, "--node", "redis://127.0.0.1:1")
+            let made = try await Self.redlock("init", "--node", admin)
             #expect(made.status == .exited(0))
-            #expect(made.text.contains(words) && made.text.contains("Redis needs no table"), "\(made.text)")
+            #expect(made.text.contains(words), "\(made.text)")
         }
-        let run = try await Self.redlock("run", "--trust-durable", "--node", admin, "job", "--", "echo", "done")
+        let run = try await Self.redlock("run", "--node", admin, "job", "--", "echo", "done")
         #expect(run.status == .exited(0))
         #expect(run.text == "done")
 
@@ -57,7 +57,8 @@ struct SQLCommandTests {
     func doctor(on store: SQLStore) async throws {
         let server = try await store.start()
         func examine(_ user: String = "client:secret") async throws -> Outcome {
-            try await Self.redlock("doctor", "--trust-durable", "--timeout", "20s", "--node", server.url(user: user))
+            try await Self.redlock(
+                "doctor", "--quarantine", "off", "--timeout", "20s", "--node", server.url(user: user))
         }
         // A single node is a warning.
         let fine = try await examine()
@@ -77,7 +78,7 @@ struct SQLCommandTests {
             store(
                 postgreSQL: "ALTER SYSTEM SET fsync = off", mariaDB: "SET GLOBAL innodb_flush_log_at_trx_commit = 2"))
         try server.administrate(store(postgreSQL: "SELECT pg_reload_conf()", mariaDB: "SELECT 1"))
-        try await eventually("it is reported") { try await examine().text.contains("it does not keep every commit") }
+        try await eventually("it is reported") { try await examine().text.contains("does not keep every commit") }
 
         server.kill()
         let gone = try await examine()
@@ -90,7 +91,7 @@ struct SQLCommandTests {
         let free = try await Self.redlock("status", "--node", server.url, "job")
         #expect(free.text.contains("free"), "\(free.text)")
         let held = try await Self.redlock(
-            "run", "--trust-durable", "--node", server.url, "--holder", "nightly", "job", "--", Programs.redlock,
+            "run", "--quarantine", "off", "--node", server.url, "--holder", "nightly", "job", "--", Programs.redlock,
             "status",
             "--node", server.url, "job")
         #expect(held.text.contains("nightly"), "\(held.text)")

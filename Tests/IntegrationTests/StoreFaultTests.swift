@@ -80,8 +80,9 @@ struct SQLFaultTests {
     @Test("A standby gives no locks, and is barred from voting after its promotion", arguments: SQLStore.allCases)
     func failover(on store: SQLStore) async throws {
         let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
+        #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         let standby = try await primary.standby()
-        let (redlock, events) = try Redlock.observed([standby.url])
+        let (redlock, events) = try Redlock.guarded([standby.url])
         let replica = await #expect(throws: RedlockError.self) {
             try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(2))
         }
@@ -94,7 +95,7 @@ struct SQLFaultTests {
         await redlock.shutdown()
 
         // A new client sees a server that has been running for a while.
-        let (newcomer, greetings) = try Redlock.observed([standby.url])
+        let (newcomer, greetings) = try Redlock.guarded([standby.url])
         await greetings.wait(for: .nodeQuarantined)
         await newcomer.shutdown()
     }

@@ -5,36 +5,50 @@ import Redlock
 import TestSupport
 import Testing
 
-/// What administrators do to databases, and that none of it makes two holders. All clients trust durable nodes.
+/// What administrators do to databases, and that none of it makes two holders.
 @Suite("A database that is not what it was", .timeLimit(.minutes(4)))
 struct StoreIdentityTests {
+    @Test("A new table grants at once, and a restart delays nobody and ends no lock", arguments: OtherStore.all)
+    func restart(on store: OtherStore) async throws {
+        let server = try await store.start()
+        let (redlock, events) = try Redlock.guarded([server.url])
+        let lease = try await redlock.acquire("held", ttl: .seconds(600))
+        try await server.restart()
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
+        try await eventually("it is extended") { (try? await lease.extend()) != nil }
+        #expect(!events.events.contains { $0.kind == .nodeQuarantined })
+        await lease.release()
+        await redlock.shutdown()
+    }
+
     /// Slow: each store starts three times.
-    @Test("A client bars a server that has started on an older copy of its disk", arguments: OtherStore.all)
+    @Test(
+        "After a restore and the documented command, the holder reclaims its lock and others wait",
+        arguments: OtherStore.all)
     func restoredDisk(on store: OtherStore) async throws {
         let server = try await store.start()
-        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
         server.kill()
         try server.backUp()
         try await server.start()
-        // The first line of a table is renewed if it is a second old.
-        try await Task.sleep(for: .seconds(1))
-        #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "a restart alone bars nobody")
-        let (redlock, events) = try Redlock.observed([server.url])
-        await events.nodesConnected(1)
+        let (redlock, events) = try Redlock.guarded([server.url])
+        let lease = try await redlock.acquire("held", ttl: .seconds(600))
         server.kill()
         try server.restore()
         try await server.start()
-        await events.wait(for: .nodeQuarantined)
-        #expect(await redlock.answer().contains(replaced))
+        try server.declareRestored()
+        await events.wait(for: .extended)
+        #expect(server.value(of: "held") != nil && lease.isValid)
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+        await lease.release()
         await redlock.shutdown()
     }
 
     @Test("An administrator can make every client bar a server", arguments: OtherStore.all)
     func byHand(on store: OtherStore) async throws {
         let server = try await store.start()
-        let (redlock, events) = try Redlock.observed([server.url])
+        let (redlock, events) = try Redlock.guarded([server.url])
         #expect(await redlock.answer() == "granted")
-        try server.clearRecord()
+        try server.declareRestored()
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
         try await eventually("the connected client looks") { await redlock.answer().contains(replaced) }
         #expect(events.events.contains { $0.kind == .nodeQuarantined })
@@ -44,45 +58,21 @@ struct StoreIdentityTests {
     @Test("A look at a server does not begin its bar", arguments: OtherStore.all)
     func onlookers(on store: OtherStore) async throws {
         let server = try await store.start()
-        try server.clearRecord()
+        try server.declareRestored()
         func look(_ words: String...) async throws -> String {
             try await Programs.run([Programs.redlock] + words + ["--timeout", "20s", "--node", server.url]).lines
                 .joined()
         }
         #expect(try await look("status", "resource").contains("is free"))
-        for _ in 1...2 { #expect(try await look("doctor").contains("no client has met")) }
+        for _ in 1...2 { #expect(try await look("doctor", "--quarantine", "on").contains("after the first client")) }
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
-        #expect(try await !look("doctor").contains("no client has met"))
+        #expect(try await !look("doctor", "--quarantine", "on").contains("after the first client"))
     }
 }
 
 #if PostgreSQL || MySQL
 @Suite("A SQL server that is not what it was", .timeLimit(.minutes(4)))
 struct SQLIdentityTests {
-    @Test("A connected client gets no lock from the moment that the record is cleared", arguments: SQLStore.allCases)
-    func atOnce(on store: SQLStore) async throws {
-        let server = try await store.start()
-        let redlock = try Redlock.patient([server.url])
-        #expect(await redlock.answer() == "granted")
-        try server.clearRecord()
-        #expect(await redlock.answer() != "granted")
-        await redlock.shutdown()
-    }
-
-    @Test(
-        "A new client does not trust a restart if the data is older than the longest ttl", arguments: SQLStore.allCases)
-    func oldData(on store: SQLStore) async throws {
-        let server = try await store.start()
-        try server.administrate(
-            "UPDATE redlock SET expires = \(type(of: server).now) - INTERVAL '10' MINUTE WHERE resource = ''")
-        try await server.restart()
-        #expect(try await Redlock.firstAnswer(of: server.url, longestTTL: .seconds(500)).contains("was started"))
-        #expect(try await Redlock.firstAnswer(of: server.url, longestTTL: .seconds(900)) == "granted")
-        // That grant has renewed the record, as a repair would have done.
-        try await server.restart()
-        #expect(try await Redlock.firstAnswer(of: server.url, longestTTL: .seconds(500)).contains("was started"))
-    }
-
     #if MySQL
 
     @Test("No statement makes a replica of a MariaDB without a source")
@@ -123,21 +113,17 @@ struct SQLIdentityTests {
         arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
     func writableReplica(of product: MySQLServer.Product) async throws {
         let primary = try await MySQLServer.start(product, settings: ["--log-bin"])
+        #expect(try await Redlock.firstAnswer(of: primary.url, maximumTTL: .seconds(1)) == "granted")
         let replica = try await primary.standby()
         try replica.administrate("SET GLOBAL read_only = 0")
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
         let forgetting = [Programs.redlock, "forget-numbers", "--older-than", "1h", "--node", replica.url]
         #expect(try await Programs.run(forgetting).lines.joined().contains("it is a replica"))
-        if product == .mySQL {
-            try replica.administrate("REVOKE SELECT ON performance_schema.replication_applier_status FROM client@'%'")
-            #expect(try await Redlock.firstAnswer(of: replica.url).contains("does not show whether it is a replica"))
-        }
         primary.kill()
         try replica.promote()
-        if product == .mySQL { _ = try await Programs.run([Programs.redlock, "init", "--node", replica.url]) }
-        #expect(try await Redlock.firstAnswer(of: replica.url).contains(replaced))
-        try await eventually("new clients stop barring it") {
-            try await Redlock.firstAnswer(of: replica.url, longestTTL: .seconds(1)) == "granted"
+        #expect(try await Redlock.firstAnswer(of: replica.url, maximumTTL: .seconds(5)).contains(replaced))
+        try await eventually("the quarantine ends") {
+            try await Redlock.firstAnswer(of: replica.url, maximumTTL: .seconds(1)) == "granted"
         }
     }
     #endif
@@ -152,6 +138,7 @@ struct PostgreSQLIdentityTests {
     @Test("A standby that never had a connection to its primary is barred after its promotion")
     func archive() async throws {
         let primary = try await PostgreSQLServer.start()
+        #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         let standby = try await onOwnThread { try primary.startedStandby(isStreaming: false) }
         try standby.promote()
         #expect(try await Redlock.firstAnswer(of: standby.url).contains(replaced))
@@ -178,14 +165,13 @@ struct PostgreSQLIdentityTests {
     @Test("A table that is restored from a dump is barred, also by a client that is connected")
     func dump() async throws {
         let server = try await PostgreSQLServer.start()
-        let redlock = try Redlock.patient([server.url])
+        let (redlock, _) = try Redlock.guarded([server.url])
         #expect(await redlock.answer() == "granted")
         try server.administrate(
             """
             CREATE TABLE restored (LIKE redlock INCLUDING ALL); INSERT INTO restored TABLE redlock; DROP TABLE redlock;
             ALTER TABLE restored RENAME TO redlock; GRANT ALL ON redlock TO client
             """)
-        #expect(await redlock.answer() != "granted")
         #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
         try await eventually("the client finds the new table") { await redlock.answer().contains(replaced) }
         await redlock.shutdown()
@@ -224,35 +210,6 @@ struct PostgreSQLIdentityTests {
 #if Etcd
 @Suite("An etcd cluster that is not what it was", .timeLimit(.minutes(4)))
 struct EtcdIdentityTests {
-    @Test("A new client bars a cluster that was forced from one of its members")
-    func forced() async throws {
-        let members = try await onOwnThread { try EtcdServer.startedMembers(3) }
-        #expect(try await Redlock.firstAnswer(of: members[0].url) == "granted")
-        for member in members { member.kill() }
-        members[0].process.wrap(in: ["env", "ETCD_FORCE_NEW_CLUSTER=true"])
-        try await members[0].start()
-        #expect(try await Redlock.firstAnswer(of: members[0].url).contains(replaced))
-    }
-
-    @Test("A new client bars a cluster that was restored from a snapshot with the same ID")
-    func snapshot() async throws {
-        let server = try await EtcdServer.start()
-        // The snapshot has no lock, so its log is as short as can be.
-        let (redlock, events) = try Redlock.observed([server.url])
-        await events.nodesConnected(1)
-        await redlock.shutdown()
-        let (folder, peer) = (server.process.folder, "http://127.0.0.1:1")
-        try ServerProcess.run(["etcdctl", "--endpoints", server.name, "snapshot", "save", "\(folder)/snapshot"])
-        server.kill()
-        try ServerProcess.run([
-            "etcdctl", "snapshot", "restore", "\(folder)/snapshot", "--data-dir=\(folder)/backup", "--name=one",
-            "--initial-cluster=one=\(peer)", "--initial-advertise-peer-urls=\(peer)",
-        ])
-        try server.restore()
-        try await server.start()
-        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
-    }
-
     @Test("Two members in two URLs have one vote, and two clusters in one URL have none")
     func members() async throws {
         let members = try await onOwnThread { try EtcdServer.startedMembers(2) }

@@ -195,21 +195,6 @@ struct SQLNodeTests {
         await redlock.shutdown()
     }
 
-    @Test("The extension of a ticket renews the record", arguments: SQLStore.allCases)
-    func ticket(on store: SQLStore) async throws {
-        let server = try await store.start()
-        let options = ["--trust-durable", "--node-timeout", "2s", "--node", server.url]
-        let ticket = try await Programs.run([Programs.redlock, "acquire", "--ttl", "60s", "resource"] + options).lines
-        let (before, line) = ("\(type(of: server).now) - INTERVAL '10' MINUTE", "WHERE resource = ''")
-        try server.administrate("UPDATE redlock SET expires = \(before) \(line)")
-        _ = try await Programs.run([Programs.redlock, "extend"] + ticket + options)
-        try await eventually("the record is recent") {
-            await onOwnThread {
-                (try? server.administrate("SELECT count(*) FROM redlock \(line) AND expires > \(before)")) == "1"
-            }
-        }
-    }
-
     @Test("docs/stores.md has the SQL that creates the table", arguments: SQLStore.allCases)
     func documentation(of store: SQLStore) throws {
         let blocks = TextFile.lines(of: "docs/stores.md").split(separator: "```sql").dropFirst()
@@ -313,7 +298,7 @@ struct SQLNodeTests {
         let calls: [PostgreSQLStatements.Name: String] = [
             .take: "(\(own), 1000, '')", .extend: "(\(own), 1000)", .shorten: "(\(own), 1000)", .raise: "(\(own), 7)",
             .state: "(\(own))", .free: "(\(own), '', '', 0)", .holder: "('resource')", .number: "('resource')",
-            .facts: "", .record: "", .renew: "",
+            .facts: "",
         ]
         let refused = [(PostgreSQLStatements.Name.free, "('resource', 'mine', '', '', 0)")]
         for (statement, arguments) in calls.map({ ($0, $1) }) + refused {

@@ -7,7 +7,7 @@ import Testing
 struct WaitNoticeTests {
     /// The seconds at which a line is printed, if an attempt fails in each second. A nil failure is another holder.
     private func printed(failure: (Int) -> String?) -> [Int] {
-        var notice = WaitNotice(trustsDurableNodes: false, isEndless: true)
+        var notice = WaitNotice(isEndless: true)
         let start = ContinuousClock.now
         return (0...700).filter { second in
             var event = Redlock.Event(kind: .retry)

@@ -79,7 +79,7 @@ struct ClockShimTests {
         configuration.fencing = true
         configuration.quarantine = .off
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:\(server.node.port)"], configuration: configuration)
-        let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(30))
+        let lease = try await redlock.acquire("r", ttl: .seconds(15), waitingUpTo: .seconds(30))
         let token = try #require(lease.fencingToken)
         await lease.release()
         await redlock.shutdown()

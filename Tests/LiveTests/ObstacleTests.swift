@@ -53,15 +53,12 @@ struct ObstacleTests {
         options.clientSettings[0].ttl = WorldOptions.milliseconds(500)
         options.clientSettings[0].longestTTL = WorldOptions.milliseconds(700)
         options.clientSettings[0].driftPartsPerMillion = 20_000
-        options.clientSettings[0].trustsDurableNodes = true
         let own = ClientConfiguration(options, client: 0)
         #expect(own.longestTTL == WorldOptions.milliseconds(700))
         #expect(own.driftPartsPerMillion == 20_000)
-        #expect(own.trustsDurableNodes)
         #expect(ClientConfiguration(json: own.json) == own)
         #expect(options.asSeen(by: 0).ttl == WorldOptions.milliseconds(500))
         let other = ClientConfiguration(options, client: 1)
         #expect(other.longestTTL == options.ttl)
-        #expect(!other.trustsDurableNodes)
     }
 }

@@ -20,7 +20,6 @@ final class Comparison {
     private var random: SplitMix64
     /// Two clients that send commands, and one that listens.
     private var links: [BlockingLink] = []
-    private var runID = ""
     private var skew = Nanoseconds.zero
 
     private var story: Story
@@ -193,13 +192,10 @@ extension Comparison {
         if try !compare(takes) { try beginStory() }
         let time = .seconds(6) + overtime + slowest * 2
         if subject.setClock == nil { sleep(UInt32(time.secondsRoundedUp)) } else { setClock(by: time) }
-        let known = runID
         try subject.restart()
         story.model.forgetScripts()
         log.append("the server is restarted")
         try connect()
-        // The identity of an etcd cluster is that of its data.
-        try require((runID == known) == (subject.capabilities == .etcd), "the run ID was \(known), and is \(runID)")
         try subscribe()
         if try !compare(story.names.map { Command(asking: .key, key: $0) }) { try beginStory() }
     }
@@ -225,9 +221,9 @@ extension Comparison {
             case .identity(.server(let again)) = try ask([Command(asking: .identity)], over: links[1])[0]
         else { return try require(false, "the server does not say what it is") }
         try require(
-            again.runID == facts.runID && again.durability == .everyWrite && !again.isReplica,
+            again.name == facts.name && again.incarnation == facts.incarnation && again.incarnation != nil
+                && !again.isReplica,
             "\(facts), and then \(again)")
-        runID = facts.runID
     }
 
     private func ask(_ commands: [Command], over link: BlockingLink) throws -> [Answer] {

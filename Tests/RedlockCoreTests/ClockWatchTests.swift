@@ -416,13 +416,13 @@ struct ClockWatchTests {
     func quarantineLength(partsPerMillion: Int64) {
         for gain in [Nanoseconds.milliseconds(3), .seconds(1), .seconds(86_400), Nanoseconds(Int64.max / 4)] {
             let length = Rules().clockQuarantine(
-                gainedAtLeast: gain, atMost: gain, partsPerMillion: partsPerMillion, longestTTL: .seconds(86_400))
+                gainedAtLeast: gain, atMost: gain, partsPerMillion: partsPerMillion, maximumTTL: .seconds(86_400))
             #expect(length! > .zero && length! <= .seconds(86_400))
         }
         #expect(
             Rules().clockQuarantine(
                 gainedAtLeast: .milliseconds(2), atMost: .seconds(1), partsPerMillion: partsPerMillion,
-                longestTTL: .seconds(60)) == nil)
+                maximumTTL: .seconds(60)) == nil)
     }
 
     @Test("A second jump during the quarantine prolongs it, and is not reported again")
@@ -464,16 +464,6 @@ struct ClockWatchTests {
         arguments: [(0, 0), (1, 2), (10_000, 10_102), (200_000, 250_000), (500_000, 1_000_000)] as [(Int64, Int64)])
     func allowedGain(drift: Int64, gain: Int64) {
         #expect(Rules().clockGain(partsPerMillion: drift) == gain)
-    }
-
-    @Test("A server that does not say which it is may be another one")
-    func unknownRun() {
-        var watch = ClockWatch()
-        let start = Instant(nanoseconds: 0)
-        _ = watch.met(.server(NodeFacts(runID: "a", uptime: .seconds(1), durability: .no)), at: start)
-        #expect(watch.isSameRun(as: start))
-        _ = watch.met(.unknown("denied"), at: start + .seconds(1))
-        #expect(!watch.isSameRun(as: start))
     }
 
     @Test("A jump is forgotten after the longest ttl, and the same sample can show the next", arguments: [false, true])

@@ -39,19 +39,6 @@ import Testing
         #expect(remains(0) == .release(leaving: .marker(milliseconds: 0)))
     }
 
-    @Test("A replica was not promoted, and a remark costs no vote unless it says so")
-    func facts() {
-        let replica = NodeFacts(runID: "a", uptime: .zero, durability: .no, isReplica: true)
-        #expect(!replica.wasPromoted(since: replica))
-        #expect(!NodeFacts.Remark.unmet.costsVote)
-    }
-
-    @Test("Only a closed port and a loading server serve nobody")
-    func outages() {
-        let all: [Outage] = [.unreachable, .turnedAway, .notReady, .refused, .loading]
-        #expect(all.filter(\.servesNobody) == [.refused, .loading])
-    }
-
     @Test("Seconds are rounded up")
     func seconds() {
         #expect([0, 1, 1_000_000_000, 1_000_000_001].map { Nanoseconds($0).secondsRoundedUp } == [0, 1, 1, 2])
@@ -105,7 +92,7 @@ import Testing
         let lengths = [12, 602].map {
             rules.clockQuarantine(
                 gainedAtLeast: .milliseconds(3), atMost: .milliseconds($0), partsPerMillion: 10_000,
-                longestTTL: .seconds(60))
+                maximumTTL: .seconds(60))
         }
         #expect(lengths == [.microseconds(989_902) + .milliseconds(602), .seconds(60)])
     }

@@ -158,7 +158,7 @@ import Testing
 
     @Test("A release waits for no question about the clock or the server")
     func releaseAlone() {
-        play(nodes: 1, { ($0.watchesClocks, $0.looksAgain, $0.quarantine) = (true, true, .seconds(1)) }) { script in
+        play(nodes: 1, { ($0.watchesClocks, $0.quarantines) = (true, true) }) { script in
             let lock = script.acquire()
             script.serve(0)
             script.pause(for: .seconds(2))

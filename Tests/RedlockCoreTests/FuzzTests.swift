@@ -218,7 +218,7 @@ private struct Fuzzer {
         guard let stale else { return }
         guard script.connection(node) != stale else { return }
         switch Int.random(in: 0..<3, using: &random) {
-        case 0: script.handle(.connected(node: node, stale, .unknown("nobody asks")))
+        case 0: script.handle(.connected(node: node, stale, .server(NodeFacts())))
         case 1: script.handle(.disconnected(node: node, stale, reason: "stale"))
         default: script.handle(.answers(node: node, stale, [.granted]))
         }

@@ -42,7 +42,7 @@ import Testing
     }
 
     private func extend(_ hold: inout Hold, by seconds: Int64 = 10) {
-        _ = hold.extend(ExtensionID(number: 1), ttl: .seconds(seconds), at: at(1_000))
+        _ = hold.extend(for: [ExtensionID(number: 1)], ttl: .seconds(seconds), at: at(1_000))
     }
 
     // MARK: Rounds that take time

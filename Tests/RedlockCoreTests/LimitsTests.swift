@@ -14,7 +14,7 @@ import Testing
         var session = NodeSession()
         _ = session.connect(connection, at: moment)
         if ready {
-            _ = session.connected(connection, .unknown("nobody asks"), at: moment, isWanted: { _ in true })
+            _ = session.connected(connection, at: moment)
         }
         return session
     }
@@ -71,8 +71,7 @@ import Testing
         let last = submit(Limits.owedReleasesPerNode)
         #expect(last == .owed(droppedOldest: true))
         #expect(session.owedCount == Limits.owedReleasesPerNode)
-        let connected = session.connected(connection, .unknown("nobody asks"), at: moment, isWanted: { _ in true })
-        let send = try #require(connected).send
+        let send = session.connected(connection, at: moment).send
         #expect(send.count == Limits.owedReleasesPerNode)
         #expect(send.first?.token == Token(number: 1), "number 0 is left to its ttl")
         #expect(send.last?.token == Token(number: UInt64(Limits.owedReleasesPerNode)))

@@ -210,7 +210,7 @@ import Testing
             var session = NodeSession(window: window)
             let connection = ConnectionID(number: 1)
             _ = session.connect(connection, at: script.moment)
-            _ = session.connected(connection, .unknown("denied"), at: script.moment) { _ in true }
+            _ = session.connected(connection, at: script.moment)
             for _ in 0..<3 { _ = session.submit(.init(Command(asking: .clock), at: script.moment)) }
             script.pause(for: script.engine.policy.parameters.nodeTimeout)
             while session.onTimer(at: script.moment, isHolding: false) != nil {}

@@ -98,7 +98,7 @@ import Testing
     @Test("a marker without time left is not carried over")
     func expiredMarker() {
         let key = KeyReport(value: .done(Token(number: 1), label: ""))
-        #expect(CarryOver([1], [key], lists: [], longestTTL: .seconds(1)) == .nothing)
+        #expect(CarryOver([1], [key], lists: [], maximumTTL: .seconds(1)) == .nothing)
     }
 
     @Test("a key without an expiry lasts for ever")

@@ -282,11 +282,15 @@ struct LostKeyTests {
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
             script.extend(lock, ttl: .seconds(10))
             for node in [0, 1, 2, 3] { script.serve(node) }
-            // From here on, node 4 is not a guard.
+            // Node 4 misses every extension, until its key has run out.
             script.disconnect(4)
-            script.advance(by: .milliseconds(50))
+            for _ in 1...2 {
+                script.pause(for: .seconds(5))
+                script.extend(lock)
+                for node in [0, 1, 2, 3] { script.serve(node) }
+            }
+            script.timer()
             script.connected(4)
-            Self.strobe(script, 4)
             script.extend(lock)
             for node in 0...4 { script.serve(node) }
             #expect(Self.quarantine(script, of: 4) == nil)
@@ -300,7 +304,7 @@ struct LostKeyTests {
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
             script.disconnect(0)
             script.advance(by: .milliseconds(50))
-            let facts = NodeFacts(runID: "another", uptime: .seconds(5_000), durability: .everyWrite)
+            let facts = NodeFacts("another", up: .seconds(5_000))
             script.connected(0, .server(facts))
             Self.strobe(script, 0)
             script.extend(lock)
@@ -454,54 +458,6 @@ struct LostKeyTests {
 
     // MARK: Uptimes
 
-    /// The connection to node 0 is lost, and made again more than a minute later.
-    private static func awaitDial(_ script: Script) {
-        script.disconnect(0)
-        script.advance(by: .seconds(70))
-        while script.connection(0) == nil { script.advance(by: .milliseconds(1)) }
-    }
-
-    @Test(
-        "A negative uptime shows that the clock of a restarted node is wrong",
-        arguments: [NodeFacts.Durability.no, .everyWrite])
-    func negativeUptimeAtReconnect(durability: NodeFacts.Durability) throws {
-        try Self.play(nodes: 1) { script in
-            Self.awaitDial(script)
-            let facts = NodeFacts(runID: "new", uptime: .seconds(-3_598), durability: durability)
-            script.connected(0, .server(facts))
-            let quarantine = try #require(Self.quarantine(script, of: 0))
-            #expect(quarantine.until >= script.now + .seconds(60))
-            // The same run reports the same again; that is not news.
-            script.serve(0)
-            Self.awaitDial(script)
-            script.connected(0, .server(facts))
-            #expect(Self.quarantine(script, of: 0) == nil)
-        }
-    }
-
-    @Test("If a needed node reports a negative uptime, the lease is lost")
-    func negativeUptime() {
-        Self.play { script in
-            let lock = Self.hold(script, [0, 1, 2])
-            script.disconnect(0)
-            script.advance(by: .milliseconds(500))
-            let facts = NodeFacts(runID: "new", uptime: .seconds(-3_598), durability: .everyWrite)
-            script.connected(0, .server(facts))
-            guard case .lost(lock, let loss)? = script.news().last else { return script.complain("not lost") }
-            #expect(loss.reason == .clockJumped)
-            script.release(lock)
-        }
-    }
-
-    @Test("If clocks are not watched, a negative uptime bars no node")
-    func unwatchedUptime() {
-        Self.play(nodes: 1, watchesClocks: false) { script in
-            Self.awaitDial(script)
-            script.connected(0, .server(NodeFacts(runID: "new", uptime: .seconds(-3_598), durability: .no)))
-            #expect(Self.quarantine(script, of: 0) == nil)
-        }
-    }
-
     @Test("A key that refuses a successor does not count as that of a lost lease of several names")
     func lostLeaseOfSeveralNames() {
         Self.play(lossMargin: .seconds(5)) { script in
@@ -603,7 +559,7 @@ struct LostKeyTests {
             script.reply(0, .tooLow(9_000))
             script.disconnect(0)
             while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
-            script.connected(0, .server(NodeFacts(runID: "new", uptime: .zero, durability: .no)))
+            script.connected(0, .server(NodeFacts("new", up: .zero)))
             script.reply(1, .tooLow(9_000))
             Self.reply(script, 0, .missing)
             #expect(script.barred == [])
@@ -618,7 +574,7 @@ struct LostKeyTests {
             Self.serve(script, tenths: 1)
             script.disconnect(0)
             script.advance(by: .milliseconds(50))
-            script.connected(0, .server(NodeFacts(runID: "another", uptime: .zero, durability: .no)))
+            script.connected(0, .server(NodeFacts("another", up: .zero)))
             Self.strobe(script, 0)
             script.extend(lock)
             Self.serve(script, tenths: 1)
@@ -633,7 +589,7 @@ struct LostKeyTests {
             Self.serve(script, tenths: 50)
             script.disconnect(0)
             script.advance(by: .milliseconds(50))
-            script.connected(0, .server(NodeFacts(runID: "another", uptime: .zero, durability: .no)))
+            script.connected(0, .server(NodeFacts("another", up: .zero)))
             script.acquire()
             Self.reply(script, 0, .granted)
             Self.reply(script, 1, .refused(milliseconds: 4_000))

@@ -3,516 +3,253 @@ import Testing
 
 @testable import RedlockCore
 
-/// Nodes that may have lost locks.
+/// When a node that may have lost locks grants again, and how its record lets clients agree on that.
 struct QuarantineTests {
-    static let length = Nanoseconds.seconds(60)
+    /// The maximum TTL of 15 s, 5 s for a confirmation, and the drift of both.
+    static let length = Nanoseconds.milliseconds(20_202)
 
-    static func facts(
-        _ runID: String, up uptime: Nanoseconds, _ durability: NodeFacts.Durability = .no, isReplica: Bool = false,
-        lineage: NodeFacts.Lineage? = nil
-    ) -> Greeting {
-        .server(
-            NodeFacts(runID: runID, uptime: uptime, durability: durability, isReplica: isReplica, lineage: lineage))
-    }
-
-    static func play(
-        nodes: Int = 1, _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void
-    ) rethrows {
-        try RedlockCoreTests.play(
-            nodes: nodes, connected: false,
-            {
-                $0.quarantine = length
-                $0.longestTTL = length
-                change(&$0)
-            }, script: script)
-    }
-
-    /// The connection is lost, and made again about five seconds later.
-    static func reconnect(_ script: Script, _ greeting: Greeting) {
-        script.disconnect(0)
-        script.advance(by: .seconds(5))
-        while script.connection(0) == nil { script.advance(by: .milliseconds(1)) }
-        script.connected(0, greeting)
-    }
-
-    /// Requests a lock, and returns why node 0 has no vote; nil if node 0 was asked.
-    static func refusal(_ script: Script) -> Quarantine? {
-        _ = script.news()
-        func asked() -> Int { script.operations(0).count { $0 != .ask(.identity) } }
-        let before = asked()
-        let lock = script.acquire()
-        // While it loads, the server cannot say which server it is.
-        while script.unanswered(0).first?.operation == .ask(.identity) { script.reply(0, .failed(.other, "LOADING")) }
-        if asked() > before {
-            script.reply(0, .granted)
-            script.release(lock)
-            script.serve(0)
-            _ = script.news()
-            return nil
-        }
-        guard case .refused(_, let refusal)? = script.news().first,
-            case .failed(.quarantined(let quarantine, _)) = refusal.votes[0]
-        else {
-            script.complain("neither asked nor in quarantine")
-            return nil
-        }
-        #expect(refusal.reason == .unavailable)
-        return quarantine
-    }
-
-    // MARK: Three nodes
-
-    /// A lease of ten seconds on nodes that have been up for a long time.
-    private static func hold(_ script: Script) -> LockID {
-        for node in 0..<3 { script.connected(node, facts("\(node)", up: .seconds(5_000))) }
-        return script.hold(ttl: .seconds(10))
-    }
-
-    /// The node's connection is lost, and the next one reaches a server that started a second ago.
-    private static func replace(_ node: Int, _ script: Script) {
-        script.disconnect(node)
-        script.advance(by: .seconds(1))
-        script.connected(node, facts("new \(node)", up: .seconds(1)))
-    }
-
-    private static func letGo(_ lock: LockID, _ script: Script) {
-        script.release(lock)
-        for node in 0..<3 { script.serve(node) }
-    }
-
-    // MARK: Which nodes vote
-
-    @Test("A quarantine that ends no later than the known one is no news")
-    func noNews() {
-        var memory = NodeMemory()
-        let now = Instant(nanoseconds: 0)
-        let quarantine = Quarantine(.started, since: now, until: now + Self.length)
-        let (first, second) = (
-            memory.extendQuarantine(quarantine, at: now), memory.extendQuarantine(quarantine, at: now)
-        )
-        #expect(first && !second)
-    }
-
-    @Test("A recently started node is barred until the longest ttl has passed since its start")
-    func recentStart() throws {
-        try Self.play { script in
-            script.connected(0, Self.facts("a", up: .seconds(18)))
-            let quarantine = try #require(Self.refusal(script))
-            #expect(quarantine.reason == .started)
-            // Uptimes are whole seconds, and the clock may be fast by the drift. The bound takes the safe side of both.
-            let left = quarantine.until - script.now
-            #expect(left >= .seconds(60 - 17) && left <= .milliseconds(60_000 - 17_000 + 172))
-            script.advance(by: left - Nanoseconds(1))
-            #expect(Self.refusal(script) != nil)
-            script.advance(by: Nanoseconds(1))
-            #expect(Self.refusal(script) == nil)
+    /// Plays a script to a client that has not been greeted yet.
+    static func play(nodes: Int = 1, _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void)
+        rethrows
+    {
+        try RedlockCoreTests.play(nodes: nodes, connected: false) {
+            ($0.quarantines, $0.maximumTTL) = (true, .seconds(15))
+            change(&$0)
+        } script: {
+            try script($0)
         }
     }
 
-    @Test("A node with a longer uptime votes at once")
-    func longUptime() {
-        Self.play { script in
-            script.connected(0, Self.facts("a", up: .seconds(62)))
-            #expect(Self.refusal(script) == nil)
+    /// How long a new process has to wait, this long after `server` was last seen by another. Updates the server's record.
+    private func wait(
+        at server: inout Script.Server, after time: Nanoseconds = .zero, maximumTTL: Nanoseconds = .seconds(15)
+    )
+        -> Nanoseconds
+    {
+        var left = Nanoseconds.zero
+        Self.play({ $0.maximumTTL = maximumTTL }) { script in
+            script.pause(for: time)
+            script[server: 0] = server
+            script.run()
+            (left, server) = (script.quarantineLeft, script[server: 0])
         }
+        return left
+    }
+
+    private static let start = Instant(nanoseconds: 1_000_000_000)
+
+    // MARK: From when it counts
+
+    @Test("A server that has run for longer than a quarantine grants at once, and gets a record")
+    func oldServer() throws {
+        var server = Script.Server(name: "a")
+        #expect(wait(at: &server) == .zero)
+        let record = try #require(server.record.flatMap { NodeRecord($0) })
+        #expect(
+            record.incarnation == "a" && record.grantsFrom < .seconds(1_700_000_000)
+                && record.maximumTTL == .seconds(15))
+    }
+
+    @Test("It counts from the start of a server, on the safe side of whole seconds and of the drift")
+    func startedServer() {
+        var server = Script.Server(name: "a", startedAt: Self.start - .seconds(11))
+        #expect(wait(at: &server) == Self.length - .milliseconds(9_898))
     }
 
     @Test(
-        "A durable node that was just started is quarantined like any other",
-        arguments: [Nanoseconds.zero, .seconds(1)])
-    func durableNode(uptime: Nanoseconds) throws {
-        try Self.play { script in
-            script.connected(0, Self.facts("a", up: uptime, .everyWrite))
-            let quarantine = try #require(Self.refusal(script))
-            #expect(quarantine.reason == .started)
-            #expect(quarantine.until == script.now + Self.length)
-        }
-    }
-
-    @Test(
-        "A durable node that was just started votes at once if the configuration trusts durable nodes",
-        arguments: [Nanoseconds.zero, .seconds(1)])
-    func trustedDurableNode(uptime: Nanoseconds) {
-        Self.play({ $0.trustsDurableNodes = true }) { script in
-            script.connected(0, Self.facts("a", up: uptime, .everyWrite))
-            #expect(Self.refusal(script) == nil)
-        }
-    }
-
-    @Test("Trust in durable nodes does not cover a node that is not durable")
-    func trustedOnlyIfDurable() {
-        Self.play({ $0.trustsDurableNodes = true }) { script in
-            script.connected(0, Self.facts("a", up: .seconds(1)))
-            #expect(Self.refusal(script)?.reason == .started)
-        }
-    }
-
-    @Test("The quarantine at first sight is the one that a client begins", arguments: [18, 62] as [Int64])
-    func firstSight(uptime: Int64) {
-        Self.play { script in
-            let greeting = Self.facts("a", up: .seconds(uptime))
-            script.connected(0, greeting)
-            let parameters = script.engine.policy.parameters
-            let expected = Quarantine.atFirstSight(of: greeting, dialledAt: script.now, at: script.now, parameters)
-            #expect(Self.refusal(script) == expected)
-        }
-    }
-
-    @Test("A node with an unknown fsync policy does not count as durable")
-    func unknownPolicy() {
-        Self.play { script in
-            script.connected(0, Self.facts("a", up: .zero, .unknown("denied")))
-            #expect(Self.refusal(script) != nil)
-        }
-    }
-
-    @Test("A restart that the client observed is timed by the client's clock")
-    func observedRestart() throws {
-        try Self.play { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000)))
-            // Its clock was set forward by an hour after the start.
-            Self.reconnect(script, Self.facts("b", up: .seconds(3_600)))
-            let seen = script.now
-            let quarantine = try #require(Self.refusal(script))
-            #expect(quarantine.until == seen + Self.length)
-            // If the next connection reports it again, the quarantine does not get longer.
-            Self.reconnect(script, Self.facts("b", up: .seconds(3_605)))
-            #expect(Self.refusal(script)?.until == seen + Self.length)
-        }
-    }
-
-    @Test("Another server at the same address is barred, even if it is durable")
-    func otherServer() {
-        Self.play { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000), .everyWrite))
-            script.advance(by: .seconds(100))
-            script.acquire(ttl: .seconds(10))
-            script.reply(0, .refused())
-            // Its uptime shows that it was already running while the other server answered.
-            Self.reconnect(script, Self.facts("b", up: .seconds(50), .everyWrite))
-            #expect(Self.refusal(script)?.reason == .replaced)
-        }
-    }
-
-    @Test("A greeting alone shows that the known server still ran when another one had started")
-    func aliveByGreeting() {
-        Self.play({ $0.trustsDurableNodes = true }) { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000), .everyWrite))
-            script.advance(by: .seconds(100))
-            Self.reconnect(script, Self.facts("a", up: .seconds(5_105), .everyWrite))
-            Self.reconnect(script, Self.facts("b", up: .seconds(50), .everyWrite))
-            #expect(Self.refusal(script)?.reason == .replaced)
-        }
-    }
-
-    @Test(
-        "After a greeting that names no server, the next server is judged by its uptime, whatever its run ID is",
-        arguments: [Greeting.unknown("INFO: NOPERM"), .malformed("nonsense")], [1, 5_000] as [Int64])
-    func afterNamelessGreeting(greeting: Greeting, uptime: Int64) {
-        Self.play { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000)))
-            Self.reconnect(script, greeting)
-            script.advance(by: Self.length)
-            Self.reconnect(script, Self.facts("a", up: .seconds(uptime)))
-            #expect(Self.refusal(script)?.reason == (uptime == 1 ? .started : nil))
-        }
-    }
-
-    @Test("An answer that is read late does not show that the server still ran when the next one started")
-    func lateAnswerBeforeRestart() {
-        Self.play(nodes: 1, { $0.trustsDurableNodes = true }) { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000), .everyWrite))
-            script.acquire()
-            script.pause(for: .seconds(5))
-            script.reply(0, .granted)
-            Self.reconnect(script, Self.facts("b", up: .seconds(9), .everyWrite))
-            #expect(script.barred == [])
-        }
-    }
-
-    @Test("A restarted durable node votes at once if the client trusts durable nodes")
-    func trustedRestart() {
-        Self.play({ $0.trustsDurableNodes = true }) { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000), .everyWrite))
-            Self.reconnect(script, Self.facts("b", up: .seconds(1), .everyWrite))
-            #expect(Self.refusal(script) == nil)
-        }
-    }
-
-    @Test("A node that became durable with its restart is quarantined", arguments: [false, true])
-    func newlyDurableNode(isTrusted: Bool) {
-        Self.play({ $0.trustsDurableNodes = isTrusted }) { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000), .no))
-            Self.reconnect(script, Self.facts("b", up: .seconds(1), .everyWrite))
-            #expect(Self.refusal(script) != nil)
-        }
-    }
-
-    @Test("A promoted replica counts as another server")
-    func promotedReplica() {
-        Self.play { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000), .everyWrite, isReplica: true))
-            while script.connection(0) == nil { script.advance(by: .milliseconds(1)) }
-            script.connected(0, Self.facts("a", up: .seconds(5_005), .everyWrite))
-            #expect(Self.refusal(script)?.reason == .replaced)
-        }
-    }
-
-    @Test(
-        "a node that cannot grant locks is reported, not asked, and dialled again",
+        "It counts from the first client that notices, and later processes share it",
         arguments: [
-            (facts("a", up: .seconds(5), isReplica: true), "it is a replica; writes go to its primary"),
-            (
-                facts("a", up: .seconds(5_000), .everyWrite, isReplica: true),
-                "it is a replica; writes go to its primary"
-            ),
-            (Greeting.unfit("it has no table"), "it has no table"),
+            Script.Server(name: "promoted", startedAt: nil),
+            Script.Server(name: "promoted", startedAt: nil, record: "a 1 0 15000"),
+            Script.Server(name: nil), Script.Server(name: "a", record: "restored"),
         ])
-    func unfit(greeting: Greeting, reason: String) {
+    func firstClient(server: Script.Server) {
+        var server = server
+        let waits = [0, 8, 21].map { wait(at: &server, after: .seconds($0)) }
+        #expect(waits == [Self.length, Self.length - .seconds(8), .zero])
+    }
+
+    @Test("A new server that was declared empty grants at once")
+    func declaredEmpty() {
+        var server = Script.Server(name: "a", startedAt: Self.start, record: "a 1 0 0")
+        #expect(wait(at: &server) == .zero)
+        #expect(server.record == "a 1 0 15000")
+    }
+
+    @Test("A record that ends too late, as after a clock that was set back, costs one quarantine")
+    func distantEnd() {
+        var server = Script.Server(name: "a", record: "a 1 9000000000000 15000")
+        #expect([0, 21].map { wait(at: &server, after: .seconds($0)) } == [Self.length, .zero])
+    }
+
+    @Test("The node grants at the end of the quarantine, and not before; both are reported")
+    func end() {
         Self.play { script in
-            let lock = script.acquire()
-            script.connected(0, greeting)
-            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.unreachable(reason))])
-            #expect(script.news() == [.refused(lock, refusal)])
-            for _ in 1...3 {
+            script[server: 0].startedAt = script.now
+            script.run(for: Self.length - Nanoseconds(1))
+            #expect(!script.isGranted() && !script.operations(0).contains(.verb(.take(milliseconds: 10_000))))
+            script.run(for: Nanoseconds(1))
+            #expect(script.isGranted())
+            #expect(
+                script.barred == [0]
+                    && script.reports.count { if case .quarantineOver = $0 { true } else { false } } == 1)
+        }
+    }
+
+    // MARK: What a client sees happen
+
+    @Test("A reconnect to the same data begins none", arguments: ["a", nil])
+    func reconnect(name: String?) {
+        Self.play { script in
+            script[server: 0].name = name
+            script.run(for: Self.length)
+            script.disconnect(0)
+            script.run(for: .seconds(1))
+            #expect(script.isGranted())
+        }
+    }
+
+    @Test("A server that shows neither its name nor its record has one after each reconnect")
+    func blind() {
+        Self.play { script in
+            var facts = NodeFacts()
+            facts.hidden = "INFO: NOPERM"
+            for _ in 1...2 {
                 while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
-                script.connected(0, greeting)
-            }
-            #expect(script.sent(0).isEmpty)
-            let told = script.reports.compactMap { report -> String? in
-                switch report {
-                case .disconnected(0, let reason, _): reason
-                case .quarantined, .connected: "\(report)"
-                default: nil
-                }
-            }
-            #expect(told == [reason], "once, and no quarantine")
-        }
-    }
-
-    @Test("A reconnect to the same server does not bar the node")
-    func sameServer() {
-        Self.play { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000)))
-            Self.reconnect(script, Self.facts("a", up: .seconds(5_005)))
-            #expect(Self.refusal(script) == nil)
-        }
-    }
-
-    @Test("A malformed greeting bars the node for the longest ttl")
-    func malformedGreeting() throws {
-        try Self.play { script in
-            script.connected(0, .malformed("INFO lacks run_id"))
-            let quarantine = try #require(Self.refusal(script))
-            #expect(quarantine.reason == .malformed("INFO lacks run_id"))
-            #expect(quarantine.until == script.now + Self.length)
-        }
-    }
-
-    @Test("A node that denies INFO is barred after each connection, and this is reported once")
-    func deniedInfo() throws {
-        try Self.play { script in
-            script.connected(0, .unknown("INFO: NOPERM"))
-            for _ in 1...3 {
-                let quarantine = try #require(Self.refusal(script))
-                #expect(quarantine.reason == .unknown("INFO: NOPERM"))
-                #expect(quarantine.until == script.now + Self.length)
+                script.connected(0, .server(facts))
+                #expect(script.quarantineLeft == Self.length)
                 script.advance(by: Self.length)
-                #expect(Self.refusal(script) == nil)
-                Self.reconnect(script, .unknown("INFO: NOPERM"))
+                script.disconnect(0)
             }
-            let told = script.reports.count { if case .unverified(0, "INFO: NOPERM") = $0 { true } else { false } }
-            #expect(told == 1)
+            #expect(script.unverified == ["INFO: NOPERM"])
         }
     }
 
-    @Test("Without quarantine, every node votes")
-    func quarantineOff() {
-        RedlockCoreTests.play(nodes: 1, connected: false) { script in
-            script.connected(0, .malformed("nonsense"))
-            #expect(Self.refusal(script) == nil)
-            Self.reconnect(script, Self.facts("b", up: .zero))
-            #expect(Self.refusal(script) == nil)
-        }
-    }
-
-    @Test("Without quarantine, facts that are unknown about a server are not reported")
-    func nothingToVerify() {
-        RedlockCoreTests.play(nodes: 1, connected: false) { script in
-            script.connected(0, .unknown("INFO: NOPERM"))
-            #expect(script.unverified == [])
-        }
-    }
-
-    @Test("The begin and the end of a quarantine are reported")
-    func reports() {
+    @Test(
+        "An uptime or a record is not believed if the client has used another server since",
+        arguments: [Script.Server(name: "b"), Script.Server(name: "b", record: "b 1 0 15000")])
+    func otherServer(server: Script.Server) {
         Self.play { script in
-            script.connected(0, Self.facts("a", up: .seconds(10)))
-            script.advance(by: .seconds(61))
-            var said: [String] = []
-            for report in script.reports {
-                if case .quarantined(node: 0, _) = report { said.append("begins") }
-                if case .quarantineOver(node: 0) = report { said.append("ends") }
-            }
-            #expect(said == ["begins", "ends"])
+            script.run(for: .seconds(30))
+            script.replace(0, by: server)
+            #expect(script.quarantineLeft == Self.length)
+            let end = script.now + Self.length
+            var shared = script[server: 0]
+            #expect(wait(at: &shared, after: script.now - Self.start) >= end - script.now, "new processes learn of it")
         }
     }
 
-    // MARK: Commands in flight
+    @Test(
+        "A change on an open connection is noticed before the vote that follows it",
+        arguments: [{ $0.record = nil }, { $0.startedAt = nil }] as [@Sendable (inout Script.Server) -> Void])
+    func openConnection(change: @Sendable (inout Script.Server) -> Void) {
+        Self.play { script in
+            script.run(for: .seconds(1))
+            change(&script[server: 0])
+            #expect(!script.isGranted())
+            #expect(script.quarantineLeft == Self.length)
+        }
+    }
 
-    @Test("A waiting acquire is not sent to a barred node")
-    func waitingAcquire() {
-        Self.play(nodes: 3) { script in
-            script.connected(0, Self.facts("a", up: .seconds(5_000)))
-            script.connected(1, Self.facts("b", up: .seconds(5_000)))
+    @Test("Of two clients that write a record at once, the loser takes that of the winner")
+    func race() {
+        Self.play { script in
+            script[server: 0].startedAt = nil
+            script.connected(0)
+            let theirs = "node-0/promoted 7 1700000022000 15000"
+            script[server: 0] = Script.Server(name: "node-0", startedAt: nil, record: theirs)
+            script.serve(0)
+            #expect(script[server: 0].record == theirs)
+        }
+    }
+
+    @Test("A client keeps its own quarantine if the node refuses the record, and says so")
+    func recordDenied() {
+        Self.play { script in
+            script[server: 0].startedAt = nil
+            script.connected(0)
+            script.reply(0, .failed(.denied, "NOPERM"))
+            script.serve(0)
+            #expect(script.quarantineLeft == Self.length && script.unverified == ["its record: NOPERM"])
+        }
+    }
+
+    @Test("A server is probed before a command, at most once a second, and every second while a lease is held")
+    func probeRate() {
+        Self.play { script in
+            script[server: 0] = Script.Server(name: "a", record: "a 1 0 15000")
+            func probes() -> Int { script.operations(0).count { $0 == .ask(.identity) } }
+            script.run(for: .seconds(30))
+            #expect(probes() == 0)
+            for _ in 1...5 { #expect(script.isGranted()) }
+            #expect(probes() == 1)
+            script.acquire()
+            script.run(for: .seconds(5))
+            #expect(probes() == 6)
+        }
+    }
+
+    @Test("A node that gives no locks is reported once, not asked, and dialled again", arguments: [false, true])
+    func unfit(isReplica: Bool) {
+        let reason = isReplica ? Greeting.replica : "it has no table"
+        Self.play { script in
             let lock = script.acquire()
-            script.connected(2, Self.facts("c", up: .seconds(1)))
-            #expect(script.sent(2).isEmpty)
-            script.reply([0, 1], .granted)
-            #expect(script.news().count == 1)
-            script.release(lock)
-            #expect(script.operations(2) == [.verb(.release())])
-            for node in 0..<3 { script.serve(node) }
-        }
-    }
-
-    @Test("Extensions are sent to a barred node, but its votes do not count")
-    func extensions() {
-        Self.play(nodes: 3) { script in
-            let lock = Self.hold(script)
-            Self.replace(2, script)
-            script.extend(lock)
-            #expect(script.operations(2).last == .verb(.extend(milliseconds: 10_000)))
-            script.reply(2, .granted)
-            script.reply(0, .granted)
-            #expect(script.news() == [])
-            script.reply(1, .error("LOADING"))
-            guard case .notExtended(_, let refusal, _)? = script.news().first else {
-                return script.complain("the extension was won with a node in quarantine")
+            for _ in 1...4 {
+                while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+                script.connected(0, isReplica ? .server(NodeFacts("a", isReplica: true)) : .unfit(reason))
             }
-            guard case .failed(.quarantined) = refusal.votes[2] else { return script.complain("no quarantine") }
-            script.release(lock)
-            #expect(script.operations(2).last == .verb(.release()))
-            for node in 0..<3 { script.serve(node) }
+            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.unreachable(reason))])
+            #expect(script.news() == [.refused(lock, refusal)] && script.sent(0).isEmpty)
+            #expect(script.reports.count { if case .disconnected(0, reason, _) = $0 { true } else { false } } == 1)
         }
     }
 
-    /// By then all locks that the node forgot have expired, and our key has been there since the extension.
-    @Test("A reply to an extension counts if it arrives after the quarantine")
-    func answerAfterEnd() {
-        Self.play(
-            nodes: 3,
-            {
-                $0.nodeTimeout = .seconds(3); $0.silenceTimeout = .seconds(30); $0.quarantine = .seconds(3)
-            }
-        ) { script in
-            let lock = Self.hold(script)
-            Self.replace(2, script)
-            script.advance(by: .seconds(1))
-            #expect(script.engine.quarantine(of: 2, at: script.now) != nil)
-            script.extend(lock)
-            script.reply(1, .error("LOADING"))
-            script.advance(by: .milliseconds(2_500))
-            #expect(script.engine.quarantine(of: 2, at: script.now) == nil)
-            script.reply([0, 2], .granted)
-            guard case .extended? = script.news().first else { return script.complain("not extended") }
-            Self.letGo(lock, script)
-        }
-    }
-
-    @Test("A barred node's reply that the key is gone counts")
-    func missingKey() {
-        Self.play(nodes: 3) { script in
-            let lock = Self.hold(script)
-            for node in [1, 2] { Self.replace(node, script) }
-            script.extend(lock)
-            script.reply([1, 2], .missing)
-            guard case .lost(_, let loss)? = script.news().dropLast().last else { return script.complain("not lost") }
-            #expect(loss.reason == .taken)
-            #expect(loss.votes[1...] == [.missing, .missing])
-            Self.letGo(lock, script)
-        }
-    }
-
-    @Test("A waiting extension is sent to a barred node, but its vote does not count")
-    func waitingExtension() {
-        Self.play(nodes: 3) { script in
-            let lock = Self.hold(script)
-            script.disconnect(2)
-            script.advance(by: .milliseconds(20))
-            script.extend(lock)
-            script.connected(2, Self.facts("new", up: .seconds(1)))
-            #expect(script.operations(2).last == .verb(.extend(milliseconds: 10_000)))
-            script.reply([2, 0], .granted)
-            #expect(script.news() == [])
-            script.reply(1, .granted)
-            #expect(script.news().count == 1)
-            Self.letGo(lock, script)
-        }
-    }
-
-    @Test("A lease stays valid when one of its nodes restarts")
-    func heldLease() {
-        Self.play(nodes: 3) { script in
-            let lock = Self.hold(script)
-            Self.replace(2, script)
-            // The quarantine keeps other clients out for a ttl, so the key needs no guard.
-            #expect(script.news() == [])
-            Self.letGo(lock, script)
-        }
-    }
-
-    @Test("A node that is barred after a restart gets no repair")
-    func noRepair() {
-        Self.play(nodes: 3) { script in
-            let lock = Self.hold(script)
-            Self.replace(2, script)
-            script.extend(lock)
-            script.reply(0..<2, .granted)
-            script.reply(2, .missing)
-            script.advance(by: .seconds(3))
-            #expect(script.sent(2).last?.isExtension == true)
-        }
-    }
-
-    @Test("A replica that restarts as a primary is another server, although it keeps every write")
-    func promotedByRestart() {
+    @Test("A node that becomes a replica is disconnected")
+    func demotion() {
         Self.play { script in
-            var memory = NodeMemory()
-            memory.metUnfit(Self.facts("a", up: .seconds(5_000), isReplica: true), dialledAt: script.now)
-            script.pause(for: .seconds(5))
-            _ = memory.met(Self.facts("b", up: .zero, .everyWrite), dialledAt: script.now, at: script.moment)
-            #expect(memory.quarantine(at: script.now)?.reason == .replaced)
+            script.run(for: .seconds(1))
+            script[server: 0].isReplica = true
+            script.acquire()
+            script.serve(0)
+            #expect(script.connection(0) == nil)
         }
     }
 
-    @Test("A server that refused a write as a replica is barred once for that")
-    func hiddenReplica() {
+    // MARK: Settings
+
+    @Test("The largest maximum TTL of all clients sets the length, also after a failover")
+    func largestMaximumTTL() {
+        var server = Script.Server(name: "a")
+        for ttl: Int64 in [2, 15, 2] { _ = wait(at: &server, maximumTTL: .seconds(ttl)) }
+        (server.name, server.startedAt) = ("b", nil)
+        #expect(wait(at: &server, maximumTTL: .seconds(2)) == Self.length)
+    }
+
+    @Test("A larger maximum TTL and an eviction policy are reported once each")
+    func warnings() {
         Self.play { script in
-            var memory = NodeMemory()
-            memory.answeredAsReplica()
-            _ = memory.met(.unknown("INFO is denied"), dialledAt: script.now, at: script.moment)
-            #expect(memory.quarantine(at: script.now) != nil)
-            script.pause(for: Self.length)
-            _ = memory.met(Self.facts("a", up: .seconds(5_000)), dialledAt: script.now, at: script.moment)
-            #expect(memory.quarantine(at: script.now) == nil)
+            script[server: 0] = Script.Server(name: "a", record: "a 1 0 60000", evictionPolicy: "volatile-lru")
+            script.acquire()
+            script.run(for: .seconds(5))
+            #expect(
+                script.reports.count { if case .largerMaximumTTL(0, .seconds(60)) = $0 { true } else { false } } == 1)
+            #expect(script.reports.count { if case .evicts(0, "volatile-lru") = $0 { true } else { false } } == 1)
         }
     }
 
-    @Test("An extension that was sent during a quarantine counts if it is answered after it")
-    func answeredAfterQuarantine() throws {
-        try Self.play(nodes: 3) { script in
-            for node in 0..<3 { script.connected(node, Self.facts("\(node)", up: .seconds(node == 0 ? 60 : 5_000))) }
-            let lock = script.acquire()
-            script.reply(1..<3, .granted)
-            let end = try #require(script.engine.quarantine(of: 0, at: script.now)).until
-            script.advance(to: end - .milliseconds(10))
-            script.extend(lock)
-            script.pause(until: end)
-            script.reply(0..<2, .granted)
-            guard case .extended? = script.news().last else { return script.complain("not extended") }
+    @Test("With the quarantine off, a node is sent nothing but locks, and grants at once")
+    func off() {
+        Self.play({ $0.quarantines = false }) { script in
+            script[server: 0].startedAt = script.now
+            script.run(for: .seconds(5))
+            #expect(script.isGranted() && script.sent(0).count == 2)
         }
     }
+
+    @Test(
+        "A record is read only if it is whole",
+        arguments: ["", "a 1 0", "a x 0 0", "a 1 0 0 0", "a 1 0 99999999999999"])
+    func badRecord(text: String) { #expect(NodeRecord(text) == nil) }
 }
 
 extension Script {
@@ -521,4 +258,26 @@ extension Script {
 
     /// The reason of each report that a fact about a node is unknown.
     var unverified: [String] { reports.compactMap { if case .unverified(_, let why) = $0 { why } else { nil } } }
+
+    /// How long node 0 stays in quarantine.
+    var quarantineLeft: Nanoseconds { engine.quarantine(of: 0, at: now).map { $0.until - now } ?? .zero }
+
+    /// Whether a lock of another name is granted now. It is released again.
+    func isGranted() -> Bool {
+        let lock = acquire("another")
+        run()
+        guard told.contains(where: { if case .granted(lock, _) = $0 { true } else { false } }) else { return false }
+        release(lock)
+        run()
+        return true
+    }
+
+    /// Ends the node's connection, and lets the next one reach a server without keys; by default one that has just started.
+    func replace(_ node: Int, by server: Server? = nil) {
+        disconnect(node)
+        expireKeys(on: node)
+        while connection(node) == nil { advance(to: nextDeadline) }
+        self[server: node] = server ?? Server(name: "\(node).\(dials(node))", startedAt: now)
+        run()
+    }
 }

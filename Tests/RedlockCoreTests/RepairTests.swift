@@ -330,7 +330,7 @@ import Testing
         }
     }
 
-    @Test("The key of an earlier round counts for a node only until it answers the extension")
+    @Test("The key of an earlier round counts for a node until it says that the key is gone")
     func unheardNode() {
         play { script in
             let lock = script.hold()
@@ -338,6 +338,9 @@ import Testing
             script.reply(0..<2, .granted)
             #expect(script.machine(of: lock).hold?.value.keys(on: 2) != nil)
             script.reply(2, .error("LOADING"))
+            #expect(script.machine(of: lock).hold?.value.keys(on: 2) != nil)
+            script.extend(lock)
+            script.reply(2, .missing)
             #expect(script.machine(of: lock).hold?.value.keys(on: 2) == nil)
         }
     }

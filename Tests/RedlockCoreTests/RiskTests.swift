@@ -83,7 +83,7 @@ import Testing
         arguments: Absence.allCases)
     func unrepairedNode(absence: Absence) {
         play(nodes: 3, connected: false) { parameters in
-            if absence == .quarantined { parameters.quarantine = .seconds(60) }
+            if absence == .quarantined { parameters.quarantines = true }
             if absence == .overloaded {
                 parameters.nodeTimeout = .seconds(1)
                 parameters.silenceTimeout = .seconds(60)
@@ -94,7 +94,7 @@ import Testing
             case .down: script.disconnect(2, "refused")
             case .hanging: script.connected(2)
             case .quarantined:
-                let facts = NodeFacts(runID: "new", uptime: .seconds(1), durability: .no)
+                let facts = NodeFacts("new", up: .seconds(1))
                 script.connected(2, .server(facts))
             case .overloaded:
                 script.connected(2)

@@ -54,6 +54,20 @@ final class Script {
         var numbers: [[UInt8]: Int64] = [:]
         /// The node's wall clock minus the script's clock.
         var clockOffset = Nanoseconds.seconds(1_700_000_000)
+        var server: Server
+        /// The dial for a confirmation that is under way.
+        var confirmation: ConnectionID?
+    }
+
+    /// What a node says about itself.
+    struct Server {
+        /// Nil if it does not say who it is.
+        var name: String?
+        /// Nil for a promoted replica.
+        var startedAt: Instant? = Instant(nanoseconds: 0) - .seconds(86_400)
+        var record: String?
+        var isReplica = false
+        var evictionPolicy: String?
     }
 
     private struct Account {
@@ -104,7 +118,7 @@ final class Script {
     init(_ parameters: Parameters, defect: Defect? = nil, seed: UInt64, at location: SourceLocation) {
         engine = Engine(parameters, defect: defect)
         generator = SplitMix64(seed: seed)
-        nodes = [Node](repeating: Node(), count: parameters.nodes)
+        nodes = (0..<parameters.nodes).map { Node(server: Server(name: "node-\($0)")) }
         self.seed = seed
         self.location = location
     }
@@ -296,8 +310,50 @@ extension Script {
         handle(.connected(node: node, connection, greeting ?? self.greeting(of: node)))
     }
 
-    private func greeting(of node: Int) -> Greeting {
-        .server(NodeFacts(runID: "node \(node)", uptime: .seconds(86_400), durability: .no))
+    func greeting(of node: Int) -> Greeting {
+        let server = nodes[node].server
+        var facts = NodeFacts(
+            name: server.name, incarnation: server.name.map { server.startedAt == nil ? $0 + "/promoted" : $0 },
+            uptime: server.name == nil ? nil : server.startedAt.map { now - $0 }, isReplica: server.isReplica,
+            clock: Nanoseconds(now.nanoseconds) + nodes[node].clockOffset, record: server.record)
+        facts.evictionPolicy = server.evictionPolicy
+        return .server(facts)
+    }
+
+    subscript(server node: Int) -> Server {
+        get { nodes[node].server }
+        set { nodes[node].server = newValue }
+    }
+
+    func isConfirming(_ node: Int) -> Bool { nodes[node].confirmation != nil }
+
+    /// The dial for a confirmation is greeted, by default by the same server.
+    func answerConfirmation(_ node: Int, _ greeting: Greeting? = nil) {
+        guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
+        handle(.connected(node: node, connection, greeting ?? self.greeting(of: node)))
+    }
+
+    func refuseConfirmation(_ node: Int) {
+        guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
+        handle(.disconnected(node: node, connection, reason: "refused", kind: .refused))
+    }
+
+    /// Lets time pass, while all nodes accept every dial and execute every command at once.
+    func run(for duration: Nanoseconds = .zero) {
+        let end = now + duration
+        while true {
+            if let node = nodes.firstIndex(where: { $0.connection != nil && !$0.isUp }) {
+                connected(node)
+            } else if let node = nodes.firstIndex(where: { !$0.unanswered.isEmpty }) {
+                serve(node)
+            } else if let node = nodes.firstIndex(where: { $0.confirmation != nil }) {
+                answerConfirmation(node)
+            } else if now < end {
+                advance(to: min(nextDeadline, end))
+            } else {
+                return
+            }
+        }
     }
 
     /// The connection ends, or is refused.
@@ -422,7 +478,11 @@ extension Script {
         case .announce:
             _ = publish(command, .released, on: node)
             return .granted
-        case .ask(.identity): return .failed(.other, "not now")
+        case .ask(.identity): return .identity(greeting(of: node))
+        case .replaceRecord(let text, let old):
+            guard nodes[node].server.record == old else { return .refused() }
+            nodes[node].server.record = text
+            return .granted
         case .ask(.clock): return .clock(microseconds: (now.nanoseconds + nodes[node].clockOffset.count) / 1_000)
         case .ask(.key):
             return .key(
@@ -574,6 +634,11 @@ extension Script {
             for node in targets { send(command, to: node) }
         case .send(let command, let node):
             send(command, to: node)
+        case .beginConfirmation(let node, let connection):
+            if nodes[node].confirmation != nil { complain("node \(node) is being confirmed already") }
+            nodes[node].confirmation = connection
+        case .endConfirmation(let node):
+            if nodes[node].confirmation.take() == nil { complain("node \(node) is not being confirmed") }
         case .listen(let node, let connection):
             if nodes[node].listener != nil { complain("node \(node) has a listener already") }
             nodes[node].listener = connection
@@ -699,6 +764,7 @@ extension Script {
         }
         check()
         if closedCount != 1 { complain("closed \(closedCount) times") }
+        if nodes.contains(where: { $0.confirmation != nil }) { complain("a confirmation is still open") }
         if !rounds.isEmpty { complain("\(rounds.count) rounds are still open") }
         for (lock, account) in accounts {
             if account.decided != 1 { complain("\(lock) got \(account.decided) answers") }
@@ -732,4 +798,24 @@ extension Grant {
         for (node, vote) in votes.enumerated() { tally.record(vote, of: node) }
         self.init(validUntil: validUntil, attempts: attempts, tally: tally, fencingToken: fencingToken)
     }
+}
+
+extension NodeFacts {
+    /// A server that does not show its record.
+    init(_ name: String, up uptime: Nanoseconds = .seconds(86_400), isReplica: Bool = false) {
+        self.init(name: name, incarnation: name, uptime: uptime, isReplica: isReplica)
+    }
+}
+
+extension NodeSession {
+    /// Greets a session that has no engine.
+    @discardableResult
+    mutating func connected(_ connection: ConnectionID, _ facts: NodeFacts = NodeFacts(), at moment: consuming Moment)
+        -> Arrival
+    {
+        var batch = Batch(moment: moment)
+        return connected(connection, facts, isWanted: { _ in true }, &batch)
+    }
+
+    mutating func submit(_ entry: Entry) -> Submission { submit(entry, Policy(Parameters(nodes: 1))) }
 }

@@ -227,7 +227,7 @@ import Testing
             script.release(lock)
             script.serve(0)
             _ = script.news()
-            script.handle(.connected(node: 0, connection, .unknown("nobody asks")))
+            script.handle(.connected(node: 0, connection, .server(NodeFacts())))
             script.handle(.answers(node: 0, connection, [.granted]))
             script.handle(.disconnected(node: 0, connection, reason: "late"))
             script.start()

@@ -72,9 +72,9 @@ import Testing
 
     @Test("a node that is barred from voting says what it has")
     func barred() throws {
-        try QuarantineTests.play { script in
-            script.connected(0, QuarantineTests.facts("a", up: .seconds(1)))
-            #expect(QuarantineTests.refusal(script) != nil)
+        try play(nodes: 1, connected: false, { $0.quarantines = true }) { script in
+            script.connected(0, .server(NodeFacts("a", up: .seconds(1))))
+            #expect(script.barred == [0])
             let survey = script.survey(.look([key]))
             script.serve(0)
             let found = try reports(script, survey)

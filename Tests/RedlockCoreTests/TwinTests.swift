@@ -6,12 +6,10 @@ import Testing
 @Suite("Twins") struct TwinTests {
     private static let longestTTL = Nanoseconds.seconds(60)
 
-    /// Nodes 0 and 1 are one server, node 2 is another. All are durable.
+    /// Nodes 0 and 1 are one server, node 2 is another.
     private static func play(nodes: Int = 3, twins: Bool = true, script: (Script) throws -> Void) rethrows {
         try RedlockCoreTests.play(nodes: nodes, connected: false) {
-            $0.quarantine = longestTTL
-            $0.longestTTL = longestTTL
-            $0.trustsDurableNodes = true
+            $0.maximumTTL = longestTTL
         } script: { stage in
             if twins { for node in 0..<nodes { stage.connected(node, server(node < 2 ? "a" : "\(node)")) } }
             try script(stage)
@@ -19,7 +17,7 @@ import Testing
     }
 
     private static func server(_ runID: String, up uptime: Nanoseconds = .seconds(5_000)) -> Greeting {
-        .server(NodeFacts(runID: runID, uptime: uptime, durability: .everyWrite))
+        .server(NodeFacts(runID, up: uptime))
     }
 
     private static func pairs(_ script: Script) -> [[Int]] {
@@ -237,7 +235,7 @@ import Testing
     @Test("nodes that do not identify their server keep their votes")
     func unknown() {
         Self.play(twins: false) { script in
-            for node in 0..<3 { script.connected(node, .unknown("INFO: NOPERM")) }
+            for node in 0..<3 { script.connected(node, .server(NodeFacts())) }
             script.advance(by: Self.longestTTL)
             script.acquire()
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
@@ -271,11 +269,10 @@ import Testing
 
     @Test("A name that leads to another server now keeps the vote of the first for the longest ttl")
     func remembersForLongestTTL() {
-        var parameters = Parameters(nodes: 2)
-        parameters.quarantine = .seconds(90)
+        let parameters = Parameters(nodes: 2)
         var batch = Batch(moment: Moment(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
         var sessions = [NodeSession(), NodeSession()]
-        for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, Self.server(name), &batch) }
+        for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, &batch) }
         #expect(sessions[1].twin == Twin(first: 0, until: batch.now + Self.longestTTL))
     }
 

@@ -155,11 +155,14 @@ struct DiagnosisTests {
         #expect(ill.news(since: well) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
         #expect(well.news(since: ill) == ["resolved: node0: it refuses the connection", "fine: \(well.summary)"])
         // If a node goes down, its earlier findings do not count as resolved.
-        let forgetful = Self.diagnose(5) { $1.persistence["aof_enabled"] = $0 == 0 ? "0" : "1" }
+        let forgetful = Self.diagnose(5) { $1.stats["evicted_keys"] = $0 == 0 ? "1" : "0" }
         #expect(
             ill.news(since: forgetful) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
         #expect(
-            well.news(since: forgetful) == ["resolved: node0: it has no append-only file", "fine: \(well.summary)"])
+            well.news(since: forgetful) == [
+                "resolved: node0: it has evicted a key since the start, because memory was full",
+                "fine: \(well.summary)",
+            ])
         let nearlyFull = [2_000_000, 1_950_000].map { used in
             Self.diagnose(3) { $1.memory = ["maxmemory": "2000000", "used_memory": "\(used)"] }
         }

@@ -50,7 +50,7 @@ struct FindingTests {
         Case(.sentinel, .problem, costsVote: true, "Sentinel") {
             $0.server["redis_mode"] = nil; $0.server["server_mode"] = "sentinel"
         },
-        Case(.hasReplicas, .warning, "2 replicas") { $0.replication["connected_slaves"] = "2" },
+        Case(.hasReplicas, .note, "2 replicas") { $0.replication["connected_slaves"] = "2" },
         Case(.oldVersion, .warning, "Redis 5.0.14") { $0.server["redis_version"] = "5.0.14" },
         Case(.loading, .problem, costsVote: true, "loading") { $0.persistence["loading"] = "1" },
         Case(.cluster, .problem, costsVote: true, "Cluster") {
@@ -69,20 +69,11 @@ struct FindingTests {
         Case(.notServing, .problem, costsVote: true, "does not serve at the moment (INFO: no upstream host)") {
             $0.refusals["+info"] = "no upstream host"
         },
-        Case(
-            .infoDenied, .problem, costsVote: true, "it does not report what it is (INFO: ERR this proxy knows no INFO)"
-        ) {
-            $0.refusals["+info"] = "ERR this proxy knows no INFO"
+        Case(.unidentified, .warning, "(INFO: ERR this proxy knows no INFO)") {
+            ($0.refusals["+info"], $0.record) = ("ERR this proxy knows no INFO", "unknown 1 0 15000")
         },
-        Case(.malformed, .problem, costsVote: true, "run_id") { $0.server["run_id"] = nil },
-        Case(.noLog, .warning, "no append-only file") { $0.persistence["aof_enabled"] = "0" },
-        Case(.fsyncNotAlways, .warning, "every second") { $0.settings["appendfsync"] = "everysec" },
-        Case(.fsyncNotAlways, .warning, "appendfsync no") { $0.settings["appendfsync"] = "no" },
-        Case(.fsyncPaused, .warning, "rewrites its append-only file") {
-            $0.settings["no-appendfsync-on-rewrite"] = "yes"
-        },
-        Case(.logFailed, .warning, "could not write") { $0.persistence["aof_last_write_status"] = "err" },
-        Case(.fsyncUnknown, .warning, "does not report") { $0.settings = [:] },
+        Case(.unidentified, .warning, "run_id") { ($0.server["run_id"], $0.record) = (nil, "unknown 1 0 15000") },
+        Case(.maximumTTLDiffers, .warning, "60 s, not 15 s") { $0.record = "04c8f3 1 0 60000" },
         Case(.evicts, .warning, "allkeys-lru, at 100 MB") {
             $0.memory["maxmemory_policy"] = "allkeys-lru"; $0.memory["maxmemory"] = "104857600"
         },
@@ -97,11 +88,11 @@ struct FindingTests {
             $0.refusals["+set"] = "OOM command not allowed when used memory > 'maxmemory'."
         },
         Case(.refusesWrites, .problem, costsVote: true, "MISCONF") { $0.refusals["+set"] = "MISCONF disk" },
-        Case(.slowForTimeout, .problem, costsVote: true, "takes 120 ms") {
-            $0.roundTrips = [120_000, 90_000, 130_000]
+        Case(.slowForTimeout, .problem, costsVote: true, "takes 600 ms") {
+            $0.roundTrips = [600_000, 90_000, 650_000]
         },
-        Case(.slow, .warning, "130 ms at worst") { $0.roundTrips = [300, 130_000, 200] },
-        Case(.slow, .warning, "takes 25 ms") { $0.roundTrips = [25_000] },
+        Case(.slow, .warning, "650 ms at worst") { $0.roundTrips = [300, 650_000, 200] },
+        Case(.slow, .warning, "takes 125 ms") { $0.roundTrips = [125_000] },
         Case(.busy, .warning, "90 % of the time, now") {
             $0.stats["instantaneous_eventloop_cycles_per_sec"] = "900"
             $0.stats["instantaneous_eventloop_duration_usec"] = "1000"
@@ -116,9 +107,6 @@ struct FindingTests {
         Case(.rightsMissing, .problem, costsVote: true, "extend (+pexpire)") {
             $0.refusals["+pexpire"] = "ERR unknown command 'PEXPIRE', with args beginning with: "
         },
-        Case(.infoDenied, .problem, costsVote: true, "(+info)") { $0.refusals["+info"] = noPermission },
-        Case(.rightsWanted, .warning, "(+config|get)") { $0.refusals["+config|get"] = noPermission },
-        Case(.rightsWanted, .warning, "(+time)") { $0.refusals["+time"] = noPermission },
         Case(.rightsWanted, .warning, "announce a release (+publish) and subscribe to releases (+subscribe)") {
             $0.refusals["+publish"] = noPermission
             $0.refusals["+subscribe"] = noPermission
@@ -217,56 +205,38 @@ struct FindingTests {
         #expect(trip == .init(median: .milliseconds(5), longest: .milliseconds(9)))
     }
 
-    @Test(
-        "A server that is not durable is barred for the longest ttl after its start, and the finding has the remaining time"
-    )
+    @Test("A server that has just started is in quarantine, by the rule that clients follow")
     func quarantine() throws {
-        func young(_ seconds: Int) -> Answers {
-            healthy {
-                $0.persistence["aof_enabled"] = "0"; $0.server["uptime_in_seconds"] = "\(seconds)"
-            }
-        }
-        #expect(young(12).codes == [.noLog, .inQuarantine])
-        let finding = try #require(young(12).findings().last)
-        // One second for the resolution of the uptime, plus the drift.
-        #expect(finding.costsVote && finding.risk.contains("another 50 s"), "\(finding.risk)")
-        #expect(young(70).codes == [.noLog])
-        var expected = Expectations()
-        expected.longestTTL = .seconds(10)
-        #expect(young(12).findings(expected).map(\.code) == [.noLog])
+        var young = healthy { $0.server["uptime_in_seconds"] = "12" }
+        let finding = try #require(young.findings().first)
+        #expect(young.codes == [.inQuarantine] && finding.costsVote)
+        #expect(finding.risk.contains("another 10 s") && finding.change.contains("`redlock init`"), "\(finding.risk)")
+        young.record = "04c8f3 1 0 0"
+        #expect(young.codes == [])
     }
 
-    @Test("A server that keeps every write is quarantined after its start, unless clients trust it")
-    func freshAndDurable() throws {
-        let fresh = healthy { $0.server["uptime_in_seconds"] = "12" }
-        let finding = try #require(fresh.findings().first)
-        #expect(fresh.codes == [.inQuarantine])
-        #expect(finding.risk.contains("another 50 s") && finding.change.contains("`--trust-durable`"))
+    @Test(
+        "With the quarantine off, a server has to keep every write",
+        arguments: [
+            { $0.persistence["aof_enabled"] = "0" }, { $0.persistence["aof_last_write_status"] = "err" },
+            { $0.settings["appendfsync"] = "everysec" }, { $0.settings["no-appendfsync-on-rewrite"] = "yes" },
+            { $0.settings = [:] },
+        ] as [@Sendable (inout Answers) -> Void])
+    func durability(change: @Sendable (inout Answers) -> Void) {
         var expected = Expectations()
-        expected.trustsDurableNodes = true
-        #expect(fresh.findings(expected) == [])
+        expected.quarantines = false
+        #expect(healthy().findings(expected) == [] && healthy(change).codes == [])
+        #expect(healthy(change).findings(expected).map(\.code) == [.notDurable])
     }
 
-    @Test("A server that is still writing its first log may forget locks")
-    func firstLog() throws {
-        var expected = Expectations()
-        expected.trustsDurableNodes = true
-        let rewriting = healthy {
-            $0.server["uptime_in_seconds"] = "12"
-            $0.persistence["aof_rewrite_in_progress"] = "1"
-        }
-        #expect(rewriting.findings(expected).map(\.code) == [.inQuarantine])
-    }
-
-    @Test("A new client bars a promoted server from voting, whatever its uptime")
-    func promoted() throws {
-        let promoted = healthy {
-            $0.replication["master_replid"] = "b1"
-            $0.replication["master_replid2"] = "a0"
-        }
-        #expect(promoted.codes == [.promoted])
-        let finding = try #require(promoted.findings().first)
-        #expect(finding.costsVote && finding.risk.contains("60 s"))
+    @Test("A promoted server waits for its first client, and then for its record")
+    func promoted() {
+        var promoted = healthy { $0.replication["master_replid2"] = "a0" }
+        #expect(promoted.findings().first?.risk.contains("21 s after the first client") == true)
+        promoted.record = "04c8f3/a0 1 1700000005000 15000"
+        #expect(promoted.findings().first?.risk.contains("another 5 s") == true)
+        promoted.record = "04c8f3/a0 1 1600000000000 15000"
+        #expect(promoted.codes == [])
     }
 
     @Test("With a known prefix a refused key or channel is reported by its name")

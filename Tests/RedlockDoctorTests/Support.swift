@@ -29,6 +29,7 @@ struct Answers {
     /// The reply to a client without a password, if the URL has one.
     var stranger: Reply? = .error("NOAUTH Authentication required.")
     var hasPassword = true
+    var record: String?
     /// The answers to GET and PTTL of the key of the named resource.
     var lock: [Reply] = []
     /// Nil for a connection without TLS.
@@ -46,15 +47,15 @@ struct Answers {
 
     var made: NodeAnswers {
         let settings = self.settings.sorted { $0.key < $1.key }.flatMap { [Reply.text($0.key), .text($0.value)] }
-        var facts = [Self.text(server), Self.text(persistence), Self.text(replication), .list(settings)]
-        for (right, question) in [("+info", 0..<3), ("+config|get", 3..<4)] {
-            if let refusal = refusals[right] { question.forEach { facts[$0] = .error(refusal) } }
-        }
-        var info = [memory, stats, cpu].map { Self.text($0) }
-        if let refusal = refusals["+info"] { info = info.map { _ in .error(refusal) } }
+        func reply(_ reply: Reply, needs right: String) -> Reply { refusals[right].map { .error($0) } ?? reply }
+        func info(_ fields: [String: String]) -> Reply { reply(Self.text(fields), needs: "+info") }
+        let time = reply(.list([.text(String(Self.wall / 1_000_000)), .text("0")]), needs: "+time")
+        let record =
+            persistence["loading"] == "1" ? .error("LOADING Redis is loading") : record.map(Reply.text) ?? .null
         var answers = NodeAnswers(
-            dialledAt: Instant(nanoseconds: 1_000_000_000_000),
-            answeredAt: Instant(nanoseconds: 1_000_001_000_000), facts: facts, info: info,
+            answeredAt: Instant(nanoseconds: 1_000_001_000_000),
+            facts: [info(server), info(replication), time, record, info(memory), info(stats), info([:])],
+            info: [info(cpu), info(persistence), .list(settings)],
             rights: Right.all.map { refusals[$0.rule].map { .error($0) } ?? .integer(0) },
             clock: roundTrips.enumerated().map { index, trip in
                 let sentAt = Self.wall + Int64(index) * 1_000_000
@@ -86,9 +87,7 @@ struct Answers {
 
     func report(_ expected: Expectations = Expectations()) -> ServerReport {
         var parameters = Parameters(nodes: 5)
-        parameters.quarantine = expected.longestTTL
-        parameters.longestTTL = expected.longestTTL
-        parameters.trustsDurableNodes = expected.trustsDurableNodes
+        (parameters.quarantines, parameters.maximumTTL) = (expected.quarantines, expected.maximumTTL)
         return ServerReport(made, parameters)
     }
 

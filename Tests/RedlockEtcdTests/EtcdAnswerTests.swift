@@ -105,50 +105,16 @@ struct EtcdAnswerTests {
         #expect(EtcdLease.makeID(seconds: .max, using: &generator) > 0)
     }
 
-    private static let identity = EtcdIdentity(
-        name: "abc", since: 1_000, cluster: EtcdCluster(id: "42", logIndex: 10, members: ["1", "2", "3"]))
-
-    @Test("The identity of the data is read as it was written, and other values are refused")
-    func identity() {
-        var identity = Self.identity
-        #expect(
-            identity.facts(at: 1_060, revision: 7).provenance
-                == Provenance(name: "abc", position: 7, positionAtStart: 7))
-        identity.isTakeover = true
-        #expect(EtcdIdentity(identity.value) == identity)
-        let facts = identity.facts(at: 1_060, revision: 7)
-        #expect(facts.uptime == .seconds(60) && facts.provenance?.sinceTakeover == .seconds(60))
-        #expect(facts.runID == "abc")
-        for text in ["", "1 abc 7 false 42 1 1", "2 abc x false 42 1 1", "2  7 false 42 1 1", "2 abc 7 false 42 -1 1"] {
-            #expect(EtcdIdentity([UInt8]("redlock-identity-\(text)".utf8)) == nil)
-        }
-        let longest = EtcdIdentity([UInt8]("redlock-identity-2 abc \(Int64.max) false 42 0 ".utf8))
-        #expect(longest?.facts(at: 0, revision: 1).uptime == .zero)
-    }
-
-    @Test(
-        "A cluster continues its data if it has its ID, a majority of its members, and a log entry for each revision",
-        arguments: [
-            (EtcdCluster(id: "42", logIndex: 15, members: ["2", "3", "4"]), true), (EtcdCluster(id: "42"), true),
-            (EtcdCluster(id: "43", logIndex: 15, members: ["1", "2", "3"]), false),
-            (EtcdCluster(id: "42", logIndex: 14, members: ["1", "2", "3"]), false),
-            (EtcdCluster(id: "42", logIndex: 15, members: ["3", "4", "5"]), false),
-        ])
-    func continued(present: EtcdCluster, continues: Bool) {
-        #expect(Self.identity.isContinued(by: present, revisions: 4) == continues)
-    }
-
-    @Test("The doctor hears of a database that is nearly full or never compacted, and of missing rights")
+    @Test("The doctor hears of a database that is nearly full or never compacted")
     func remarks() {
-        func seen(_ size: Int64, hasAllHistory: Bool = false, of cluster: EtcdCluster = Self.identity.cluster) -> String
-        {
-            cluster.remarks(status: .record(["dbSize": .number(size << 20)]), hasAllHistory: hasAllHistory).map(\.seen)
-                .joined()
+        func seen(_ size: Int64, hasAllHistory: Bool = false) -> String {
+            EtcdCluster.remarks(status: .record(["dbSize": .number(size << 20)]), hasAllHistory: hasAllHistory).map(
+                \.seen
+            ).joined()
         }
         #expect(seen(1_536) == "")
         #expect(seen(1_537).contains("1537 MiB"))
         #expect(seen(1, hasAllHistory: true).contains("never compacted"))
-        #expect(seen(1, of: EtcdCluster(id: "42")).contains("does not show"))
     }
 
     @Test("The gateway's refusal of a certificate with a common name says what to do")

@@ -4,205 +4,101 @@ import Testing
 @testable import RedlockRedis
 
 struct NodeFactsReaderTests {
-    private static let server = "# Server\r\nredis_version:7.0.15\r\nrun_id:04c8f3\r\nuptime_in_seconds:18\r\n"
-    private static let log = "aof_enabled:1\r\naof_last_write_status:ok\r\n"
-    private static let noRewrite =
-        "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:ok\r\n"
-    private static let persistence = "# Persistence\r\nloading:0\r\n" + log + noRewrite
-    private static let replication = "# Replication\r\nrole:master\r\n"
-    private static let settings = Reply.list(
-        ["no-appendfsync-on-rewrite", "no", "appendfsync", "always"].map { .text($0) })
+    private static let time = Reply.list([.text("1700000000"), .text("5")])
+    private static let primary = "run_id:a\r\nuptime_in_seconds:18\r\nrole:master\r\n"
+    private static let neverReplica = "total_net_repl_input_bytes:0\r\ncmdstat_info:calls=1\r\n"
 
-    private static func greeting(
-        server: String = server, persistence: String = persistence, replication: String = replication,
-        settings: Reply = settings
-    ) -> Greeting? {
-        try? NodeFactsReader.greeting([.text(server), .text(persistence), .text(replication), settings])
+    private func greeting(_ info: String, time: Reply = time, record: Reply = .null) throws -> Greeting {
+        try NodeFactsReader.greeting([.text(info), .text(""), time, record])
     }
 
-    private static func durability(_ persistence: String = persistence, _ settings: Reply = settings)
-        -> NodeFacts.Durability?
-    {
-        guard case .server(let facts) = greeting(persistence: persistence, settings: settings) else { return nil }
-        return facts.durability
+    private func facts(_ info: String, time: Reply = time, record: Reply = .null) throws -> NodeFacts {
+        try greeting(info, time: time, record: record).primary.get()
     }
 
-    @Test("INFO and CONFIG give the facts of a server")
-    func readFacts() {
-        let facts = NodeFacts(runID: "04c8f3", uptime: .seconds(18), durability: .everyWrite)
-        #expect(Self.greeting() == .server(facts))
+    @Test("INFO, TIME and the record give the facts of a server")
+    func readFacts() throws {
+        let expected = NodeFacts(
+            name: "a", incarnation: "a", uptime: .seconds(18), clock: .microseconds(1_700_000_000_000_005),
+            record: "text")
+        #expect(try facts(Self.primary + "master_replid2:0000\r\n", record: .text("text")) == expected)
     }
 
     @Test(
-        "a log that is being rewritten does not count, because it may be the first one",
+        "A second replication ID makes another incarnation, whose age is known only if the process never was a replica",
         arguments: [
-            noRewrite.replacing("progress:0", with: "progress:1"),
-            noRewrite.replacing("scheduled:0", with: "scheduled:1"),
-            noRewrite.replacing("bgrewrite_status:ok", with: "bgrewrite_status:err"), "",
+            (neverReplica, true), ("", false), (neverReplica.replacing(":0", with: ":9"), false),
+            (neverReplica + "cmdstat_replicaof:calls=1\r\n", false),
+            (neverReplica + "cmdstat_slaveof:calls=1\r\n", false),
         ])
-    func rewriting(state: String) {
-        #expect(Self.durability(Self.log + state) == .no)
-        #expect(Self.durability(Self.log + Self.noRewrite) == .everyWrite)
+    func promotion(statistics: String, hasUptime: Bool) throws {
+        let facts = try facts(Self.primary + "master_replid2:b\r\n" + statistics)
+        #expect(facts.name == "a" && facts.incarnation == "a/b" && (facts.uptime != nil) == hasUptime)
     }
 
-    @Test("The replication IDs reveal a promotion")
-    func promotion() {
-        func lineage(_ fields: String) -> NodeFacts.Lineage? {
-            guard case .server(let facts) = Self.greeting(replication: Self.replication + fields) else { return nil }
-            return facts.lineage
-        }
-        let zeros = String(repeating: "0", count: 40)
-        #expect(lineage("master_replid:a1\r\nmaster_replid2:\(zeros)\r\n") == .init(present: "a1"))
-        #expect(
-            lineage("master_replid:b2\r\nmaster_replid2:a1\r\n") == .init(present: "b2", beforePromotion: "a1"))
-        #expect(lineage("") == nil)
-    }
-
-    @Test("A replica is recognized by its role")
-    func replica() {
-        for word in ["slave", "replica"] {
-            guard case .server(let facts) = Self.greeting(replication: "role:\(word)\r\n") else {
-                Issue.record("not understood")
-                continue
-            }
-            #expect(facts.isReplica)
-        }
-    }
-
-    @Test("Only an append-only file that is synced at every write is durable")
-    func durableLog() {
-        func settings(_ policy: String, _ exception: String = "no") -> Reply {
-            .list(["appendfsync", policy, "no-appendfsync-on-rewrite", exception].map { .text($0) })
-        }
-        #expect(Self.durability() == .everyWrite)
-        #expect(Self.durability(Self.persistence, settings("everysec")) == .no)
-        #expect(Self.durability(Self.persistence, settings("no")) == .no)
-        #expect(Self.durability(Self.persistence, settings("always", "yes")) == .no)
-        #expect(Self.durability("aof_enabled:0\r\n") == .no)
-        #expect(Self.durability("aof_enabled:1\r\naof_last_write_status:err\r\n") == .no)
+    @Test("A process that has forgotten its second replication ID keeps its incarnation", arguments: ["a/b", "c/b"])
+    func forgottenID(recorded: String) throws {
+        let facts = try facts(Self.primary, record: .text("\(recorded) 1 0 0"))
+        #expect(facts.incarnation == (recorded == "a/b" ? "a/b" : "a"))
     }
 
     @Test(
-        "A persistence policy that the server does not report is unknown",
+        "Replicas and Sentinels give no locks",
+        arguments: ["role:slave", "role:replica", "redis_mode:sentinel", "server_mode:sentinel"])
+    func unfit(field: String) throws {
+        let greeting = try greeting("run_id:a\r\n\(field)\r\n")
+        #expect(throws: NodeError.self) { try greeting.primary.get() }
+    }
+
+    @Test(
+        "A server without a usable run ID or role has no incarnation, and its record is read",
         arguments: [
-            Reply.error("NOPERM no"), .list([]), .list([.text("appendfsync"), .text("always")]), .null, .integer(1),
-            .list([.text("appendfsync")]), .list([.integer(1), .text("always")]),
+            ("role:master", "run_id"), ("run_id:\r\nrole:master", "run_id"), ("run_id:a b\r\nrole:master", "run_id"),
+            ("run_id:\u{1b}[2J\r\nrole:master", "run_id"), ("run_id:a", "role"), ("run_id:a\r\nrole:king", "role"),
         ])
-    func hiddenPolicy(settings: Reply) {
-        guard case .unknown = Self.durability(Self.persistence, settings) else {
-            Issue.record("taken for known")
-            return
-        }
-        #expect(Self.durability("aof_enabled:0\r\n", settings) == .no, "without a log it does not matter")
+    func unidentified(info: String, lacking: String) throws {
+        let facts = try facts(info + "\r\nuptime_in_seconds:18\r\n", record: .text("unknown 1 0 0"))
+        #expect(facts.incarnation == nil && facts.uptime == nil && facts.ownRecord != nil)
+        #expect(facts.hidden == "INFO lacks \(lacking)")
+    }
+
+    @Test("An uptime that makes no sense is unknown", arguments: ["soon", "1.5", "-3600", "99999999999999999999"])
+    func badUptime(text: String) throws {
+        #expect(try facts(Self.primary.replacing("18", with: text)).uptime == nil)
     }
 
     @Test(
-        "Missing rights to ask are reported",
-        arguments: [
-            "NOPERM this user has no permissions", "ERR unknown command 'INFO'", "NOAUTH Authentication required.",
-            "ERR unsupported", "this proxy knows no INFO", "FORBIDDEN", "ERR INFO refused by policy",
-        ])
-    func missingRights(error: String) throws {
-        let answers = [Reply](repeating: .error(error), count: 4)
-        #expect(try NodeFactsReader.greeting(answers) == .unknown("INFO: \(error)"))
-    }
-
-    @Test("A temporary error means that the server is not ready")
-    func temporaryError() {
-        let answers: [Reply] = [.error("BUSY Redis is busy"), .null, .null, .null]
-        #expect(throws: NodeFactsReader.NotReady(cause: .script, reason: "INFO: BUSY Redis is busy")) {
-            try NodeFactsReader.greeting(answers)
-        }
+        "What the user may not ask is hidden",
+        arguments: ["NOPERM no permissions", "ERR unknown command", "NOAUTH Authentication required.", "FORBIDDEN"])
+    func denied(error: String) throws {
+        let blind = try NodeFactsReader.greeting(Array(repeating: .error(error), count: 7)).primary.get()
+        #expect(blind.hidden == "INFO: \(error)" && blind.name == nil)
+        #expect(try facts(Self.primary, time: .error(error), record: .text("a 1 0 0")).ownRecord == nil)
+        #expect(try facts(Self.primary, record: .error(error)).clock == nil)
     }
 
     @Test(
-        "after a temporary error the client asks again",
+        "After a temporary error the client asks again",
         arguments: [
-            ("LOADING Redis is loading", NodeFactsReader.NotReady.Cause.loading), ("MASTERDOWN Link is down", .other),
-            ("no upstream host", .other), ("ERR backend timed out", .other),
+            ("LOADING Redis is loading", NodeFactsReader.NotReady.Cause.loading), ("BUSY Redis is busy", .script),
+            ("MASTERDOWN Link is down", .other), ("no upstream host", .other), ("ERR backend timed out", .other),
         ])
     func trouble(error: String, cause: NodeFactsReader.NotReady.Cause) {
-        let answers = [Reply](repeating: .error(error), count: 4)
         #expect(throws: NodeFactsReader.NotReady(cause: cause, reason: "INFO: \(error)")) {
-            try NodeFactsReader.greeting(answers)
+            try NodeFactsReader.greeting(Array(repeating: .error(error), count: 4))
         }
     }
 
-    @Test("a Sentinel is recognised by its mode alone", arguments: ["redis_mode", "server_mode"])
-    func sentinel(field: String) {
-        #expect(
-            Self.greeting(server: "\(field):sentinel\r\n", persistence: "", replication: "")
-                == .unfit("it is a Sentinel, not a server of data"))
-        #expect(Self.greeting(server: Self.server + "\(field):cluster\r\n") == Self.greeting())
-    }
-
-    @Test("A server that loads its data is not ready")
+    @Test("A server that answers INFO while it loads its data is not ready")
     func loading() {
-        let answers: [Reply] = [
-            .text(Self.server), .text("# Persistence\r\nloading:1\r\naof_enabled:0\r\n"), .text(Self.replication),
-            Self.settings,
-        ]
-        #expect(throws: NodeFactsReader.NotReady(cause: .loading, reason: "it is loading its data")) {
-            try NodeFactsReader.greeting(answers)
-        }
+        #expect(throws: NodeFactsReader.NotReady.self) { try greeting(Self.primary, record: .error("LOADING wait")) }
     }
 
     @Test(
-        "Contradictory facts are reported with their reason",
-        arguments: [
-            ("", "INFO lacks run_id"), ("run_id:a\r\n", "INFO lacks uptime_in_seconds"),
-            ("run_id:\r\nuptime_in_seconds:1\r\n", "INFO says run_id is ''"),
-            ("run_id:a b\r\nuptime_in_seconds:1\r\n", "INFO says run_id is 'a b'"),
-            ("run_id:a\r\nrun_id:b\r\nuptime_in_seconds:1\r\n", "INFO says 'run_id' twice"),
-            ("run_id:a\r\nuptime_in_seconds:soon\r\n", "INFO says uptime_in_seconds is 'soon'"),
-            ("run_id:a\r\nuptime_in_seconds:1.5\r\n", "INFO says uptime_in_seconds is '1.5'"),
-            (
-                "run_id:a\r\nuptime_in_seconds:99999999999999999999\r\n",
-                "INFO says uptime_in_seconds is '99999999999999999999'"
-            ),
-            ("run_id:a\r\nuptime_in_seconds:86400000001\r\n", "INFO says uptime_in_seconds is '86400000001'"),
-            ("run_id:\u{1b}[2J\r\nuptime_in_seconds:1\r\n", #"INFO says run_id is '\u{1b}[2J'"#),
-        ])
-    func contradictoryFacts(server: String, reason: String) {
-        #expect(Self.greeting(server: server) == .malformed(reason))
-    }
-
-    @Test("a server that does not describe its log may vote later, like a server whose durability is unknown")
-    func undescribedLog() {
-        #expect(Self.durability("") == .unknown("INFO does not say aof_enabled"))
-        #expect(Self.durability("aof_enabled:1\r\n") == .unknown("INFO does not say aof_last_write_status"))
-    }
-
-    @Test("Invalid values in any section make the greeting malformed")
-    func invalidSections() throws {
-        #expect(Self.greeting(persistence: "aof_enabled:2\r\n") == .malformed("INFO says aof_enabled is '2'"))
-        #expect(Self.greeting(replication: "") == .malformed("INFO lacks role"))
-        #expect(Self.greeting(replication: "role:king\r\n") == .malformed("INFO says role is 'king'"))
-        #expect(try NodeFactsReader.greeting([]) == .malformed("0 answers"))
-        #expect(try NodeFactsReader.greeting([.ok, .ok, .ok, .ok]) == .malformed("the reply to INFO is not text"))
-    }
-
-    @Test("An uptime can be negative after the clock was set back")
-    func negativeUptime() {
-        guard case .server(let facts) = Self.greeting(server: "run_id:a\r\nuptime_in_seconds:-3600\r\n") else {
-            Issue.record("not understood")
-            return
-        }
-        #expect(facts.uptime == .seconds(-3_600))
-    }
-
-    @Test("Random text does not crash the reader")
-    func randomText() {
-        var generator = SystemRandomNumberGenerator()
-        for _ in 0..<2_000 {
-            let bytes = (0..<Int(generator.next() % 200)).map { _ in
-                generator.next() % 4 == 0
-                    ? UInt8(truncatingIfNeeded: generator.next()) : Array(":\r\n#rui_".utf8)[Int(generator.next() % 8)]
-            }
-            _ = Self.greeting(server: String(decoding: bytes, as: UTF8.self))
-        }
-        let long = String(repeating: "x", count: 60_000)
-        #expect(Self.greeting(server: Self.server + long + ":" + long) != .malformed(""))
-        #expect(Self.greeting(server: "run_id:\(long)\r\n") == .malformed("INFO says run_id is '\(long.prefix(40))…'"))
+        "A server evicts if it has a memory limit and such a policy",
+        arguments: [(1, "volatile-lru", true), (0, "volatile-lru", false), (1, "noeviction", false)])
+    func eviction(limit: Int, policy: String, evicts: Bool) throws {
+        let facts = try facts(Self.primary + "maxmemory:\(limit)\r\nmaxmemory_policy:\(policy)\r\n")
+        #expect(facts.evictionPolicy == (evicts ? policy : nil))
     }
 }

@@ -107,7 +107,6 @@ struct SQLBatchTests {
         var batch = fresh
         batch.succeeded(results(Self.none, left: 9))
         #expect(batch.statements == fresh.statements)
-        #expect(batch.grants)
         batch.succeeded(results(Self.changed, left: 9))
         #expect(batch.result == [.granted])
         batch = fresh

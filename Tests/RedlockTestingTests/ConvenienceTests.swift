@@ -9,7 +9,7 @@ struct ConvenienceTests {
 
     @Test("The attempts of leases that were given up count against the limit")
     func attemptsOfOneWait() async throws {
-        var configuration = Redlock.Configuration()
+        var configuration = Redlock.Configuration.minute
         configuration.maximumAttempts = 2
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
         var wait = try redlock.wait(upTo: .seconds(3_000), for: "r")

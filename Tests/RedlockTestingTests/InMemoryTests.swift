@@ -45,8 +45,8 @@ struct InMemoryTests {
     @Test("a second instance is refused, waits for the release, and gets the lock")
     func contends() async throws {
         let nodes = InMemoryNodes(3)
-        let one = try Redlock(nodes: nodes)
-        let two = try Redlock(nodes: nodes)
+        let one = try Redlock(nodes: nodes, configuration: .minute)
+        let two = try Redlock(nodes: nodes, configuration: .minute)
         let lease = try await one.acquire("job", ttl: .seconds(60), extendingItself: true)
         #expect(try await two.tryLock("job", ttl: .seconds(10)) == nil)
         async let second = two.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60))
@@ -124,13 +124,13 @@ struct InMemoryTests {
         await redlock.shutdown()
     }
 
-    @Test("nodes that lose their keys over a restart are barred from voting for the longest ttl")
+    @Test("nodes that lose their keys over a restart grant nothing for a quarantine, and the holder reclaims")
     func forgetful() async throws {
         let (clock, nodes, redlock) = try make(3, keepsKeys: false)
         let lease = try await redlock.acquire("a", ttl: .seconds(10))
         for node in nodes { node.restart() }
         await clock.advance(by: .seconds(1))
-        #expect(!nodes.hasKey("a"))
+        #expect(nodes.hasKey("a"))
         let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("b", ttl: .seconds(10)) }
         #expect(error?.code == .unavailable)
         #expect(error?.votes.allSatisfy { $0.kind == .quarantined } == true)

@@ -48,7 +48,9 @@ struct LeadershipTests {
     @Test("a higher priority leads before a task that has queued in the leader's process", .timeLimit(.minutes(1)))
     func priorityBeforeQueue() async throws {
         let nodes = InMemoryNodes(3)
-        let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
+        let (one, two) = (
+            try Redlock(nodes: nodes, configuration: .minute), try Redlock(nodes: nodes, configuration: .minute)
+        )
         let (stream, signs) = AsyncStream.makeStream(of: (Sign, Int64).self)
         var iterator = stream.makeAsyncIterator()
         // Both candidates queue behind this lease, so neither comes while the other leads.
@@ -84,7 +86,9 @@ struct LeadershipTests {
     @Test("a holder that is no leader does not step down, and a priority has a range")
     func noLeader() async throws {
         let nodes = InMemoryNodes(3)
-        let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
+        let (one, two) = (
+            try Redlock(nodes: nodes, configuration: .minute), try Redlock(nodes: nodes, configuration: .minute)
+        )
         let lease = try await one.acquire("r", ttl: .seconds(60))
         for process in [one, two] {
             let error = await #expect(throws: RedlockError.self) {

@@ -21,7 +21,7 @@ struct ObserverTests {
         let clock = ManualClock()
         let nodes = InMemoryNodes(3, clock: clock)
         let journal = Journal()
-        var configuration = Redlock.Configuration()
+        var configuration = Redlock.Configuration.minute
         configuration.observe(journal.note)
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         let first = try await redlock.acquire("r", ttl: .seconds(60))
@@ -103,7 +103,7 @@ struct ObserverTests {
     @Test("health counts votes, leases and callers that wait, without a command")
     func health() async throws {
         let nodes = InMemoryNodes(5)
-        let redlock = try Redlock(nodes: nodes)
+        let redlock = try Redlock(nodes: nodes, configuration: .minute)
         let lease = try await redlock.acquire("r", ttl: .seconds(60))
         let waiting = Task.immediate { try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600)) }
         let healthy = await redlock.health
@@ -124,7 +124,7 @@ struct ObserverTests {
     func healthAfterEarlierCalls() async throws {
         let redlock = Locked<Redlock?>(nil)
         let calls = Locked<(Task<Lease, any Error>, Task<Int, Never>)?>(nil)
-        var configuration = Redlock.Configuration()
+        var configuration = Redlock.Configuration.minute
         // Calls from an observer are handled together, when the observer has returned.
         configuration.observe { event in
             guard event.kind == .acquired, let redlock = redlock.withLock({ $0 }) else { return }

@@ -161,10 +161,10 @@ func absentNodes(_ count: Int) -> [String] {
         #expect(error.code == .invalidArgument)
         #expect(error.resource == "resource")
         #expect(error.message.contains("the ttl is \(ttl)"))
-        #expect(error.message.contains("from \(Duration.milliseconds(10)) to \(Duration.seconds(60))"))
+        #expect(error.message.contains("from \(Duration.milliseconds(10)) to \(Duration.seconds(15))"))
     }
 
-    @Test("A ttl at its limits is accepted", arguments: [Duration.milliseconds(10), .seconds(60)])
+    @Test("A ttl at its limits is accepted", arguments: [Duration.milliseconds(10), .seconds(15)])
     func extremeTTL(ttl: Duration) async throws {
         #expect(isInOrder(try await refusal(ttl: ttl)))
     }

@@ -115,8 +115,8 @@ import Testing
     @Test("The defaults are those that are documented")
     func defaults() throws {
         let parameters = try Redlock.Configuration().parameters(nodes: 3)
-        #expect(parameters.nodeTimeout == .milliseconds(100))
-        #expect(parameters.silenceTimeout == .seconds(1))
+        #expect(parameters.nodeTimeout == .milliseconds(500))
+        #expect(parameters.silenceTimeout == .seconds(5) && parameters.maximumTTL == .seconds(15))
         #expect(parameters.driftPartsPerMillion == 10_000)
         #expect(parameters.lossMargin == nil)
     }

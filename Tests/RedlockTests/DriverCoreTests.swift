@@ -29,7 +29,7 @@ import Testing
         var core = DriverCore(Parameters(nodes: 1))
         var directives: [Directive] = []
         core.add(.start)
-        core.add(.connected(node: 0, ConnectionID(number: 1), .unknown("nobody asks")))
+        core.add(.connected(node: 0, ConnectionID(number: 1), .server(NodeFacts())))
         addAcquires(1, to: &core, clock)
         #expect(core.begin(clock, into: &directives))
         let (deadline, decided) = (core.engine.nextDeadline, clock.now())

@@ -33,14 +33,10 @@ struct HistoryStory {
     private func connection(_ client: Int, _ node: Int) -> UInt32 { UInt32(client * 3 + node + 1) }
 
     mutating func meet(
-        _ client: Int, _ node: Int, run: String, uptime: Int64, isDurable: Bool = false, at milliseconds: Int64
+        _ client: Int, _ node: Int, run: String, uptime: Int64, record: String? = nil, at milliseconds: Int64
     ) {
-        let facts = NodeFacts(
-            runID: run, uptime: .milliseconds(uptime), durability: isDurable ? .everyWrite : .no)
-        add(
-            .met(
-                client: client, node: node, .server(facts), askedAt: Self.time(milliseconds),
-                connection: connection(client, node)), at: milliseconds)
+        let facts = NodeFacts(name: run, incarnation: run, uptime: .milliseconds(uptime), clock: .zero, record: record)
+        add(.met(client: client, node: node, .server(facts), connection: connection(client, node)), at: milliseconds)
     }
 
     // MARK: Callers

@@ -25,6 +25,13 @@ struct JudgeTests {
     private static func stories(of oracle: Oracle) -> Pair {
         switch oracle {
         case .overlap: pair { $0.twoHolders(second: $1 ? 2_077 : 2_078) }
+        case .quarantine:
+            pair { story, isBroken in
+                story.meet(0, 0, run: "a", uptime: 86_400_000, record: "a 1 0 2000", at: 50)
+                story.meet(0, 0, run: "a", uptime: 86_400_000, at: 60)
+                story.hold(0, at: isBroken ? 2_000 : 2_100, until: 3_900)
+            }
+        case .retention, .recovery: preconditionFailure("its mutants show it")
         case .quorumMargin:
             pair { story, isBroken in
                 story.hold(0, at: 100, until: 2_080)
@@ -236,7 +243,9 @@ struct JudgeTests {
         }
     }
 
-    @Test("a history that breaks a promise is violated, and one that keeps it is held", arguments: Oracle.allCases)
+    @Test(
+        "a history that breaks a promise is violated, and one that keeps it is held",
+        arguments: Oracle.allCases.filter { $0 != .retention && $0 != .recovery })
     func oracle(_ oracle: Oracle) {
         let stories = Self.stories(of: oracle)
         let broken = stories.broken.findings(at: stories.end)

@@ -20,7 +20,7 @@ struct PeerTests {
             give(.acquire(engine.newLock()!, AcquireRequest(key: [0], ttl: .seconds(10), deadline: .distantFuture)))
         }
 
-        private static let facts = NodeFacts(runID: "", uptime: .zero, durability: .no)
+        private static let facts = NodeFacts()
 
         mutating func give(_ input: Input, at milliseconds: Int64 = 0) {
             directives += peer.handle(input, at: HistoryStory.instant(milliseconds))

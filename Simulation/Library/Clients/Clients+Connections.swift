@@ -6,11 +6,11 @@ import RedlockCore
 extension Clients {
     /// Opens a connection from the client to a node.
     func dial(
-        _ client: Int, _ nodeOfClient: Int, _ id: ConnectionID, isListener: Bool = false, _ network: inout Network,
+        _ client: Int, _ nodeOfClient: Int, _ id: ConnectionID, for role: Connection.Role, _ network: inout Network,
         _ timeline: inout Timeline
     ) {
         network.dial(
-            client, processes[client].view[nodeOfClient], nodeOfClient: nodeOfClient, id, isListener: isListener,
+            client, processes[client].view[nodeOfClient], nodeOfClient: nodeOfClient, id, for: role,
             &timeline)
     }
 
@@ -53,12 +53,15 @@ extension Clients {
         network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: place, &timeline)
     }
 
-    /// Closes the client's subscription connection. Later messages over it are dropped.
-    func hangUpListener(_ client: Int, _ nodeOfClient: Int, _ network: inout Network, _ timeline: inout Timeline) {
+    /// Closes the client's connection for subscriptions, or for a confirmation. Later messages over it are dropped.
+    func hangUp(
+        _ role: Connection.Role, _ client: Int, _ nodeOfClient: Int, _ network: inout Network,
+        _ timeline: inout Timeline
+    ) {
         let link = network.link(client, processes[client].view[nodeOfClient])
-        guard network.links[link].listener >= 0 else { return }
-        network.closeByClient(network.links[link].listener, &timeline)
-        network.links[link].listener = -1
+        guard network.links[link][role] >= 0 else { return }
+        network.closeByClient(network.links[link][role], &timeline)
+        network.links[link][role] = -1
     }
 }
 
@@ -98,10 +101,10 @@ extension Clients {
         switch message {
         case .connected(let greeting):
             network.connections[place].readyAt = timeline.now
-            if !network.connections[place].isListener {
+            if network.connections[place].role == .commands {
                 timeline.record(
                     .met(
-                        client: client, node: node, greeting, askedAt: network.connections[place].dialledAt,
+                        client: client, node: node, greeting,
                         connection: network.connections[place].serial))
             }
             feed(.connected(node: nodeOfClient, id, greeting), to: client, &network, &timeline)
@@ -125,16 +128,9 @@ extension Clients {
         case .closed(let reason):
             let isRefused = reason == Connection.refusal
             let link = network.link(of: place)
-            if network.connections[place].isListener {
-                network.links[link].listener = -1
-            } else {
-                network.links[link].connection = -1
-                timeline.record(.connectionEnded(client: client, node: node))
-                if isRefused, network.connections[place].readyAt == Clock.never {
-                    timeline.record(
-                        .servedNobody(client: client, node: node, dialledAt: network.connections[place].dialledAt))
-                }
-            }
+            let role = network.connections[place].role
+            network.links[link][role] = -1
+            if role == .commands { timeline.record(.connectionEnded(client: client, node: node)) }
             network.free(place)
             feed(
                 .disconnected(node: nodeOfClient, id, reason: reason, kind: isRefused ? .refused : .unreachable),
@@ -167,12 +163,9 @@ extension Clients {
         _ replies: [Connection.Reply], _ client: Int, _ node: Int, _ timeline: inout Timeline
     ) {
         timeline.record(.replied(client: client, node: node, count: replies.count))
-        for reply in replies where reply.answer.errorKind == .replica {
-            timeline.record(.refusedAsReplica(client: client, node: node))
-        }
         for reply in replies {
             guard case .identity(let greeting) = reply.answer else { continue }
-            timeline.record(.met(client: client, node: node, greeting, askedAt: reply.sentAt, connection: 0))
+            timeline.record(.met(client: client, node: node, greeting, connection: 0))
         }
     }
 }

@@ -151,7 +151,9 @@ extension Clients {
     private mutating func hangUpAll(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
         for node in processes[client].view.indices {
             hangUp(client, node, &network, &timeline)
-            hangUpListener(client, node, &network, &timeline)
+            for role in [Connection.Role.subscriptions, .confirmation] {
+                hangUp(role, client, node, &network, &timeline)
+            }
         }
     }
 
@@ -173,6 +175,15 @@ extension Clients {
     /// anyway.
     mutating func takeNextLists(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
         guard !processes[client].isDown else { return }
+        crash(client, &network, &timeline)
+        restart(client, &network, &timeline)
+    }
+
+    /// Replaces a short-lived process, unless it holds a lock or is paused, and plans its next end.
+    mutating func endLifetime(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        timeline.add(.lifetimeOver, client, at: timeline.now + options.processLifetime)
+        let isHolding = workers.contains { $0.client == client && ($0.phase == .held || $0.phase == .releasing) }
+        guard processes[client].isRunning, !processes[client].isShuttingDown, !isHolding else { return }
         crash(client, &network, &timeline)
         restart(client, &network, &timeline)
     }

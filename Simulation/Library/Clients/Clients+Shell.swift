@@ -47,7 +47,7 @@ extension Clients {
         _ directive: Directive, _ client: Int, _ network: inout Network, _ timeline: inout Timeline
     ) {
         switch directive {
-        case .connect(let node, let connection): dial(client, node, connection, &network, &timeline)
+        case .connect(let node, let connection): dial(client, node, connection, for: .commands, &network, &timeline)
         // The worst case: everything that was sent had left the client's machine, and arrives.
         case .disconnect(let node, _, _): hangUp(client, node, &network, &timeline)
         case .broadcast(let command, let targets, _, _):
@@ -57,8 +57,11 @@ extension Clients {
             }
             let attempt = attempt(of: command, client, &timeline)
             for node in targets { send(command, from: client, to: node, attempt: attempt, &network, &timeline) }
-        case .listen(let node, let connection): dial(client, node, connection, isListener: true, &network, &timeline)
-        case .stopListening(let node, _): hangUpListener(client, node, &network, &timeline)
+        case .listen(let node, let connection): dial(client, node, connection, for: .subscriptions, &network, &timeline)
+        case .stopListening(let node, _): hangUp(.subscriptions, client, node, &network, &timeline)
+        case .beginConfirmation(let node, let connection):
+            dial(client, node, connection, for: .confirmation, &network, &timeline)
+        case .endConfirmation(let node): hangUp(.confirmation, client, node, &network, &timeline)
         case .subscribe(let key, let node): subscribe(true, key, client, node, &network, &timeline)
         case .unsubscribe(let key, let node): subscribe(false, key, client, node, &network, &timeline)
         case .send(let command, let node):

@@ -108,7 +108,8 @@ extension Clients {
                 HistoryRecord.Request(
                     resource: resource, deadline: request.deadline, maximumHold: request.maximumHold,
                     maximumAttempts: request.maximumAttempts, minimumHold: request.minimumHold, mode: request.mode,
-                    names: names.reduce(0) { $0 | 1 << UInt32($1) }, wall: request.wallClock)))
+                    names: names.reduce(0) { $0 | 1 << UInt32($1) }, wall: request.wallClock,
+                    renews: request.extendsItself)))
         feed(.acquire(lock, asPassedOn(request)), to: client, &network, &timeline)
     }
 
@@ -327,8 +328,12 @@ extension Clients {
         guard let worker = worker(of: lock, client), workers[worker].phase == .acquiring else {
             return timeline.record(.strayAnswer(client: client, "refused a lock that it does not wait for"))
         }
-        if refusal.votes.contains(where: { if case .failed(.quarantined) = $0 { true } else { false } }) {
+        for (place, vote) in refusal.votes.enumerated() {
+            guard case .failed(.quarantined(let quarantine, _)) = vote else { continue }
             timeline.mark(.quarantined)
+            guard [.started, .replaced, .unidentified].contains(quarantine.reason) else { continue }
+            let end = time(of: quarantine.until, client)
+            timeline.record(.toldOfQuarantine(client: client, node: processes[client].view[place], until: end))
         }
         timeline.outcome.refusals += 1
         switch refusal.reason {

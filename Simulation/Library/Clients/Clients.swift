@@ -75,6 +75,7 @@ struct Clients {
         var parameters = Parameters(nodes: view)
         let lists = options.lists(of: client, at: time, mutant?.rollout)
         if lists.count > 1 { parameters.lists = lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) } }
+        parameters.quarantines = options.quarantineLength > 0
         parameters.adapt(to: nodes.map { options.store(ofNode: $0).capabilities })
         parameters.nodeTimeout = Nanoseconds(options.nodeTimeout(of: client))
         // Clients of other libraries know no lines.
@@ -84,13 +85,11 @@ struct Clients {
         parameters.driftPartsPerMillion = options.drift(of: client)
         parameters.retryDelay = Nanoseconds(options.retryDelay)
         if options.lossMargin >= 0 { parameters.lossMargin = Nanoseconds(options.lossMargin) }
-        parameters.quarantine = Nanoseconds(options.quarantineLength(of: client))
-        parameters.longestTTL = Nanoseconds(options.longestTTL(of: client))
-        parameters.trustsDurableNodes = options.trustsDurableNodes(client)
+        parameters.maximumTTL = Nanoseconds(
+            parameters.quarantines ? options.quarantineLength(of: client) : options.longestTTL(of: client))
         if options.window > 0 {
             parameters.window = options.window...options.window * Limits.window.upperBound / Limits.window.lowerBound
         }
-        parameters.looksAgain = true
         // Reports cost time. Every eighth seed has them, for the judge of their durations.
         parameters.reports = isTracing || schedule.seed.isMultiple(of: 8)
         parameters.watchesClocks = options.guardsClocks

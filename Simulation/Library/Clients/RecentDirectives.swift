@@ -33,6 +33,8 @@ extension Directive {
         case .send(let command, let node): "\(command.words) to \(node)"
         case .listen(let node, _): "listen to node \(node)"
         case .stopListening(let node, _): "stop listening to node \(node)"
+        case .beginConfirmation(let node, _): "confirm node \(node)"
+        case .endConfirmation(let node): "stop confirming node \(node)"
         case .subscribe(_, let node): "subscribe at node \(node)"
         case .unsubscribe(_, let node): "unsubscribe at node \(node)"
         case .endParts(let votes): "\(votes.count) votes are over"

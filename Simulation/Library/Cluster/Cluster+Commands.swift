@@ -209,7 +209,7 @@ extension Command {
             }
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
         case .release(.marker(let milliseconds)): "release, and mark as done for \(milliseconds)"
-        case nil: operation == .announce ? "tell of a release" : "a question"
+        case nil: operation == .announce ? "tell of a release" : "a question, or the record"
         }
     }
 }

@@ -51,20 +51,36 @@ extension Cluster {
         network.deliverWaiting(toNode: node, &timeline)
     }
 
-    /// Replaces the node with a replica at the same address.
-    mutating func replace(_ node: Int, lag: Int64, _ network: inout Network, _ timeline: inout Timeline) {
+    /// Replaces the node with a replica at the same address. Its connections are left open.
+    mutating func replace(_ node: Int, lag: Int64, _ timeline: inout Timeline) {
         if nodes[node].power == .up { timeline.record(.nodeStopped(node)) }
         timeline.record(.nodeForgot(node, asOf: timeline.now))
         loseKeys(node, isSeen: true, &timeline) { $0.restore(asOf: $1 - lag) }
         nodes[node].incarnation += 1
         nodes[node].began(at: timeline.now, longAgo: true)
-        nodes[node].past.takenOverAt = timeline.now
+        nodes[node].failovers += 1
         nodes[node].wasPromoted = false
         if nodes[node].stored.isReplica { timeline.record(.nodeIsReplica(node, false)) }
         nodes[node].stored.isReplica = false
         if nodes[node].power == .up { recordServing(node, &timeline) }
         nodes[node].stored.forgetScripts()
-        network.closeAll(of: node, &timeline)
+    }
+
+    /// Replaces the node, and keeps the old primary for the connections that it has.
+    mutating func depose(_ node: Int, lag: Int64, _ network: inout Network, _ timeline: inout Timeline) {
+        endDeposed(node, &network, &timeline)
+        if nodes[node].power == .up, nodes[node].store == .redis {
+            deposed[node] = nodes[node]
+            timeline.record(.nodeDeposed(node))
+        }
+        replace(node, lag: lag, &timeline)
+        nodes[node].wasPromoted = true
+        if deposed[node] == nil { network.closeAll(of: node, &timeline) }
+    }
+
+    mutating func endDeposed(_ node: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        guard let old = deposed[node].take() else { return }
+        network.closeAll(of: node, incarnation: old.incarnation, &timeline)
     }
 
     /// Makes a replica the primary. It keeps its connections.
@@ -72,7 +88,7 @@ extension Cluster {
         guard nodes[node].stored.isReplica else { return }
         nodes[node].stored.isReplica = false
         nodes[node].wasPromoted = true
-        nodes[node].past.takenOverAt = timeline.now
+        nodes[node].failovers += 1
         timeline.record(.nodeForgot(node, asOf: timeline.now))
         timeline.record(.nodeIsReplica(node, false))
         timeline.trace(.node, node: node, "promoted")
@@ -88,11 +104,12 @@ extension Cluster {
         timeline.trace(.node, node: node, "restored from a snapshot")
     }
 
-    /// Restarts a database on an old copy of its disk. The server says that it keeps every write.
+    /// Restarts a database on an old copy of its disk. The operator then overwrites its record, as docs/stores.md says.
     private mutating func restoreDisk(_ node: Int, age: Int64, _ network: inout Network, _ timeline: inout Timeline) {
         stop(node, .down, &network, &timeline)
         timeline.record(.nodeForgot(node, asOf: timeline.now))
         loseKeys(node, isSeen: true, &timeline) { $0.restore(asOf: $1 - age) }
+        nodes[node].change(at: timeline.now) { $0.record = "restored" }
         restart(node, after: .nodeKill, &network, &timeline)
     }
 

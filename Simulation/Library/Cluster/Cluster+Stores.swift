@@ -63,14 +63,3 @@ extension NodeStore {
         }
     }
 }
-
-extension SimulatedNode {
-    func provenance(at time: Int64) -> Provenance {
-        // The identity of etcd outlives its processes, so it has no start at which data could be missing.
-        let isRun = store != .etcd && beganAt >= 0
-        return Provenance(
-            name: "\(past.takenOverAt ?? -1)", position: past.writtenAt, positionAtStart: past.writtenAtStart,
-            gap: Nanoseconds(isRun ? beganAt - past.writtenAtStart : 0),
-            sinceTakeover: past.takenOverAt.map { Nanoseconds(clock.reading(at: time) - clock.reading(at: $0)) })
-    }
-}

@@ -13,14 +13,17 @@ import RedlockCore
 /// What a command does to the keys is in the module `NodeModel`.
 struct Cluster: Sendable {
     var nodes: [SimulatedNode] = []
+    /// The old primary of each node, while it goes on answering.
+    var deposed: [SimulatedNode?]
     let options: WorldOptions
 
     init(_ schedule: Schedule, _ mutant: Mutant?) {
         options = schedule.options
+        deposed = Array(repeating: nil, count: options.nodes)
         let keepsJournal =
             options.persistence != .aofAlways
             || schedule.faults.contains {
-                [.nodeFailover, .nodeSettings, .nodeReplica, .nodeRestore].contains($0.kind)
+                [.nodeFailover, .nodeSettings, .nodeReplica, .nodeRestore, .nodeDeposed].contains($0.kind)
             }
         for index in 0..<options.nodes {
             var random = Randomness(seed: schedule.seed, .clock, index)
@@ -48,7 +51,7 @@ struct Cluster: Sendable {
     }
 
     func recordServing(_ node: Int, _ timeline: inout Timeline) {
-        timeline.record(.nodeServes(node, run: runID(of: node), startReading: nodes[node].startReading))
+        timeline.record(.nodeServes(node, run: nodes[node].name(as: node), startReading: nodes[node].startReading))
     }
 
     /// The token that most nodes have for a resource, which is what an operator sees; nil if no node has a key.
@@ -57,8 +60,6 @@ struct Cluster: Sendable {
         return tokens.max { one, other in tokens.count { $0 == one } < tokens.count { $0 == other } }
     }
 
-    /// Another one after each restart. etcd names its data, which is the same then.
-    func runID(of node: Int) -> String { "\(node).\(nodes[node].store == .etcd ? 0 : nodes[node].incarnation)" }
 }
 
 // MARK: - Messages
@@ -78,6 +79,11 @@ extension Cluster {
                 return network.connections[place].toNode.block(at: timeline.now)
             }
             network.connections[place].toNode.blockedSince = -1
+            if let old = deposed[node]?.incarnation, network.connections[place].incarnation == old {
+                takeAsDeposed(
+                    network.connections[place].toNode.messages.popFirst()!.message, place, &network, &timeline)
+                continue
+            }
             if nodes[node].power == .down { return network.closeByNode(place, Connection.refusal, &timeline) }
             // The kernel keeps the message until the process runs.
             if nodes[node].pauses > 0 { return }
@@ -114,7 +120,7 @@ extension Cluster {
         case .command(let command, let attempt, let sentAt):
             let isLook = command.operation == .ask(.identity)
             let reply =
-                isLook ? look(at: node, at: timeline.now) : execute(command, attempt, place, &network, &timeline)
+                isLook ? probe(node, at: timeline.now) : execute(command, attempt, place, &network, &timeline)
             if !network.connections[place].isClosedByClient {
                 network.send(
                     .reply(Connection.Reply(answer: reply, verb: command.verb, attempt: attempt, sentAt: sentAt)),
@@ -125,6 +131,29 @@ extension Cluster {
         case .close:
             network.free(place)
         }
+    }
+
+    /// Lets a deposed primary answer. Its keys are not in the history, because they keep no new connection out.
+    private mutating func takeAsDeposed(
+        _ message: Connection.ToNode, _ place: Int, _ network: inout Network, _ timeline: inout Timeline
+    ) {
+        guard case .command(let command, let attempt, let sentAt) = message else {
+            return take(message, place, &network, &timeline)
+        }
+        let node = network.connections[place].node
+        let answer =
+            command.operation == .ask(.identity)
+            ? Answer.identity(.server(deposed[node]!.facts(as: node, at: timeline.now)))
+            : deposed[node]!.execute(command, attempt: attempt, connection: 0, at: timeline.now).answer
+        deposed[node]!.stored.forgetMessages()
+        if command.verb != nil, case let resource = SimulatedNode.resource(of: command),
+            case let number = deposed[node]!.stored.highest(resource), number > nodes[node].stored.highest(resource)
+        {
+            timeline.record(.numberLost(node: node, resource: resource, number))
+        }
+        guard !network.connections[place].isClosedByClient else { return }
+        let reply = Connection.Reply(answer: answer, verb: command.verb, attempt: attempt, sentAt: sentAt)
+        network.send(.reply(reply), over: place, after: Self.usualService, &timeline)
     }
 
     /// The time that a healthy node takes for a command, in nanoseconds.
@@ -158,13 +187,14 @@ extension Cluster {
     /// Resets a connection. Some of the data under way arrives, the rest is lost.
     private mutating func cut(_ place: Int, _ link: Int, _ network: inout Network, _ timeline: inout Timeline) {
         guard place >= 0, !network.connections[place].isClosedByNode else { return }
-        timeline.mark(network.connections[place].isListener ? .subscriptionLost : .connectionReset)
+        timeline.mark(network.connections[place].role == .subscriptions ? .subscriptionLost : .connectionReset)
         let node = network.connections[place].node
         let random = network.random[link].next()
         let replies = network.connections[place].toClient.messages.count
         network.connections[place].toClient.messages.truncate(to: Int(random >> 32) % (replies + 1))
         var survivors = Int(random & 0xffff) % (network.connections[place].toNode.messages.count + 1)
-        while survivors > 0, nodes[node].power == .up, nodes[node].pauses == 0, network.links[link].blocksToNode == 0,
+        while survivors > 0, nodes[node].power == .up, deposed[node] == nil, nodes[node].pauses == 0,
+            network.links[link].blocksToNode == 0,
             let next = network.connections[place].toNode.messages.popFirst()
         {
             if case .command(let command, let attempt, _) = next.message, command.operation != .ask(.identity) {

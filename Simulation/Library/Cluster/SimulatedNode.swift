@@ -11,14 +11,6 @@ package struct SimulatedNode: Sendable {
         case dark
     }
 
-    /// All times are true times.
-    struct Past: Sendable {
-        /// When a client last set or extended a key.
-        var writtenAt = -SimulatedNode.longAgo
-        var writtenAtStart = -SimulatedNode.longAgo
-        var takenOverAt: Int64?
-    }
-
     package var clock: Clock
     var store = NodeStore.redis
     /// Until when a transaction changes the row of each resource, on a SQL server.
@@ -42,8 +34,8 @@ package struct SimulatedNode: Sendable {
     var logEndedAt = -Clock.never
     /// Whether the process was promoted from replica to primary since it was started.
     var wasPromoted = false
-    /// What clients have written into its data about the data's past. Redis has no such record.
-    var past = Past()
+    /// How often a replica has taken its place.
+    var failovers = 0
     /// How many faults make it refuse INFO now.
     var silences = 0
     /// When each key was last removed: deleted, or expired.
@@ -64,6 +56,8 @@ package struct SimulatedNode: Sendable {
 
     /// The changes of its keys, oldest first. Kept only if the past may be needed.
     private var journal: [(time: Int64, change: StoredKeys.Change)] = []
+    /// The same for its record, with the text before each change.
+    private var records: [(time: Int64, before: String?)] = []
     private let keepsJournal: Bool
 
     package init(clock: Clock, resources: Int, keepsJournal: Bool = false) {
@@ -81,7 +75,6 @@ package struct SimulatedNode: Sendable {
     mutating func began(at time: Int64, longAgo isOld: Bool = false) {
         startReading = clock.reading(at: time) - (isOld ? Self.longAgo : 0)
         beganAt = time
-        past.writtenAtStart = past.writtenAt
     }
 
     /// The uptime as Redis reports it: the difference of two readings of its wall clock, each in whole seconds.
@@ -129,7 +122,6 @@ extension SimulatedNode {
     ) -> (answer: Answer, effect: StoredKeys.Effect) {
         let reading = clock.reading(at: time)
         let origin = StoredKeys.Origin(attempt: attempt, connection: connection, setAt: time)
-        if command.setsKey || command.isExtension { past.writtenAt = time }
         return change(at: time) { stored in
             command.mode == .several
                 ? stored.execute(
@@ -142,7 +134,9 @@ extension SimulatedNode {
 
     /// Changes what is stored, and keeps what disks, replicas and oracles need of the past.
     mutating func change<Result>(at time: Int64, _ body: (inout StoredKeys) -> Result) -> Result {
+        let record = stored.record
         let result = body(&stored)
+        if keepsJournal, stored.record != record { records.append((time, record)) }
         guard !stored.changes.isEmpty else { return result }
         for change in stored.changes {
             if keepsJournal { journal.append((time, change)) }
@@ -160,15 +154,12 @@ extension SimulatedNode {
 extension SimulatedNode {
     /// Restores the keys of an earlier time. Later deletions are undone too.
     mutating func restore(asOf moment: Int64) {
-        past.writtenAt = min(past.writtenAt, moment)
+        while let last = records.last, last.time > moment { stored.record = records.removeLast().before }
         while let last = journal.last, last.time > moment {
             stored.undo(last.change)
             journal.removeLast()
         }
     }
-
-    /// Whether every write is on the disk. A log that is being written for the first time does not count.
-    func keepsEveryWrite(at time: Int64) -> Bool { persistence == .aofAlways && logReadyAt <= time }
 
     /// The content of the disk at a start.
     enum Memory: Sendable {

@@ -17,6 +17,23 @@ extension Experiment {
         schedule.losePower(&random)
     }
 
+    static let restarts = Experiment(
+        name: "restarts", question: "What do restarts and failovers do to a running job?",
+        setting:
+            "One node without persistence, and one event every 10 s on average. A restart takes 200 ms, a replica lags by "
+            + "500 ms, and a deposed primary answers for 5 s more. Three clients, ttl 2 s, self-extending leases.",
+        axis: "event", points: [Point("restart", 0), Point("failover", 1), Point("deposed primary", 2)],
+        series: [.plain, .quarantine], measure: .retention,
+        world: { world, _ in (world.nodes, world.persistence) = (1, .none) }
+    ) { schedule, amount, random in
+        let (kind, duration, lag): (Fault.Kind, Int64, Int64) =
+            [(.nodeKill, 200, 0), (.nodeFailover, 0, 500), (.nodeDeposed, 5_000, 500)][Int(amount)]
+        schedule.again(every: WorldOptions.milliseconds(10_000), &random) { time, _ in
+            Fault(kind, at: time, nodes: [0], for: WorldOptions.milliseconds(duration)).with(
+                amount: WorldOptions.milliseconds(lag))
+        }
+    }
+
     static let nodes = Experiment(
         name: "nodes", question: "How many nodes are best?",
         setting:

@@ -34,6 +34,8 @@ package struct Experiment: Sendable {
         case goodput
         /// The share of runs in which two clients believed in their leases, and the share of the time in which none did.
         case holders
+        /// The share of runs in which two clients believed in their leases, and the share in which a holder lost its lock.
+        case retention
     }
 
     package let name: String

@@ -2,6 +2,7 @@
 package struct ExperimentCell: Sendable {
     package private(set) var overlap = Proportion()
     package private(set) var damage = Proportion()
+    package private(set) var loss = Proportion()
     /// The share of granted requests among the answered ones.
     package private(set) var granted = Proportion()
     /// The share of the nanoseconds in which nobody believed in a lease.
@@ -21,6 +22,7 @@ package struct ExperimentCell: Sendable {
         unheld.add(Proportion(Int(outcome.duration - outcome.heldTime), of: Int(outcome.duration)))
         overlap.add(outcome.violations.contains { $0.oracle == .overlap })
         damage.add(outcome.damages > 0)
+        loss.add(outcome.extendingLosses > 0)
         granted.add(Proportion(outcome.grants, of: outcome.grants + outcome.refusals))
         waits += outcome.waits
         if isOurs, outcome.verdict == .violated, let worst = outcome.worst {
@@ -31,6 +33,7 @@ package struct ExperimentCell: Sendable {
     package mutating func add(_ other: ExperimentCell) {
         overlap.add(other.overlap)
         damage.add(other.damage)
+        loss.add(other.loss)
         granted.add(other.granted)
         unheld.add(other.unheld)
         waits += other.waits

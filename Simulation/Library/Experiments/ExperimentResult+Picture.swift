@@ -31,6 +31,15 @@ extension ExperimentResult {
                         title: "Nobody held the lock", unit: "% of the time", top: 100,
                         lines: lines { Self.percent($0.idleness.share, $0.idleness.interval) }),
                 ]
+            case .retention:
+                [
+                    Plot.Panel(
+                        title: "Two clients held the lock", unit: "% of runs",
+                        lines: lines { Self.percent($0.overlap.share, $0.overlap.interval) }),
+                    Plot.Panel(
+                        title: "A holder lost its lock", unit: "% of runs",
+                        lines: lines { Self.percent($0.loss.share, $0.loss.interval) }),
+                ]
             case .goodput:
                 [
                     Plot.Panel(
@@ -42,8 +51,11 @@ extension ExperimentResult {
                 ]
             }
         let labels = experiment.points.map(\.label)
-        return Plot(axis: experiment.axis, labels: labels, panels: panels, isOrdered: experiment.measure != .holders)
-            .svg
+        return Plot(
+            axis: experiment.axis, labels: labels, panels: panels,
+            isOrdered: ![.holders, .retention].contains(experiment.measure)
+        )
+        .svg
     }
 
     private func lines(_ value: (ExperimentCell) -> Plot.Value?) -> [Plot.Line] {

@@ -17,6 +17,9 @@ extension ExperimentResult {
         case .holders:
             parts.append(shareTable("Two holders") { ($0.overlap.share, $0.overlap.interval) })
             parts.append(shareTable("No holder") { $0.idleness })
+        case .retention:
+            parts.append(shareTable("Two holders") { ($0.overlap.share, $0.overlap.interval) })
+            parts.append(shareTable("A holder lost its lock") { ($0.loss.share, $0.loss.interval) })
         case .goodput:
             parts.append(grantsTable)
         case .service:

@@ -165,6 +165,7 @@ extension Profile {
     /// How many of the situations and thresholds a sweep must reach. It is about nine tenths of what was measured.
     package var coverageTarget: Int {
         switch self {
+        case .restarts: 85
         case .fencing: 113
         case .rollout, .modes, .stores: 124
         case .tolerated, .clock, .amnesia, .chaos, .operators: 129

@@ -77,41 +77,6 @@ extension Mutant {
                 .lapsedLeaseExtended, "an expired lease can be extended", killedBy: [.resurrection],
                 hunt: { $0.pauseHolders() }),
             without(
-                .quarantineOff, "a node that may have lost locks votes at once", killedBy: [.quorumMargin, .overlap],
-                hunt: { $0.killNodesWithoutMemory() }),
-            without(
-                .quarantineTooShort, "a node that may have lost locks is barred for half of the longest ttl only",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.killNodesWithoutMemory() }),
-            without(
-                .quarantineByNodeClock, "a restarted node's uptime is trusted",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.killNodesWithoutMemory(settingClocks: true) }),
-            without(
-                .durabilityBelieved, "a restarted node counts as durable because it is durable now",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.switchLogsOn() }),
-            without(
-                .durabilityUnseen, "a node counts as durable even for times without looks",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.switchLogsOffUnseen() }),
-            without(
-                .promotionBelieved, "a promoted replica votes at once", killedBy: [.quorumMargin, .overlap],
-                hunt: { $0.promoteReplicas() }),
-            without(
-                .rollbackIgnored, "a database votes although its data lacks writes that the client saw",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.setDatabasesBack(.nodeRestore) }),
-            without(
-                .takeoverIgnored, "a new client believes the uptime of a database that was a replica",
-                killedBy: [.quorumMargin, .overlap],
-                hunt: { $0.setDatabasesBack(.nodeFailover, restartingClients: true) }),
-            without(
-                .oldDataTrusted, "a new client trusts a database that was restored from an old copy",
-                killedBy: [.quorumMargin, .overlap],
-                hunt: { $0.setDatabasesBack(.nodeRestore, restartingClients: true, trusting: true) }),
-            without(
-                .unknownVotes, "a node that denies INFO votes at once",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.killSilentNodes() }),
-            without(
-                .serversForgotten, "a client forgets a server when it meets the next one",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.killNodesWithoutMemory(settingClocks: true) }),
-            without(
                 .clockWatchOff, "clock jumps are not noticed", killedBy: [.clockGuard], hunt: { $0.jumpMajorities() }),
             without(
                 .lostKeyIgnored, "a key that is missing too early does not count as a clock jump",
@@ -124,7 +89,7 @@ extension Mutant {
                 .missingStillGuards, "a node that reported a missing key still counts as a guard",
                 killedBy: [.clockGuard],
                 hunt: { $0.strobeTheOnlyNodeInReach() }),
-        ] + waitingMutants
+        ] + waitingMutants + quarantineMutants
     }
 
     private static var waitingMutants: [Mutant] {

@@ -39,6 +39,7 @@ extension Scenario {
                 marks: [.writeFenced]
             ) {
                 $0.writeLate()
+                $0.options.quarantine = 0
                 $0.fault(.nodeFlush, at: 2_300, nodes: [0, 1, 2, 3, 4])
                 $0.acquire(1, at: 2_400)
                 $0.then(.write, 1, at: 2_500, delay: 1)
@@ -50,6 +51,7 @@ extension Scenario {
             ) {
                 $0.writeLate()
                 $0.fault(.clientClockJump, at: 50, clients: [0], amount: 3_600_000)
+                $0.options.quarantine = 0
                 $0.fault(.nodeFlush, at: 2_300, nodes: [0, 1, 2])
                 $0.fault(.nodeKill, at: 2_310, nodes: [3, 4], for: 3_000)
                 $0.acquire(1, at: 2_400, wait: 1_000)

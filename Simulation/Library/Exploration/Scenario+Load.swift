@@ -143,7 +143,7 @@ extension Schedule {
         crowdNodes(service: 1, from: 50, nodeTimeout: 100)
         options.writeDelay = WorldOptions.milliseconds(150)
         options.lossMargin = options.ttl / 10
-        acquireOwn(0..<Self.crowd, at: 200, wait: 3_000)
+        acquireOwn(0..<Self.crowd, at: 200, wait: 5_000)
     }
 
     fileprivate mutating func starve() {

@@ -63,7 +63,7 @@ extension Scenario {
         return malformed.map { name, defect, words in
             Scenario(
                 name, "a node that lost its keys is barred: its INFO \(words)", grants: 1,
-                marks: defect == .changingRole ? [] : [.quarantined]
+                marks: [.changingRole, .changingRunID].contains(defect) ? [] : [.quarantined]
             ) {
                 $0.crashAmnesia()
                 $0.fault(.nodeGreeting, at: 0, nodes: [0], for: 60_000, text: defect.rawValue)
@@ -174,17 +174,19 @@ extension Scenario {
             },
             Scenario(
                 "settings-short-quarantine",
-                "a client with a lower longest ttl lets a node vote that lost a long lock",
+                "a new client with a lower maximum TTL is the first to see a node that lost a long lock and its record",
                 .inconclusive(doubleGrant, .longestTTL), grants: 2
             ) {
                 $0.crashAmnesia()
+                $0.options.ttl = WorldOptions.milliseconds(6_000)
+                $0.fault(.clientCrash, at: 1_200, clients: [1], for: 100)
                 $0.script.removeAll { $0.worker == 1 }
                 $0.clients {
                     $0.ttl = WorldOptions.milliseconds(200)
                     $0.longestTTL = WorldOptions.milliseconds(200)
                 }
                 $0.options.clientSettings.reverse()
-                $0.acquire(1, at: 1_750)
+                $0.acquire(1, at: 3_000)
             },
             Scenario(
                 "maximum-hold",

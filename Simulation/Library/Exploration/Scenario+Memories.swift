@@ -51,12 +51,43 @@ extension Scenario {
                 $0.fault(.nodeKill, at: 1_000, nodes: [0, 1, 2, 3, 4], for: 100)
                 $0.then(.release, 0, at: 3_000)
             },
+            Scenario(
+                "restart-empty",
+                "the only node restarts empty, twice; the holder reclaims its lock, and the rival waits", grants: 1,
+                losses: 0
+            ) {
+                $0.repeatFault(.nodeKill)
+            },
+            Scenario(
+                "deposed-primary", "the only node fails over and goes on answering, twice; the holder moves", grants: 1,
+                losses: 0,
+                simulatedOnly: "live runs end the connections of an old primary"
+            ) {
+                $0.repeatFault(.nodeDeposed)
+            },
+            Scenario(
+                "failover-under-a-fleet", "short-lived processes share one quarantine after a failover",
+                marks: [.quarantined],
+                simulatedOnly: "the processes of live runs stay"
+            ) {
+                $0.failOverUnderFleet()
+            },
+            Scenario(
+                "break-in-quarantine", "an operator takes a lock away that its holder has reclaimed", grants: 1,
+                losses: 1,
+                simulatedOnly: "live runs have no operators"
+            ) {
+                $0.breakLock(inQuarantine: true)
+            },
             Scenario("flushall-one", "one node of five loses all keys", grants: 1) {
                 $0.acquire(0, at: 100)
                 $0.fault(.nodeFlush, at: 500, nodes: [0])
                 $0.acquire(1, at: 600, wait: 500)
             },
-            Scenario("flushall-of-bare-majority", "one node of a bare majority loses all keys", lost, grants: 2) {
+            Scenario(
+                "flushall-of-bare-majority", "one node of a bare majority loses all keys, and its record shows it",
+                grants: 1
+            ) {
                 $0.holdBareMajority()
                 $0.fault(.nodeFlush, at: 1_200, nodes: [0])
                 $0.acquire(1, at: 1_500)
@@ -99,17 +130,10 @@ extension Scenario {
             },
             Scenario(
                 "log-switched-off",
-                "the append-only file is switched off, and on again by a restart; the other client noticed it",
+                "the append-only file is switched off, and on again by a restart",
                 grants: 2, marks: [.quarantined], seconds: 12
             ) {
                 $0.switchLogOff(for: 3_500)
-            },
-            Scenario(
-                "log-switched-off-unseen", "the same within the time between two looks",
-                .inconclusive(doubleGrant, .uptime), grants: 3, seconds: 12,
-                simulatedOnly: "real runs are slowed down, but the time between looks is constant"
-            ) {
-                $0.switchLogOff(for: 700)
             },
             Scenario(
                 "promotion", "a node's address leads to a lagging replica, which is then promoted", grants: 1,
@@ -145,14 +169,6 @@ extension Scenario {
                 $0.crashAmnesia()
             },
             Scenario(
-                "quarantine-too-short", "a node that lost its keys is barred for a tenth of the longest ttl", lost,
-                grants: 2,
-                simulatedOnly: "the library does not accept a quarantine that is shorter than the longest ttl"
-            ) {
-                $0.options.quarantine = WorldOptions.milliseconds(200)
-                $0.crashAmnesia()
-            },
-            Scenario(
                 "quarantine-jumped-clock",
                 "a node that lost its keys has its clock set forward, which raises its uptime",
                 grants: 1, marks: [.quarantined]
@@ -164,7 +180,7 @@ extension Scenario {
                 "quarantine-jumped-clock-believed", "the same, but the client trusts the uptime",
                 .violated(.overlap)
             ) {
-                $0.mutant = "quarantine-by-node-clock"
+                $0.mutant = "servers-forgotten"
                 $0.options.guardsClocks = false
                 $0.crashAmnesia()
                 $0.fault(.nodeClockJump, at: 1_401, nodes: [0], amount: 3_600_000)

@@ -88,7 +88,7 @@ extension Scenario {
                 "two nodes return and are repaired; then two of the first three fail, and the lease stays valid",
                 grants: 2, losses: 0, marks: [.atRisk, .repaired, .recovered, .extended]
             ) {
-                $0.options.trustsDurableNodes = true
+                $0.options.quarantine = 0
                 $0.fault(.nodeKill, at: 10, nodes: [3, 4], for: 590)
                 $0.acquire(0, at: 200, extendsItself: true)
                 $0.fault(.nodeKill, at: 1_500, nodes: [0, 1], for: 6_000)
@@ -111,11 +111,9 @@ extension Scenario {
             },
             Scenario(
                 "extension-restores-minority",
-                "two of five nodes lose all keys, and get the lock's key back after an extension",
-                grants: 1, losses: 0, marks: [.extended, .atRisk, .repaired, .recovered]
+                "two of five nodes lose all keys, and get the lock's key back",
+                grants: 1, losses: 0, marks: [.extended, .atRisk, .repaired]
             ) {
-                // With the guard, two nodes that lose their keys at once would be barred for a ttl.
-                $0.options.guardsClocks = false
                 $0.acquire(0, at: 100, extendsItself: true)
                 $0.fault(.nodeFlush, at: 500, nodes: [0, 1])
                 $0.fault(.nodeKill, at: 1_300, nodes: [2, 3], for: 6_000)
@@ -158,9 +156,8 @@ extension Scenario {
                 $0.options.nodes = 4
                 $0.fault(.nodeKill, at: 10, nodes: [0, 1], for: 1_000)
                 $0.acquire(0, at: 100)
-                // One ttl after the nodes are back, because real clients do not see that the machine refuses
-                // connections.
-                $0.acquire(1, at: 3_500)
+                // After the quarantine of the nodes that are back.
+                $0.acquire(1, at: 4_500)
             },
             Scenario("single-node", "one node: the plain lock on a single server", grants: 2) {
                 $0.options.nodes = 1

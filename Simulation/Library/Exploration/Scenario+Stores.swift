@@ -8,7 +8,6 @@ extension Scenario {
                 grants: 2
             ) {
                 $0.options.stores = [.redis, .postgresql]
-                $0.options.trustsDurableNodes = true
                 $0.fault(.nodeKill, at: 50, nodes: [0], for: 5_000)
                 $0.fault(.nodePause, at: 50, nodes: [1], for: 5_000)
                 $0.acquire(0, at: 200, wait: 1_000)
@@ -28,16 +27,10 @@ extension Scenario {
             },
             Scenario(
                 "database-restored",
-                "a database of a bare majority restarts on an old copy of its disk; a new client trusts durable nodes",
+                "a database of a bare majority restarts on an old copy of its disk; the operator overwrites its record",
                 grants: 1, marks: [.quarantined], simulatedOnly: "live runs keep no copies of disks"
             ) {
                 $0.restoreDatabase(age: 5_000)
-            },
-            Scenario(
-                "database-restored-young", "the same with a copy that is younger than the longest ttl",
-                .inconclusive(doubleGrant, .uptime), grants: 2, simulatedOnly: "live runs keep no copies of disks"
-            ) {
-                $0.restoreDatabase(age: 1_000)
             },
             Scenario(
                 "database-promoted",
@@ -55,7 +48,6 @@ extension Scenario {
                 grants: 2, marks: [.clientCrashedHolding]
             ) {
                 $0.options.stores = [.etcd]
-                $0.options.trustsDurableNodes = true
                 $0.options.ttl = WorldOptions.shortestInEtcd
                 $0.acquire(0, at: 100)
                 $0.fault(.clientCrash, at: 300, clients: [0], for: 20_000)
@@ -68,7 +60,6 @@ extension Scenario {
 extension Schedule {
     fileprivate mutating func restoreDatabase(age: Int64) {
         options.stores = [.postgresql]
-        options.trustsDurableNodes = true
         holdBareMajority()
         fault(.nodeRestore, at: 1_100, nodes: [0], amount: age)
         fault(.clientCrash, at: 1_200, clients: [1], for: 100)

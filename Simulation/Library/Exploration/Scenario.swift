@@ -134,10 +134,11 @@ extension Schedule {
         acquire(0, at: 200)
     }
 
-    /// Restarts node 0 of the bare majority without its keys, while the other client wants the lock.
+    /// Restarts node 0 of the bare majority without its keys, while the other client wants the lock. The holder cannot reclaim it.
     mutating func crashAmnesia() {
         options.persistence = .none
         holdBareMajority()
+        fault(.partition, at: 1_000, nodes: [0], clients: [0], for: 60_000)
         fault(.nodeKill, at: 1_200, nodes: [0], for: 200)
         acquire(1, at: 1_700)
     }

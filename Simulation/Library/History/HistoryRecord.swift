@@ -55,6 +55,8 @@ package struct HistoryRecord: Sendable {
         case toldOfPause(client: Int, Int64)
         /// The client barred a node because its clock was set, or because a key was gone early.
         case suspected(client: Int, node: Int)
+        /// A refusal said that the node grants no new lock until this true time, because it may have lost data.
+        case toldOfQuarantine(client: Int, node: Int, until: Int64)
         /// An answer for which no caller waits.
         case strayAnswer(client: Int, String)
         /// A caller of this client never got its answer.
@@ -74,13 +76,8 @@ package struct HistoryRecord: Sendable {
         case releaseLackedScript(resource: Int)
         /// Replies reached the client.
         case replied(client: Int, node: Int, count: Int)
-        /// A write was refused because the node is a replica, and the client knows it.
-        case refusedAsReplica(client: Int, node: Int)
-        /// A node's greeting reached the client. `askedAt` is when the client asked or dialled; `connection` is zero
-        /// for a look on the existing connection.
-        indirect case met(client: Int, node: Int, Greeting, askedAt: Int64, connection: UInt32)
-        /// A dial found that the node does not accept connections.
-        case servedNobody(client: Int, node: Int, dialledAt: Int64)
+        /// A node's greeting reached the client. `connection` is zero for a probe on the existing connection.
+        indirect case met(client: Int, node: Int, Greeting, connection: UInt32)
         /// The client's connection ended, or the client closed it.
         case connectionEnded(client: Int, node: Int)
 
@@ -94,6 +91,8 @@ package struct HistoryRecord: Sendable {
         /// A process serves at the node's address from now on. `startReading` is the reading of its wall clock at its
         /// start, which may be long ago, in nanoseconds.
         case nodeServes(Int, run: String, startReading: Int64)
+        /// The connections that the node has lead to a server that is no longer at its address.
+        case nodeDeposed(Int)
         case nodePaused(Int, Bool)
         case nodeIsReplica(Int, Bool)
         /// The node may have lost everything that it granted until this time.
@@ -166,11 +165,13 @@ package struct HistoryRecord: Sendable {
         /// The resources that are locked together, as bits; zero for a resource that is always locked alone.
         package var names: UInt32 = 0
         package var wall: WallClockReading?
+        /// Whether its lease renews itself.
+        package var renews = false
 
         package init(
             resource: Int, deadline: Instant = .distantFuture, maximumHold: Nanoseconds? = nil,
             maximumAttempts: Int? = nil, minimumHold: Nanoseconds? = nil, mode: Mode = .exclusive, names: UInt32 = 0,
-            wall: WallClockReading? = nil
+            wall: WallClockReading? = nil, renews: Bool = false
         ) {
             self.resource = resource
             self.deadline = deadline
@@ -180,6 +181,7 @@ package struct HistoryRecord: Sendable {
             self.mode = mode
             self.names = names
             self.wall = wall
+            self.renews = renews
         }
     }
 

@@ -2,7 +2,7 @@
 package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case memory = "a node keeps a lock until its expiry"
     /// If a client knew another server before, it relies on its own clock. Otherwise it relies on what the new server
-    /// reports: its uptime, and whether it keeps every write.
+    /// reports: its uptime, and its record.
     case uptime = "a server that a client has not met before remembers for as long as it says"
     case clockSteps = "a node's wall clock does not jump forward"
     case clockRates = "clocks run at rates that differ by less than the drift allowed for"
@@ -21,9 +21,10 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .fencingOrder, .outOfOrderWrite: self == .numbers || self == .oneNodeList
         // A holder that relied on a node that lost its data lacks its key too.
         case .clockGuard: self == .memory || self == .uptime
-        case .limits, .fencingRange, .ownership, .repair, .tokenReuse, .resurrection, .answers, .durations, .orphanKey,
+        case .limits, .quarantine, .fencingRange, .ownership, .repair, .tokenReuse, .resurrection, .answers, .durations,
+            .orphanKey,
             .liveness, .livelock, .lostWakeUp, .polling, .order, .overtaking, .idle, .minimumHold, .once, .work,
-            .allOrNone, .passing, .falseAlarm, .load, .progress, .canary:
+            .allOrNone, .passing, .falseAlarm, .load, .progress, .retention, .recovery, .canary:
             false
         }
     }

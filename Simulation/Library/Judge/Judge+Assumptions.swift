@@ -62,6 +62,10 @@ extension Judge {
             evidence == .sights || nodes[node].keys.indices.contains { nodes[node].live($0, at: now) != nil }
         // Without a key on the node, no key ends early.
         if step > 0, hasKeys { breach(.clockSteps, "node \(node)") }
+        // The end of a quarantine is recorded by this clock too.
+        if step > 0, isRecovering(node), nodes[node].recordedAt > nodes[node].forgotAt {
+            breach(.uptime, "node \(node)")
+        }
         if step < 0 {
             setBack -= step
             // From now on, a look may not show the jump. So it is not judged, however small this step is.
@@ -79,7 +83,6 @@ extension Judge {
     /// Records that a lock was lost too early. Clients cannot see this, unless the node has a new process and they bar
     /// the node.
     mutating func judgeLostKey(_ node: Int, _ cause: HistoryRecord.Cause) {
-        if cause != .expired { breachShortSighted() }
         switch cause {
         case .expired: break
         case .restart where options.toleratesAmnesia: doubt(node)
@@ -87,22 +90,6 @@ extension Judge {
             doubt(node)
             breach(.memory, "node \(node)")
         }
-    }
-
-    /// Records that a lock was lost for which a client with a short longest ttl may not wait.
-    mutating func breachShortSighted() {
-        for client in options.shortSighted { breach(.longestTTL, "client \(client)") }
-    }
-
-    /// Records a breach if a client by the rules trusts a server that lost its grants less than a ttl ago.
-    mutating func judgeEvidence(_ client: Int, _ node: Int) {
-        guard options.toleratesAmnesia, nodes[node].forgotAt > -Clock.never else { return }
-        let book = links[linkIndex(client, node)].book
-        guard let known = book.known, isRun(known.runID, of: node), !known.isReplica else { return }
-        let drift = clients[client].rules.drift(of: Nanoseconds(options.ttl)).count
-        let keysEnd = nodes[node].forgotAt + options.ttl - drift
-        guard now < keysEnd, trueTime(of: book.barredUntil, client) < keysEnd else { return }
-        breach(.uptime, "node \(node)")
     }
 
     // MARK: Fencing numbers

@@ -37,7 +37,8 @@ extension Judge {
         case .extended(let caller, let validUntil):
             judged(.answers)
             guard callers[caller].phase == .held else { return }
-            callers[caller].isFailing = false
+            (callers[caller].isFailing, callers[caller].renewedAt) = (false, now)
+            if lastFaultAt > callers[caller].askedAt { judged(.retention) }
             judgeExtension(caller, to: validUntil)
             endDoubt(caller, validUntil)
             extendHold(callers[caller].hold, to: validUntil)
@@ -50,6 +51,7 @@ extension Judge {
             callers[caller].extensionsPending -= 1
             if callers[caller].extensionsPending < 0 { violate(.answers, "an extension was answered twice") }
         case .lost(let caller, let byMaximumHold, let validUntil):
+            if !byMaximumHold { judgeRetention(caller) }
             recordLoss(caller, validUntil)
             if byMaximumHold { judgeEnd(caller, validUntil) } else { judgeLoad(caller, "lost a lease") }
         case .doubted(let caller, let validUntil): doubt(caller, until: validUntil)
@@ -108,7 +110,7 @@ extension Judge {
         if evidence == .everything, callers[caller].phase != .waiting {
             violate(.answers, "client \(client) was granted a lock that it does not wait for")
         }
-        callers[caller].phase = .held
+        (callers[caller].phase, callers[caller].renewedAt) = (.held, now)
         callers[caller].grantedOnClock = clientTime(client)
         callers[caller].resource = resource
         waits[resource] = Starvation()
@@ -143,7 +145,9 @@ extension Judge {
         else { return }
         let late = clientTime(client) - deadline
         // The first attempt of a process waits for its connections, by a clock that may have been stopped.
-        let connecting = max((clients[client].beganOnClock - deadline).count + options.connectTimeout, 0)
+        var connecting = max((clients[client].beganOnClock - deadline).count + options.connectTimeout, 0)
+        // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
+        if options.quarantineLength > 0, lastFaultAt >= 0 { connecting += 2 * options.connectTimeout }
         // A request tries other permits after its deadline, and each of these attempts may wait for room.
         let tries = options.use(of: callers[caller].resource) == .permits ? Int64(Limits.permitTries) : 1
         let bound = Nanoseconds(connecting + options.nodeTimeout * 8 * tries + WorldOptions.milliseconds(10))

@@ -48,8 +48,8 @@ extension Judge {
     // MARK: Repairs
 
     /// Judges a repair. It is allowed only for a lease in which its holder believes and that a quorum confirmed last.
-    /// Its key must not outlive the other keys of the lease.
-    mutating func judgeRepair(_ operation: Command.Operation, of index: Int) {
+    /// Its key must not outlive the other keys of the lease. A reclaim is part of a renewal, and needs only the belief.
+    mutating func judgeRepair(_ operation: Command.Operation, of index: Int, on node: Int) {
         let attempt = attempts[index]
         switch operation {
         case .verb(.extend(let milliseconds)):
@@ -57,14 +57,17 @@ extension Judge {
                 attempt.keysUntil, clientTime(attempt.client) + .milliseconds(milliseconds))
         case .verb(.repair(let milliseconds)):
             judged(.repair)
-            if attempt.hold >= 0, callers[holders.all[attempt.hold].caller].hold == attempt.hold,
+            let isReclaim =
+                now < links[linkIndex(attempt.client, node)].mayWaitUntil
+                || evidence == .sights && nodes[node].faults.last > attempt.start
+            if !isReclaim, attempt.hold >= 0, callers[holders.all[attempt.hold].caller].hold == attempt.hold,
                 callers[holders.all[attempt.hold].caller].isFailing
             {
                 violate(.repair, "\(name(Int32(index))) sent a repair though its last extension had failed")
             }
             if attempt.hold < 0 || !holders.all[attempt.hold].isOpen {
                 violate(.repair, "\(name(Int32(index))) sent a repair for a lease that it does not hold")
-            } else if clientTime(attempt.client) + .milliseconds(milliseconds) > attempt.keysUntil {
+            } else if !isReclaim, clientTime(attempt.client) + .milliseconds(milliseconds) > attempt.keysUntil {
                 violate(.repair, "\(name(Int32(index))) sent a repair whose key would outlive the others of its lease")
             }
         default: break
@@ -121,6 +124,10 @@ extension Judge {
         guard isSettled(attempt.client, node), clients[attempt.client].pauses == 0,
             nodes[node].erredAt < attempt.start, link.readyAt < now - grace
         else { return false }
+        // A client may still talk to a deposed primary. The quarantine of the new one outlasts the key.
+        if faults.contains(where: { $0.kind == .nodeDeposed && $0.nodes.contains(node) && $0.end > attempt.start }) {
+            return false
+        }
         // If the key was set over the connection in use, the release followed it. If it was set before, the release was
         // due first on the new connection.
         return key.connection == link.connection || key.setAt < link.readyAt

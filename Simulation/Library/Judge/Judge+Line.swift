@@ -24,7 +24,7 @@ extension Judge {
     /// Whether nothing in this world disturbs the lines.
     var isCalm: Bool {
         faults.isEmpty && evidence == .everything && options.rollout == nil && options.views.isEmpty
-            && options.stores.isEmpty
+            && options.stores.isEmpty && options.processLifetime == 0
             && options.foreignClients == 0 && options.lyingLines == 0 && options.clientSettings.isEmpty
             && clockRatesAgree
             && options.roundTrip < options.nodeTimeout

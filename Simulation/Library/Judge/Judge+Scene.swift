@@ -25,6 +25,13 @@ struct NodeScene: Sendable {
     var beganAt = -Clock.never
     /// When the node last may have lost its grants; never before the run.
     var forgotAt = -Clock.never
+    /// When it last executed an acquire, and a change of its record.
+    var askedAt = -Clock.never
+    var recordedAt = -Clock.never
+    /// When a client first met it after its last fault.
+    var metAt = -Clock.never
+    /// When it last came back with a key that had been released or replaced.
+    var staleKeyAt = -Clock.never
     /// When the node last answered with an error, or its errors began or ended.
     var erredAt: Int64 = -1
     var faults = FaultScene()
@@ -83,6 +90,20 @@ struct FaultScene: Sendable {
     func isQuiet(since time: Int64) -> Bool { active == 0 && last <= time }
 }
 
+/// The part of a client's configuration that the oracles need.
+struct ClientRules: Sendable {
+    let longestTTL: Nanoseconds
+    let driftPartsPerMillion: Int64
+
+    init(_ options: WorldOptions, client: Int) {
+        longestTTL = Nanoseconds(options.longestTTL(of: client))
+        driftPartsPerMillion = options.drift(of: client)
+    }
+
+    /// The allowed drift: a share of the time, plus 2 ms.
+    func drift(of time: Nanoseconds) -> Nanoseconds { time / 1_000 * driftPartsPerMillion / 1_000 + .milliseconds(2) }
+}
+
 /// The state of a client's process.
 struct ClientScene: Sendable {
     var clock = Clock(reading: 0)
@@ -94,14 +115,15 @@ struct ClientScene: Sendable {
     var isShuttingDown = false
     /// The number of its processes so far.
     var life = 0
-    /// When the latest one began, on the judge's clock.
+    /// When the latest one began, in true time and on its own clock.
+    var beganAt: Int64 = 0
     var beganOnClock = Instant(nanoseconds: 0)
     /// The lists of nodes of its process: one, or the old and the new one.
     var lists: [NodeSet] { didSet { view = Self.view(lists) } }
     /// The nodes of these lists, each once.
     private(set) var view: [Int]
     /// The configuration that the rules need.
-    let rules: NodeBook.Rules
+    let rules: ClientRules
     var faults = FaultScene()
     /// The latest fault that kept the process from running, in words that follow the client's name.
     var delay: String?
@@ -120,7 +142,7 @@ struct ClientScene: Sendable {
     /// The leases to judge at the end of the turn: the hold, and the gain.
     var overdue: [(hold: Int, gain: Int64)] = []
 
-    init(lists: [[Int]], rules: NodeBook.Rules) {
+    init(lists: [[Int]], rules: ClientRules) {
         self.lists = lists.map { NodeSet($0) }
         view = Self.view(self.lists)
         self.rules = rules
@@ -151,7 +173,14 @@ struct LinkScene: Sendable {
     var replied = 0
     var readings = ClockReadings()
     var faults = FaultScene()
-    var book = NodeBook()
+    /// What the client saw last, and when.
+    var recordID: UInt64?
+    var incarnation: String?
+    var metAt = -Clock.never
+    /// When the client last saw that the record had vanished.
+    var vanishedAt = -Clock.never
+    /// Until when the client may have the node in quarantine.
+    var mayWaitUntil = -Clock.never
 }
 
 /// The state of a worker.
@@ -169,6 +198,8 @@ struct CallerScene: Sendable {
     /// The number of its request, in the order in which requests were made.
     var ticket: UInt64 = 0
     var askedAt: Int64 = 0
+    /// When its lease was granted or last extended.
+    var renewedAt: Int64 = 0
     /// When it asked, and when it was granted the lock, on its client's clock.
     var askedOnClock = Instant(nanoseconds: 0)
     var grantedOnClock = Instant(nanoseconds: 0)
@@ -241,8 +272,8 @@ extension Judge {
             recordExecuted(operation, effect, attempt, client, node, resource, connection, key)
         case .replied(let client, let node, let count): recordReplies(count, client, node)
         case .attempt(let number, let client, let resource, let ttl): recordAttempt(number, client, resource, ttl)
-        case .met(let client, let node, let greeting, let askedAt, let connection):
-            recordMet(client, node, greeting, askedAt: askedAt, connection)
+        case .met(let client, let node, let greeting, let connection):
+            recordMet(client, node, greeting, connection)
         case .looked(let node, let since): recordLook(node, since)
         default: recordRare(what)
         }
@@ -258,16 +289,12 @@ extension Judge {
         case .attempt, .sent, .executed, .replied, .met, .looked: break
         case .releaseLackedScript(let resource): turns[resource].mayLackCall = true
         case .suspected(let client, let node): judgeSuspicion(of: node, by: client)
-        case .refusedAsReplica(let client, let node):
-            links[linkIndex(client, node)].book.refusedAsReplica()
-        case .servedNobody(let client, let node, let dialledAt):
-            links[linkIndex(client, node)].book.servedNobody(
-                dialledAt: instant(dialledAt, client), at: clientTime(client))
-        case .connectionEnded(let client, let node):
-            links[linkIndex(client, node)].connection = 0
-            links[linkIndex(client, node)].readyAt = Clock.never
-            links[linkIndex(client, node)].underWay = 0
-            links[linkIndex(client, node)].readings.pending = nil
+        case .toldOfQuarantine(let client, let node, let end): judgeRecovery(of: node, for: client, until: end)
+        case .nodeDeposed(let node):
+            for client in clients.indices { endConnection(client, node) }
+            // Without the quarantine, nothing keeps clients of the old and of the new primary apart.
+            if !options.toleratesAmnesia { breach(.oneNodeList, "node \(node)") }
+        case .connectionEnded(let client, let node): endConnection(client, node)
         case .key(let node, let resource, let key, let cause): recordKey(node, resource, key, cause)
         case .keysLost(let node, let cause):
             judgeLostKey(node, cause)
@@ -298,6 +325,12 @@ extension Judge {
         }
     }
 
+    private mutating func endConnection(_ client: Int, _ node: Int) {
+        let link = linkIndex(client, node)
+        (links[link].connection, links[link].readyAt, links[link].underWay) = (0, Clock.never, 0)
+        links[link].readings.pending = nil
+    }
+
     /// The reading of a client's clock at an earlier time, at its current rate.
     func instant(_ time: Int64, _ client: Int) -> Instant {
         Instant(nanoseconds: clients[client].clock.reading(at: time))
@@ -310,15 +343,15 @@ extension Judge {
         guard attempt >= 0 else { return }
         switch operation {
         case .verb(.take):
-            links[linkIndex(client, node)].book.hasAsked = true
             judgeToken(attempt, client, node)
+            judgeQuarantine(of: node, in: Int(attempt))
         case .verb(.release):
             // An operator's release does not end the attempt: its client does not know of it.
             guard attempts[Int(attempt)].client == client else { return }
             attempts[Int(attempt)].releasedOn.insert(node)
             endAttempt(Int(attempt))
-        case .verb(.extend), .verb(.repair): judgeRepair(operation, of: Int(attempt))
-        case .verb(.raise), .announce, .ask: break
+        case .verb(.extend), .verb(.repair): judgeRepair(operation, of: Int(attempt), on: node)
+        case .verb(.raise), .announce, .ask, .replaceRecord: break
         }
     }
 
@@ -327,7 +360,8 @@ extension Judge {
         _ resource: Int, _ connection: UInt32, _ key: HistoryRecord.Key?
     ) {
         let link = linkIndex(client, node)
-        links[link].book.executed(at: now)
+        if case .verb(.take) = operation, links[link].connection == connection { nodes[node].askedAt = now }
+        if case .replaceRecord = operation { nodes[node].recordedAt = now }
         recordClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
         if case .verb(.release(let remains)) = operation, remains != .nothing { judgeRemains(remains, effect, attempt) }
@@ -382,6 +416,7 @@ extension Judge {
             return
         }
         let before = nodes[node].live(resource, at: now)
+        if let key, key.attempt != before?.attempt { nodes[node].staleKeyAt = now }
         let state = key.map {
             NodeScene.Key(attempt: $0.attempt, expiresAt: $0.expiresAt, connection: 0, setAt: Clock.never)
         }
@@ -408,7 +443,6 @@ extension Judge {
             nodes[node].beganAt = now
         case .nodePaused(let node, let isPaused): nodes[node].pauses += isPaused ? 1 : -1
         case .nodeIsReplica(let node, let isReplica):
-            if !isReplica { breachShortSighted() }
             nodes[node].isReplica = isReplica
         case .nodeForgot(let node, let time):
             nodes[node].forgotAt = time
@@ -434,6 +468,7 @@ extension Judge {
             clients[client].isDown = false
             clients[client].isShuttingDown = false
             clients[client].life += 1
+            clients[client].beganAt = now
             clients[client].clock = clock
             clients[client].beganOnClock = clientTime(client)
             clients[client].wall = wall
@@ -478,7 +513,7 @@ extension Judge {
             endAttempt(Int(latestAttempt[client * options.resources + resource]))
             changed(resource)
         }
-        for node in nodes.indices { links[linkIndex(client, node)].book = NodeBook() }
+        for node in nodes.indices { links[linkIndex(client, node)].recordID = nil }
     }
 
     // MARK: Faults

@@ -57,7 +57,7 @@ extension Fault.Kind {
         case .nodeKill, .nodePowerLoss: "restarted without all of its data"
         case .nodeFlush: "was flushed"
         case .nodeEvict, .nodeMemory: "evicted the key"
-        case .nodeFailover, .nodeReplica: "was replaced by a replica that was behind"
+        case .nodeFailover, .nodeReplica, .nodeDeposed: "was replaced by a replica that was behind"
         case .nodeRestore: "went back to an earlier memory"
         case .nodeClockJump, .nodeClockStrobe: "had its clock set forward"
         case .nodeClockRate: "had a clock that ran fast"

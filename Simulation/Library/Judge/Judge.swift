@@ -76,7 +76,7 @@ package struct Judge: Sendable {
         clients = (0..<options.clients).map { index in
             ClientScene(
                 lists: schedule.options.lists(of: index, at: 0),
-                rules: NodeBook.Rules(schedule.options, client: index))
+                rules: ClientRules(schedule.options, client: index))
         }
         links = Array(repeating: LinkScene(), count: options.clients * options.nodes)
         callers = (0..<options.workers).map { [workers = options.workersPerClient] in CallerScene(client: $0 / workers)

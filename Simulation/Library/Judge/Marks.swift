@@ -103,7 +103,8 @@ package struct Marks: Hashable, Sendable {
     package func missing(in profile: Profile) -> [Mark] {
         Mark.allCases.filter { mark in
             switch mark {
-            case _ where contains(mark): false
+            // That profile has few kinds of faults.
+            case _ where contains(mark) || profile == .restarts: false
             // As long as nodes keep their keys, a quorum of them cannot lose a valid key.
             case .lossByTaken: profile != .tolerated
             case .evicted: profile.forgets

@@ -69,6 +69,12 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// An engine was due again and again and did nothing, or the world used too many steps. The run would not have
     /// ended.
     case progress
+    /// A client asked a node for a new lock, although it had seen that the node lost its data.
+    case quarantine
+    /// A holder lost its lock to restarts or failovers, although it could reach the nodes.
+    case retention
+    /// After the faults, a new process had to wait for longer than one quarantine.
+    case recovery
     /// Always fails, to show that a failure is reported.
     case canary
 
@@ -80,7 +86,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     package var isLiveness: Bool {
         switch self {
         case .liveness, .livelock, .orphanKey, .lostWakeUp, .polling, .order, .overtaking, .idle, .falseAlarm,
-            .progress:
+            .progress, .retention, .recovery:
             true
         default: false
         }

@@ -2,6 +2,10 @@ import RedlockCore
 
 /// One TCP connection between a client and a node: two queues that always keep their order.
 struct Connection: Sendable {
+    enum Role: Sendable {
+        case commands, subscriptions, confirmation
+    }
+
     enum ToNode: Sendable {
         /// The dial and the greeting. The node answers only if its process runs.
         case hello
@@ -77,15 +81,13 @@ struct Connection: Sendable {
     var id = ConnectionID(number: 0)
     /// The number of restarts of the node when it accepted the connection; nil until then.
     var incarnation: UInt32?
-    /// Whether it is only for subscriptions.
-    var isListener = false
+    var role = Role.commands
     /// The resources to whose channels the connection is subscribed, one bit each.
     var subscriptions: UInt32 = 0
     var isClosedByClient = false
     var isClosedByNode = false
     /// When the client learned that it is connected; never before.
     var readyAt = Clock.never
-    var dialledAt: Int64 = 0
     /// The number of the connection within the run. A key remembers the connection that set it.
     var serial: UInt32 = 0
     /// The transaction that is under way on a SQL server or an etcd, and how many of its commands are left.
@@ -105,6 +107,8 @@ struct Link: Sendable {
     var connection = -1
     /// The current connection for subscriptions; -1 for none.
     var listener = -1
+    /// The current connection for a confirmation; -1 for none.
+    var confirmation = -1
     /// The shortest delay, one way, in nanoseconds.
     var delay: Int64
     /// How many partitions block each direction.
@@ -113,6 +117,17 @@ struct Link: Sendable {
     /// The largest delay that faults add, summed over the faults; and likewise the loss, of 1000 messages.
     var extraDelay: Int64 = 0
     var loss: Int64 = 0
+
+    subscript(role: Connection.Role) -> Int {
+        get { role == .commands ? connection : role == .subscriptions ? listener : confirmation }
+        set {
+            switch role {
+            case .commands: connection = newValue
+            case .subscriptions: listener = newValue
+            case .confirmation: confirmation = newValue
+            }
+        }
+    }
 }
 
 /// The times at which TCP sends again after a loss.

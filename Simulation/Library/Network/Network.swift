@@ -101,7 +101,7 @@ extension Network {
 extension Network {
     /// Makes a connection from the client to a node, and sends the greeting over it.
     mutating func dial(
-        _ client: Int, _ node: Int, nodeOfClient: Int, _ id: ConnectionID, isListener: Bool,
+        _ client: Int, _ node: Int, nodeOfClient: Int, _ id: ConnectionID, for role: Connection.Role,
         _ timeline: inout Timeline
     ) {
         let place: Int
@@ -118,13 +118,8 @@ extension Network {
         connections[place].nodeOfClient = nodeOfClient
         connections[place].id = id
         connections[place].serial = connectionCount
-        connections[place].isListener = isListener
-        connections[place].dialledAt = timeline.now
-        if isListener {
-            links[link(client, node)].listener = place
-        } else {
-            links[link(client, node)].connection = place
-        }
+        connections[place].role = role
+        links[link(client, node)][role] = place
         send(.hello, over: place, &timeline)
     }
 
@@ -150,10 +145,11 @@ extension Network {
     }
 
     /// Closes all accepted connections after the death of the node's process, as its kernel does.
-    mutating func closeAll(of node: Int, _ timeline: inout Timeline) {
+    mutating func closeAll(of node: Int, incarnation: UInt32? = nil, _ timeline: inout Timeline) {
         for place in connections.indices
         where connections[place].isInUse && connections[place].node == node && !connections[place].isClosedByNode
             && connections[place].incarnation != nil
+            && connections[place].incarnation == incarnation ?? connections[place].incarnation
         {
             closeByNode(place, "the node closed the connection", &timeline)
         }

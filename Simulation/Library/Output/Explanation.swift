@@ -36,9 +36,6 @@ package enum Explanation {
             if let timeout = settings.nodeTimeout { parts.append("a node timeout of \(Format.length(timeout))") }
             if let delay = settings.fallbackDelay { parts.append("a fallback delay of \(Format.length(delay))") }
             if let drift = settings.driftPartsPerMillion { parts.append("a drift of \(drift) ppm") }
-            if let trusts = settings.trustsDurableNodes {
-                parts.append(trusts ? "trust in durable nodes" : "no trust in durable nodes")
-            }
             return parts.isEmpty ? nil : "Client \(client) has \(parts.joined(separator: ", "))."
         }
     }
@@ -92,7 +89,6 @@ package enum Explanation {
         var words: [String] = []
         if schedule.options.quarantineLength == 0 { words.append("the quarantine") }
         if !schedule.options.guardsClocks { words.append("the clock guard") }
-        if schedule.options.trustsDurableNodes { words.append("the wait for nodes that say they keep every write") }
         if let mutant = schedule.mutant.flatMap(Mutant.named) { words.append("a rule (\(mutant.summary))") }
         return words
     }

@@ -56,10 +56,9 @@ extension Quarantine.Reason {
     var words: String {
         switch self {
         case .started: "it was started recently"
-        case .replaced: "another server has its address"
-        case .malformed(let what), .unknown(let what): "it does not report its state (\(what))"
+        case .replaced: "it has other data"
+        case .unidentified: "it does not say who it is"
         case .clockJumped(let gain): "its clock gained \(Format.length(gain.count))"
-        case .clockSetBack: "its clock was set back since its start"
         case .keyGone(let early): "a key was gone \(Format.length(early.count)) early"
         }
     }

@@ -15,7 +15,6 @@ package struct ClientSettings: Hashable, Sendable {
     /// quarantine, the client has none either.
     package var longestTTL: Int64?
     package var driftPartsPerMillion: Int64?
-    package var trustsDurableNodes: Bool?
 
     package init() {}
 }
@@ -37,10 +36,6 @@ extension WorldOptions {
 
     package func drift(of client: Int) -> Int64 {
         settings(of: client)?.driftPartsPerMillion ?? driftPartsPerMillion
-    }
-
-    package func trustsDurableNodes(_ client: Int) -> Bool {
-        settings(of: client)?.trustsDurableNodes ?? trustsDurableNodes
     }
 
     /// The quarantine of a client, in nanoseconds; zero for none.
@@ -70,7 +65,6 @@ extension WorldOptions {
         options.nodeTimeout = nodeTimeout(of: client)
         options.fallbackDelay = fallbackDelay(of: client)
         options.driftPartsPerMillion = drift(of: client)
-        options.trustsDurableNodes = trustsDurableNodes(client)
         options.clientSettings = []
         return options
     }
@@ -84,7 +78,6 @@ extension ClientSettings {
         return .record([
             "ttl_us": time(ttl), "node_timeout_us": time(nodeTimeout), "fallback_delay_us": time(fallbackDelay),
             "longest_ttl_us": time(longestTTL), "drift_ppm": driftPartsPerMillion.map { .number($0) },
-            "trusts_durable_nodes": trustsDurableNodes.map { .bool($0) },
         ])
     }
 
@@ -94,7 +87,6 @@ extension ClientSettings {
             json, "a client's settings",
             keys: [
                 "ttl_us", "node_timeout_us", "fallback_delay_us", "longest_ttl_us", "drift_ppm",
-                "trusts_durable_nodes",
             ])
         func time(_ key: String, _ least: Int64, atMost most: Int64) throws(ScheduleError) -> Int64? {
             guard let time = try record.optionalTime(key) else { return nil }
@@ -110,6 +102,5 @@ extension ClientSettings {
         fallbackDelay = try time("fallback_delay_us", millisecond, atMost: world.fallbackDelay)
         longestTTL = try time("longest_ttl_us", ttl ?? world.ttl, atMost: ScheduleError.longest * 1_000)
         driftPartsPerMillion = try record.optionalNumber("drift_ppm", 0...500_000)
-        trustsDurableNodes = try record.optionalBool("trusts_durable_nodes")
     }
 }

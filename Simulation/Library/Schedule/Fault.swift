@@ -73,6 +73,9 @@ package struct Fault: Hashable, Sendable {
         /// An operator looks who has the resource `amount`, and after `duration` takes the lock away from that holder by its
         /// token, as `redlock break` does.
         case clientBreak = "client-break"
+        /// A replica that is `amount` behind takes the node's address. For `duration`, the old primary goes on answering the
+        /// connections that it has.
+        case nodeDeposed = "node-deposed"
     }
 
     /// The eviction policy of a node at its `maxmemory`: the settings of Redis' `maxmemory-policy`.
@@ -155,7 +158,7 @@ extension Fault.Kind {
         switch self {
         case .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .nodeClockJump, .nodeClockRate,
             .nodeClockStrobe, .nodeFlush, .nodeEvict, .nodeFailover, .scriptFlush, .nodeSettings, .nodeReplica,
-            .nodeInfoDenied, .nodeBadNumber, .nodeForgetNumbers, .nodeMemory, .nodeGreeting, .nodeRestore:
+            .nodeInfoDenied, .nodeBadNumber, .nodeForgetNumbers, .nodeMemory, .nodeGreeting, .nodeRestore, .nodeDeposed:
             .node
         case .clientStop, .clientPause, .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump,
             .clientClockRate, .clientBreak:
@@ -177,7 +180,7 @@ extension Fault.Kind {
     package var unit: Unit? {
         switch self {
         case .nodeSlow, .fsyncStall, .nodeClockJump, .nodeClockStrobe, .nodeFailover, .nodeReplica, .clientClockJump,
-            .linkDelay, .nodeForgetNumbers, .nodeGreeting, .nodeRestore, .clientStop:
+            .linkDelay, .nodeForgetNumbers, .nodeGreeting, .nodeRestore, .clientStop, .nodeDeposed:
             .time
         case .nodeClockRate, .clientClockRate: .partsPerBillion
         case .linkLoss, .nodeMemory: .perMille

@@ -20,6 +20,8 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     case modes
     /// Only faults that the algorithm must withstand, in worlds where some nodes are PostgreSQL, MariaDB or etcd.
     case stores
+    /// Restarts, failovers and deposed primaries with the quarantine on. In half of the worlds, processes are short-lived.
+    case restarts
 
     /// The kinds of faults. A seed may leave out each of them.
     var kinds: [Fault.Kind] {
@@ -30,9 +32,13 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
             .nodeForgetNumbers, .nodeInfoDenied, .nodeMemory, .nodeGreeting,
         ]
         let clock: [Fault.Kind] = [.nodeClockStrobe, .clientStop]
-        let amnesia: [Fault.Kind] = [.nodeFlush, .nodeEvict, .nodeFailover, .nodeSettings, .nodeReplica, .nodeRestore]
+        let amnesia: [Fault.Kind] = [
+            .nodeFlush, .nodeEvict, .nodeFailover, .nodeSettings, .nodeReplica, .nodeRestore, .nodeDeposed,
+        ]
         return switch self {
         case .tolerated, .fencing, .modes, .stores: tolerated
+        case .restarts:
+            [.nodeKill, .nodeFailover, .nodeReplica, .nodeDeposed, .nodePowerLoss, .clientPause, .partition]
         case .operators: tolerated + [.clientBreak]
         // The new nodes do not know numbers that are ahead of the clocks, until the lock is acquired on them.
         case .rollout: tolerated.filter { ![.nodeBadNumber, .nodeForgetNumbers, .clientClockJump].contains($0) }

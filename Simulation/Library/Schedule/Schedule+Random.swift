@@ -16,6 +16,7 @@ extension Schedule {
         if profile == .rollout { options.drawRollout(seed) }
         if profile == .modes { options.drawUses(seed) }
         if profile == .stores { options.drawStores(seed) }
+        if profile == .restarts { options.drawRestarts(seed) }
         fit(&options)
         healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun)
         // Some seeds have no faults, to judge promises that hold only without faults, such as the limit on polling.
@@ -156,7 +157,7 @@ extension Schedule {
         case .clientStop:
             // The wall clock is corrected at once, a moment later, or not in this run.
             return random.choose([0, 0, 0, WorldOptions.milliseconds(random.within(1...2_000)), Self.neverPutRight])
-        case .nodeFailover, .nodeReplica, .nodeRestore:
+        case .nodeFailover, .nodeReplica, .nodeRestore, .nodeDeposed:
             return random.logarithmic(WorldOptions.milliseconds(1)...options.ttl * 2)
         case .nodeBadNumber: return random.choose(Self.badNumbers)
         case .nodeForgetNumbers: return random.logarithmic(WorldOptions.milliseconds(1)...options.ttl * 4)
@@ -246,7 +247,6 @@ extension WorldOptions {
         var random = Randomness(seed: seed, .options, 1)
         quarantine = random.choose([-1_000, -1_000, -1_000, 0])
         guardsClocks = random.chance(perMille: 750)
-        trustsDurableNodes = random.chance(perMille: 250)
     }
 
     /// Draws the less usual parameters of requests. Half of the worlds leave out each of them.
@@ -258,6 +258,15 @@ extension WorldOptions {
         bodies = random.choose([0, 500, 1_000])
         logTime = random.choose([0, Self.milliseconds(random.within(1...2_000))])
         window = random.choose([0, 0, 0, 0, 1, 2])
+    }
+
+    /// Draws few nodes, as most users have, and long holds. In half of the worlds, all clients but the first are short-lived.
+    mutating func drawRestarts(_ seed: UInt64) {
+        var random = Randomness(seed: seed, .options, 6)
+        (nodes, quarantine) = (random.choose([1, 1, 3, 5]), -1_000)
+        nodeRates = Array(nodeRates.prefix(nodes))
+        hold = ttl * random.within(1...6)
+        if random.chance(perMille: 500) { processLifetime = Self.milliseconds(random.within(200...1_000)) }
     }
 
     /// Draws one to four resources, and how each is used.
@@ -330,6 +339,5 @@ extension ClientSettings {
             ttl = min(ttl ?? world.ttl, longestTTL!)
         }
         if random.chance(perMille: 200) { driftPartsPerMillion = random.choose([1_000, 20_000, 50_000, 100_000]) }
-        if random.chance(perMille: 300) { trustsDurableNodes = random.chance(perMille: 500) }
     }
 }

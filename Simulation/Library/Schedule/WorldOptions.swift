@@ -50,11 +50,10 @@ package struct WorldOptions: Hashable, Sendable {
     /// How long before the end of a lease its loss is reported; negative for the library's default.
     package var lossMargin: Int64 = -1_000
 
-    /// How long a node that may have lost keys is barred from voting; zero for not at all, negative for the longest
-    /// ttl, which is ``ttl``.
+    /// The maximum TTL, which sets the length of the quarantine; zero for no quarantine, negative for ``ttl``.
     package var quarantine: Int64 = -1_000
-    /// Whether clients let nodes that keep every write vote at once.
-    package var trustsDurableNodes = false
+    /// How long the processes of all clients but the first live, unless they hold a lock; zero for the whole run.
+    package var processLifetime: Int64 = 0
     /// The settings of each client. A client without an entry uses the world's.
     package var clientSettings: [ClientSettings] = []
     /// How long the first writing of a log takes after it is switched on at run time.
@@ -126,6 +125,18 @@ package struct WorldOptions: Hashable, Sendable {
 
     package var quarantineLength: Int64 { quarantine < 0 ? ttl : quarantine }
 
+    /// For how long votes count after a confirmation, at most: a third of the maximum TTL, from 1 to 5 s.
+    var confirmationLifetime: Int64 {
+        min(max(largestMaximumTTL / 3, Self.milliseconds(1_000)), Self.milliseconds(5_000))
+    }
+
+    /// The longest that a quarantine may last, with room for any drift that a client allows for.
+    var longestQuarantine: Int64 {
+        quarantineLength == 0 ? 0 : (largestMaximumTTL + confirmationLifetime) / 5_000 * 6_000
+    }
+
+    private var largestMaximumTTL: Int64 { clientSettings.reduce(quarantineLength) { max($0, $1.longestTTL ?? 0) } }
+
     /// Whether nodes may restart without their keys at any time.
     package var toleratesAmnesia: Bool { quarantineLength >= ttl }
 
@@ -143,7 +154,7 @@ package struct WorldOptions: Hashable, Sendable {
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
     /// jumped, may be barred for the longest ttl plus one second, because its uptime is in whole seconds.
     package var livenessBound: Int64 {
-        2 * ttl + max(quarantineLength, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay + 20
+        2 * ttl + max(longestQuarantine, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay + 20
             * (retryDelay + retryJitter + nodeTimeout) + Self.milliseconds(2_000)
             // After a restart, an etcd keeps the keys for a whole ttl more.
             + (has(.etcd) ? ttl + Self.overtimeInEtcd : 0)

@@ -91,6 +91,7 @@ package struct ModelTrace {
             return send(Line(event: "SET", who: client, number: take.number))
         case .raise(let number): return send(Line(event: "RAISE", who: client, number: number))
         case .extend: return send(Line(event: "EXTEND", who: client))
+        case .repair where verb == TickWorld.reclaim: return send(Line(event: "RECLAIM", who: client))
         case .repair(let milliseconds):
             let end = TickWorld.instant(0) + .milliseconds(milliseconds)
             return send(Line(event: "REPAIR", who: client, value: TickWorld.tick(of: end)))

@@ -106,19 +106,12 @@ struct TickClient {
             return .detach(lock!)
         case .read(let message, let node):
             switch messages[Int(message)] {
-            case .connected(let greeting): return .connected(node: node, connections[node]!, named(greeting, of: node))
+            case .connected(let greeting): return .connected(node: node, connections[node]!, greeting)
             case .answer(let answer): return .answers(node: node, connections[node]!, [answer])
             case .closed: return .disconnected(node: node, connections[node].take()!, reason: "reset")
             case .hello, .command: preconditionFailure("only a node reads that")
             }
         }
-    }
-
-    /// Nodes do not know their numbers, so that they share their states. Their run IDs must differ all the same.
-    private func named(_ greeting: Greeting, of node: Int) -> Greeting {
-        guard case .server(var facts) = greeting else { return greeting }
-        facts.runID += " of node \(node)"
-        return .server(facts)
     }
 
     private mutating func carryOut(_ directive: Directive, at tick: Int, _ output: inout Output) {
@@ -127,7 +120,8 @@ struct TickClient {
             connections[node] = connection
             output.messages.append((node, .hello))
         case .broadcast(let command, let targets, _, _):
-            let message = message(for: command, isNewRound: command.isExtension, &output)
+            let message = message(
+                for: command, isNewRound: command.isExtension || command.verb == TickWorld.reclaim, &output)
             output.messages += targets.map { ($0, message) }
         case .send(let command, let node):
             let message = message(for: command, isNewRound: false, &output)
@@ -135,7 +129,9 @@ struct TickClient {
         case .answer(let answer): take(answer, at: tick, &output)
         case .disconnect: output.facts.append(.broken("a client closed a connection without a reason"))
         // Subscriptions are never connected, so waiters retry by the clock.
-        case .listen, .stopListening, .subscribe, .unsubscribe, .endParts, .report, .closed: break
+        case .listen, .stopListening, .subscribe, .unsubscribe, .endParts, .report, .closed, .beginConfirmation,
+            .endConfirmation:
+            break
         }
     }
 
@@ -147,6 +143,7 @@ struct TickClient {
 
     /// - Parameter isNewRound: Whether it is another command than an equal one before.
     private mutating func message(for command: Command, isNewRound: Bool, _ output: inout Output) -> TickMessage {
+        guard command.verb != nil else { return .command(command, index: -1) }
         let command = Command(command.operation, key: command.key, token: name(of: command.token), notice: .nothing)
         if !isNewRound, let index = commands.lastIndex(of: command) { return .command(command, index: index) }
         commands.append(command)

@@ -29,6 +29,9 @@ package struct TickWorld: Sendable {
     /// A key lives through its last millisecond, and must be gone at the third tick.
     static let ttl = tick * Int64(ttlTicks) - .milliseconds(1)
 
+    /// Only a reclaim sets a key again for the whole ttl.
+    static let reclaim = Verb.repair(milliseconds: ttl.millisecondsRoundedUp)
+
     static func instant(_ ticks: Int) -> Instant { Instant(nanoseconds: 0) + tick * Int64(ticks) }
 
     /// The first tick at which the instant has come.
@@ -40,7 +43,7 @@ package struct TickWorld: Sendable {
         parameters.nodeTimeout = Self.tick * 3 / 2
         (parameters.connectTimeout, parameters.silenceTimeout) = (.seconds(60), .seconds(60))
         (parameters.retryDelay, parameters.retryJitter) = (Self.tick, .zero)
-        (parameters.quarantine, parameters.longestTTL) = (Self.ttl, Self.ttl)
+        (parameters.quarantines, parameters.maximumTTL) = (true, Self.ttl)
         return parameters
     }
 }
@@ -99,10 +102,10 @@ struct TickNode: Sendable {
     }
 
     mutating func answer(_ message: TickMessage, isForeign: Bool, at tick: Int) -> TickMessage {
-        guard case .command(var command, _) = message else {
-            let uptime = Nanoseconds.seconds(starts.isEmpty ? 3_600 : 0)
-            return .connected(.server(NodeFacts(runID: "run \(starts.count)", uptime: uptime, durability: .no)))
-        }
+        // Without a clock there is no record, so each client keeps its own quarantine.
+        let facts = NodeFacts(incarnation: "\(starts.count)", uptime: .seconds(starts.isEmpty ? 3_600 : 0))
+        guard case .command(var command, _) = message else { return .connected(.server(facts)) }
+        guard command.operation != .ask(.identity) else { return .answer(.identity(.server(facts))) }
         if isForeign { command.token = command.token.mirrored }
         let answer = stored.execute(command, on: 0, at: TickWorld.instant(tick).nanoseconds).answer
         stored.forgetChanges()

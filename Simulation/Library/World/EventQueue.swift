@@ -35,6 +35,8 @@ struct EventQueue: Sendable {
         case wallPutRight
         /// A client's process is replaced by one with the next lists of nodes.
         case nextLists
+        /// A short-lived process ends, and another begins.
+        case lifetimeOver
     }
 
     struct Item: Sendable {

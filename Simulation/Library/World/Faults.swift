@@ -147,12 +147,15 @@ extension Faults {
                 node.change(at: time) { $0.forgetWithNumber(Int(fault.amount) % $0.keys.count) }
             }
         case .nodeFailover:
-            cluster.replace(node, lag: fault.amount, &network, &timeline)
+            cluster.replace(node, lag: fault.amount, &timeline)
+            network.closeAll(of: node, &timeline)
             cluster.nodes[node].wasPromoted = true
         case .nodeReplica:
-            cluster.replace(node, lag: fault.amount, &network, &timeline)
+            cluster.replace(node, lag: fault.amount, &timeline)
+            network.closeAll(of: node, &timeline)
             cluster.nodes[node].stored.isReplica = true
             timeline.record(.nodeIsReplica(node, true))
+        case .nodeDeposed: cluster.depose(node, lag: fault.amount, &network, &timeline)
         case .nodeSettings:
             cluster.setPersistence(node, WorldOptions.Persistence(rawValue: fault.text) ?? .none, &timeline)
         case .nodeInfoDenied: cluster.nodes[node].silences += 1
@@ -180,6 +183,7 @@ extension Faults {
         case .nodeErrors: cluster.nodes[node].stored.errors.removeFirst(where: { $0 == fault.text })
         case .nodeBadNumber: cluster.correctNumbers(node, after: fault, among: faults, &timeline)
         case .nodeReplica: cluster.promote(node, &timeline)
+        case .nodeDeposed: cluster.endDeposed(node, &network, &timeline)
         case .nodeSettings: cluster.setPersistence(node, options.persistence, &timeline)
         case .nodeInfoDenied: cluster.nodes[node].silences -= 1
         case .nodeMemory:

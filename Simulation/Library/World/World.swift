@@ -60,6 +60,9 @@ package struct World {
                 timeline.add(.nextLists, client, at: rollout.newAt[client])
             }
         }
+        if case let lifetime = schedule.options.processLifetime, lifetime > 0 {
+            for client in 1..<schedule.options.clients { timeline.add(.lifetimeOver, client, at: lifetime) }
+        }
         timeline.add(.heal, 0, at: schedule.healAt)
         timeline.add(.end, 0, at: max(schedule.endAt, schedule.lastFaultEnd))
     }
@@ -92,6 +95,7 @@ package struct World {
         case .writeArrival: resource.take(clients.writeArrives(subject), &timeline)
         case .wallPutRight: clients.putWallRight(subject, &timeline)
         case .nextLists: clients.takeNextLists(subject, &network, &timeline)
+        case .lifetimeOver: clients.endLifetime(subject, &network, &timeline)
         case .faultBegin: faults.begin(subject, &clients, &network, &cluster, &timeline)
         case .faultEnd: faults.end(subject, &clients, &network, &cluster, &timeline)
         case .strobe: faults.strobe(subject, event.number, &cluster, &timeline)

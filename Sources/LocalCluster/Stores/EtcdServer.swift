@@ -32,6 +32,8 @@ package final class EtcdServer: LocalServer {
             [
                 "--name=one", "--listen-peer-urls=http://127.0.0.1:0", "--initial-advertise-peer-urls=\(peer)",
                 "--initial-cluster=one=\(peer)",
+                // The cluster's ID is made from this and the peers' URLs.
+                "--initial-cluster-token=\(UInt64.random(in: 0 ... .max))",
             ] + settings)
         try server.launch()
         return server

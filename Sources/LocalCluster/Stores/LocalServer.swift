@@ -1,10 +1,5 @@
 internal import Platform
 
-#if PostgreSQL || MySQL
-internal import NodeLinks
-internal import RedlockSQL
-#endif
-
 /// A server of another store than Redis, on this machine. Only one thread at a time starts or ends it.
 package protocol LocalServer: AnyObject, Sendable {
     var process: ServerProcess { get }
@@ -56,9 +51,6 @@ extension LocalSQLServer {
         _ = try? ServerProcess.run(["rm", "-r", data])
         try ServerProcess.run(["cp", "-r", "--sparse=always", template.data, data])
     }
-
-    /// Makes the table of a template count as one that was made on this server.
-    func claimTable() throws { try SQLTable.claim(at: try NodeAddress(url), as: .maker) }
 
     /// The values that a client program printed, without the last, empty line.
     static func rows(_ output: String) -> String {

@@ -44,7 +44,6 @@ package final class MySQLServer: LocalSQLServer {
         try server.takeData(of: try template(of: product))
         try server.launch()
         // A server that takes no writes is to become a replica.
-        if !settings.contains("--read-only") { try server.claimTable() }
         return server
     }
 

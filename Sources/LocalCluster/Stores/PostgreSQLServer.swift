@@ -18,7 +18,6 @@ package final class PostgreSQLServer: LocalSQLServer {
         let server = try PostgreSQLServer(keepsKeys: keepsKeys, settings)
         try server.takeData(of: try template.get())
         try server.launch()
-        try server.claimTable()
         return server
     }
 

@@ -33,6 +33,9 @@ package enum Answer: Hashable, Sendable {
 
     package static func failed(_ kind: NodeError.Kind, _ text: String) -> Answer { .failed(NodeError(kind, text)) }
 
+    /// Nil unless it is the reading of a clock.
+    package var wallClock: Nanoseconds? { if case .clock(let wall) = self { wall } else { nil } }
+
     /// Nil unless it failed.
     package var errorKind: NodeError.Kind? { if case .failed(let error) = self { error.kind } else { nil } }
 }
@@ -56,7 +59,7 @@ package enum Obstacle: Hashable, Sendable {
 }
 
 /// Why a node did not do what it was asked.
-package struct NodeError: Hashable, Sendable {
+package struct NodeError: Error, Hashable, Sendable {
     /// The kinds differ in what the engine does.
     package enum Kind: Hashable, Sendable {
         /// The user has no right to it, or the server has no such command. To ask again is useless.

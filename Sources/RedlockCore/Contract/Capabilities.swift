@@ -11,6 +11,8 @@ package struct Capabilities: Hashable, Sendable {
     package var hasWallClock = true
     /// Whether a link that closes can still send its releases, although earlier commands are unanswered.
     package var isPipelined = true
+    /// Whether a server can go on accepting writes after another one has taken its place.
+    package var canBeDeposed = true
     /// How many round trips one command may take. The node timeout is for each of them.
     package var roundTrips: Int64 = 1
 
@@ -20,7 +22,8 @@ package struct Capabilities: Hashable, Sendable {
     package static let mariaDB = Capabilities(store: "MariaDB or MySQL", isPipelined: false, roundTrips: 3)
     /// etcd counts whole seconds, and looks for leases that are over twice a second. A transaction may need a lease first.
     package static let etcd = Capabilities(
-        store: "etcd", shortestTTL: .seconds(5), hasWallClock: false, isPipelined: false, roundTrips: 4)
+        store: "etcd", shortestTTL: .seconds(5), hasWallClock: false, isPipelined: false, canBeDeposed: false,
+        roundTrips: 4)
 
     /// Why the store can never grant such a lock; nil if it can.
     package func objection(to mode: Mode, ttl: Nanoseconds = .forever) -> String? {
@@ -45,7 +48,7 @@ package struct Capabilities: Hashable, Sendable {
         case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
         case .verb(.take(let milliseconds, _)): reason = objection(to: command.mode, ttl: .milliseconds(milliseconds))
         case .verb(.release(.marker)): reason = objection(to: .once)
-        case .verb, .announce, .ask: reason = objection(to: command.mode)
+        case .verb, .announce, .ask, .replaceRecord: reason = objection(to: command.mode)
         }
         return reason.map { .failed(.other, $0) }
     }
@@ -64,10 +67,12 @@ extension [Capabilities] {
 }
 
 extension Parameters {
-    /// Adapts the parameters to the store of each node. Without stores, all nodes are Redis. Call it after ``lists`` is set.
+    /// Adapts the parameters to the store of each node. Without stores, all nodes are Redis. Call it after ``lists`` and
+    /// ``quarantines`` are set.
     package mutating func adapt(to stores: [Capabilities]) {
         unpipelined = NodeSet(first: stores.count).filter { !stores[$0].isPipelined }
         let all = NodeSet(first: nodes)
+        confirmed = quarantines ? all.filter { stores.isEmpty || stores[$0].canBeDeposed } : NodeSet()
         let able = all.filter { stores.isEmpty || stores[$0].hasAllModes }
         // Lines keep no order if a request can win a list without them.
         lines = Quorum(nodes: nodes, lists: lists).isMetInOneList(by: all.subtracting(able)) ? NodeSet() : able

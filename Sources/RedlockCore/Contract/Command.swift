@@ -5,6 +5,8 @@ package struct Command: Hashable, Sendable {
         /// Announce the release of the key to waiters, in place of a node that failed to.
         case announce
         case ask(Question)
+        /// Store this text as the ``NodeRecord``, if the node still has the other one. Answers: `granted`, `refused`.
+        indirect case replaceRecord(String, insteadOf: String?)
     }
 
     /// What the command announces to waiters on the key's channel.
@@ -61,13 +63,19 @@ package struct Command: Hashable, Sendable {
         self.init(.ask(question), key: key, token: Token(number: 0))
     }
 
-    /// Nil for a command that changes no key.
+    package init(record text: String, insteadOf old: String?) {
+        self.init(.replaceRecord(text, insteadOf: old), key: [], token: Token(number: 0))
+    }
+
+    /// Nil for a command that changes no lock.
     package var verb: Verb? { if case .verb(let verb) = operation { verb } else { nil } }
 
     package var isTake: Bool { if case .verb(.take) = operation { true } else { false } }
     package var isExtension: Bool { if case .verb(.extend) = operation { true } else { false } }
     var isRepair: Bool { if case .verb(.repair) = operation { true } else { false } }
     package var isRelease: Bool { if case .verb(.release) = operation { true } else { false } }
+
+    var isRecordChange: Bool { if case .replaceRecord = operation { true } else { false } }
 
     /// Whether a node's answer is a vote. A node whose clock or role has changed must not vote, so both are asked for
     /// before.

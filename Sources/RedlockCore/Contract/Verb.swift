@@ -59,7 +59,7 @@ package enum Remains: Hashable, Sendable {
 package enum Question: Hashable, Sendable {
     /// The node's wall clock.
     case clock
-    /// What the greeting asks: run ID, persistence, role. To ask it again on an open connection is called a look.
+    /// The ``NodeFacts`` of the handshake. To ask for them again on an open connection is a probe.
     case identity
     /// The holders of the key, its expiry, its fencing number and its subscribers.
     case key

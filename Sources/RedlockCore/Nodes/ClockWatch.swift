@@ -29,12 +29,6 @@ struct ClockWatch: Sendable {
     private(set) var offset: Nanoseconds?
     /// When the node last answered a sample, with a time or an error.
     var answeredAt = Instant(nanoseconds: Int64.min / 2)
-    var isReportedUnreadable = false
-    /// The run ID of the present server, if it is known, and when this client first met that server. A key that was
-    /// granted before was granted by another server.
-    private var run: (id: String?, since: Instant) = (nil, Instant(nanoseconds: Int64.min / 2))
-    /// The run whose negative uptime was noticed. The uptime stays negative, and is no news then.
-    private var runSetBack: String?
 
     var due: Instant { lastSample.map { $0 + Self.interval } ?? Instant(nanoseconds: Int64.min / 2) }
 
@@ -42,27 +36,11 @@ struct ClockWatch: Sendable {
         lastSample = now
     }
 
-    /// Notes a connection to the server. True if its uptime shows for the first time that its clock was set back since
-    /// its start. Then the clock was ahead while the server loaded its keys, and keys may have ended early.
-    mutating func met(_ greeting: Greeting, at now: Instant) -> Bool {
-        guard case .server(let facts) = greeting else {
-            run = (nil, now)
-            return false
-        }
-        if run.id != facts.runID { run = (facts.runID, now) }
-        guard facts.uptime < .zero, runSetBack != facts.runID else { return false }
-        runSetBack = facts.runID
-        return true
-    }
-
     /// Moves the guess into the bounds of a sample. So a sample that was read late does not spoil it.
     mutating func estimate(wall: Nanoseconds, sentAt: Instant, at now: Instant) {
         let (least, most) = (wall.count - now.nanoseconds, wall.count - sentAt.nanoseconds)
         offset = Nanoseconds(min(max(offset?.count ?? least + (most - least) / 2, least), most))
     }
-
-    /// Whether this client had met the present server by this instant.
-    func isSameRun(as instant: Instant) -> Bool { run.since <= instant }
 
     struct Jump: Hashable, Sendable {
         var by: Nanoseconds
@@ -74,7 +52,7 @@ struct ClockWatch: Sendable {
     mutating func detectJump(wall: Nanoseconds, sentAt: Instant, at moment: borrowing Moment) -> Jump? {
         let now = moment.now
         let latest = Figure(least: figure(wall, now, moment.policy), most: figure(wall, sentAt, moment.policy))
-        let longest = moment.parameters.longestTTL
+        let longest = moment.parameters.maximumTTL
         // All keys from before the last rise are over.
         if let rise, rise.at + longest <= now {
             lowest = rise.lowest
@@ -88,7 +66,7 @@ struct ClockWatch: Sendable {
         let gained = Nanoseconds(latest.least - kept.most)
         let lasting = moment.rules.clockQuarantine(
             gainedAtLeast: gained, atMost: Nanoseconds(latest.most - kept.least),
-            partsPerMillion: moment.parameters.driftPartsPerMillion, longestTTL: longest)
+            partsPerMillion: moment.parameters.driftPartsPerMillion, maximumTTL: longest)
         guard let lasting else {
             rise = nil
             return nil
@@ -122,13 +100,10 @@ struct ClockWatch: Sendable {
 
 extension NodeSession {
     /// Compares the node's clock with the client's, and bars the node if its clock jumped. Returns that quarantine.
-    mutating func compareClock(_ answer: Answer, of node: Int, sentAt: Instant, _ batch: inout Batch) -> Quarantine? {
+    mutating func compareClock(_ answer: Answer, sentAt: Instant, _ batch: inout Batch) -> Quarantine? {
         // A failing server may answer every command with another kind of error for a time.
-        if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid,
-            !clock.isReportedUnreadable
-        {
-            clock.isReportedUnreadable = true
-            batch.report(.unverified(node: node, error.text))
+        if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid {
+            warn(.clock, .unverified(node: node, error.text), &batch)
         }
         clock.answeredAt = batch.now
         guard case .clock(let wall) = answer else { return nil }
@@ -139,21 +114,15 @@ extension NodeSession {
         var quarantine = Quarantine(.clockJumped(by: jump.by), since: batch.now, until: batch.now + jump.lasting)
         var isNews = true
         // The samples after a jump show the same jump again.
-        if let known = memory.quarantine(at: batch.now), case .clockJumped(let by) = known.reason {
+        if let known = distrust, batch.now < known.until, case .clockJumped(let by) = known.reason {
             quarantine.since = known.since
             quarantine.reason = .clockJumped(by: max(by, jump.by))
             isNews = false
         }
-        if memory.extendQuarantine(quarantine, at: batch.now), isNews {
+        if distrust(quarantine, at: batch.now), isNews {
             batch.report(.quarantined(node: node, quarantine))
         }
         return quarantine
     }
 
-    /// Bars the node if the uptime in its greeting shows that its clock was set back. Returns that quarantine.
-    mutating func barIfSetBack(_ greeting: Greeting, at moment: borrowing Moment) -> Quarantine? {
-        guard clock.met(greeting, at: moment.now), moment.parameters.watchesClocks else { return nil }
-        let quarantine = Quarantine(.clockSetBack, since: moment.now, until: moment.now + moment.parameters.longestTTL)
-        return memory.extendQuarantine(quarantine, at: moment.now) ? quarantine : nil
-    }
 }

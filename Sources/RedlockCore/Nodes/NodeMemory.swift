@@ -1,293 +1,111 @@
-/// What this client knows about a node's memory: which server it is, and until when it may have lost locks.
+/// Whether a node may have lost locks, and until when it therefore grants no new ones.
 ///
-/// The rule is that of the Redis documentation ("Distributed locks with Redis", the section on crash recovery): after a
-/// crash, a node without durable storage stays out for longer than the longest ttl. For votes, a node in quarantine
-/// counts as still down. Only evidence shortens the quarantine: what this client saw, or an uptime that is long enough.
-/// docs/algorithm.md explains why that is enough, and what is trusted.
+/// A server that restarts, or a replica that is promoted, may lack locks that their holders still rely on. The rule: *such a
+/// server grants no new lock for the maximum TTL; the server itself records when that time ends; holders renew and reclaim their
+/// locks meanwhile.* NFS recovers its locks this way (RFC 7530, section 9.6.2). It is enough, because every lease that the server
+/// has forgotten is either reclaimed or over when the quarantine ends.
+///
+/// The ``NodeRecord`` lets all clients share one quarantine. No client's safety depends on its own write: it keeps the quarantine
+/// that it has computed whether or not the node stores it.
 struct NodeMemory: Sendable {
-    /// The server that answered last.
-    private(set) var server: NodeFacts?
-    /// A moment at which that server was running: the latest send time of a command that it answered.
-    private var aliveAt = Instant(nanoseconds: Int64.min / 2)
-    private var quarantine: Quarantine? { didSet { quarantineEnd = quarantine?.until } }
-    /// The end of the quarantine, which may be over; nil if there is none. Every vote reads it, and a copy of the
-    /// quarantine would cost more than counting the vote.
-    private(set) var quarantineEnd: Instant?
-    private var isReportedUnverified = false
-    private var record: DurableRecord?
-    /// The server hides its role, but has refused a write as a replica does. It counts only while `server` is nil.
-    private var wasReplica = false
+    /// What the server said last; nil before the first handshake.
+    private(set) var seen: NodeFacts?
+    /// The latest instant at which the node's address is known to have led to that server.
+    var confirmedAt = Instant.distantPast
+    /// When this client last noticed that the node may have lost data.
+    private(set) var lossNoticedAt = Instant.distantPast
+    /// The maximum TTL of the last record. It outlives the record, so that a restart does not lower it.
+    private(set) var recordedTTL = Nanoseconds.zero
+    /// The end of the quarantine by this client's own evidence. The record must not end earlier.
+    private var ownEnd = Instant.distantPast
+    /// Nil if the node has had no quarantine. It may be over.
+    private(set) var quarantine: Quarantine?
 
-    /// A time in which this client saw that the server kept every write, or served nobody.
-    private struct DurableRecord: Sendable {
-        /// Grants before this instant are not covered.
-        var since: Instant
-        /// When this was last confirmed.
-        var seenAt: Instant
-
-        mutating func extend(to sign: Instant) { seenAt = max(seenAt, sign) }
-    }
-
-    /// Why the node casts no votes now; nil if it does.
-    func quarantine(at now: Instant) -> Quarantine? {
-        guard let quarantine, now < quarantine.until else { return nil }
-        return quarantine
-    }
-
-    /// Forgets a quarantine that is over; true if there was one.
-    mutating func endQuarantine(at now: Instant) -> Bool {
-        guard let quarantine, quarantine.until <= now else { return false }
-        self.quarantine = nil
-        return true
-    }
-
-    /// Notes that the server answered what was sent at this moment.
-    mutating func heard(fromAfter sentAt: Instant) {
-        aliveAt = max(aliveAt, sentAt)
-    }
-
-    /// Begins a quarantine, or makes it longer; false if that changes nothing.
-    mutating func extendQuarantine(_ new: Quarantine, at now: Instant) -> Bool {
-        guard new.until > now else { return false }
-        if let quarantine, quarantine.until >= new.until { return false }
-        quarantine = new
-        return true
-    }
-
-    enum News: Hashable, Sendable {
-        case quarantined(Quarantine)
-        /// A fact about the server is unknown. Reported once.
-        case unverified(String)
-
-        func report(on node: Int) -> Report {
-            switch self {
-            case .quarantined(let quarantine): .quarantined(node: node, quarantine)
-            case .unverified(let reason): .unverified(node: node, reason)
-            }
-        }
-    }
-
-    /// Notes a connection that was dialled at this moment.
-    mutating func met(_ greeting: Greeting, dialledAt: Instant, at moment: borrowing Moment) -> [News] {
-        var news: [News] = []
-        if server != nil, !moment.rules.remembersServers { forgetServer() }
-        switch greeting {
-        case .server(let facts):
-            if case .unknown(let reason) = facts.durability { reportUnverified(reason, &news, moment.policy) }
-            bar(restOfTakeover(facts, at: moment), at: moment.now, &news)
-            bar(judge(facts, at: moment), at: moment.now, &news)
-            take(facts, from: dialledAt, at: moment)
-        case .unknown(let reason):
-            reportUnverified(reason, &news, moment.policy)
-            forgetServer()
-            if moment.rules.barsUnknownServers { bar(quarantine(.unknown(reason), at: moment), at: moment.now, &news) }
-        case .malformed(let reason):
-            forgetServer()
-            bar(quarantine(.malformed(reason), at: moment), at: moment.now, &news)
-        case .unfit:
-            break
-        }
-        return news
-    }
-
-    /// Notes a server that is not asked for locks. If it is a replica, it may be promoted, and is another server then.
-    mutating func metUnfit(_ greeting: Greeting, dialledAt: Instant) {
-        guard case .server(let facts) = greeting else { return }
-        server = facts
-        record = nil
-        heard(fromAfter: dialledAt)
-    }
-
-    /// Notes what the server answered when it was asked again, at `sentAt`, what it is. `ending`: why the connection
-    /// must end, if it must.
-    mutating func looked(_ greeting: Greeting, sentAt: Instant, at moment: borrowing Moment) -> (
-        news: [News], ending: String?
-    ) {
-        if let reason = greeting.unfitness {
-            metUnfit(greeting, dialledAt: sentAt)
-            return ([], reason)
-        }
-        if case .unknown(let reason) = greeting {
-            // The connection is the same, so the server is too. But it is no longer known how the server keeps its
-            // writes.
-            var news: [News] = []
-            reportUnverified(reason, &news, moment.policy)
-            record = nil
-            return (news, nil)
-        }
-        let known = server
-        let news = met(greeting, dialledAt: sentAt, at: moment)
-        guard case .server(let facts) = greeting, let known, facts.runID != known.runID else { return (news, nil) }
-        return (news, "another server answers on this connection")
-    }
-
-    /// Notes that the server refused a write as a replica does.
-    mutating func answeredAsReplica() {
-        record = nil
-        if server == nil { wasReplica = true }
-        server?.isReplica = true
-    }
-
-    /// Notes that a dial at this moment found a server that serves nobody.
-    mutating func servedNobody(dialledAt: Instant, at moment: borrowing Moment) {
-        if isWatchedThroughout(at: moment) { record?.extend(to: dialledAt) }
-    }
-}
-
-// MARK: - Decisions
-
-extension NodeMemory {
-    private mutating func reportUnverified(_ reason: String, _ news: inout [News], _ policy: Policy) {
-        guard !isReportedUnverified, policy.parameters.quarantine > .zero else { return }
-        isReportedUnverified = true
-        news.append(.unverified(reason))
-    }
-
-    private mutating func bar(_ quarantine: Quarantine?, at now: Instant, _ news: inout [News]) {
-        guard let quarantine, extendQuarantine(quarantine, at: now) else { return }
-        news.append(.quarantined(quarantine))
-    }
-
-    private mutating func forgetServer() {
-        server = nil
-        record = nil
-        wasReplica = false
-    }
-
-    private mutating func take(_ facts: NodeFacts, from sentAt: Instant, at moment: borrowing Moment) {
-        if !facts.isDurable {
-            record = nil
-        } else if isWatchedThroughout(at: moment), !isReplacement(facts, at: moment) {
-            record?.extend(to: sentAt)
-        } else {
-            record = DurableRecord(since: moment.now, seenAt: sentAt)
-        }
-        server = facts
-        heard(fromAfter: sentAt)
-    }
-
-    /// Whether the record reaches up to now.
-    private func isWatchedThroughout(at moment: borrowing Moment) -> Bool {
-        guard let record else { return false }
-        return moment.rules.isWatchedThroughout(gap: moment.now - record.seenAt)
-    }
-
-    /// Whether the server was promoted. Then it may have the data of another server, which did not know of all locks.
-    private func isPromoted(_ facts: NodeFacts) -> Bool {
-        guard let known = server else { return wasReplica || facts.wasPromoted }
-        if known.isReplica { return !facts.isReplica }
-        return known.runID == facts.runID ? facts.wasPromoted(since: known) : facts.wasPromoted
-    }
-
-    /// Whether this is another server, and not a restart of the known one: it was promoted, its data lacks what this
-    /// client saw, or it says that it was running while the known one still answered. In the last case its clock may also
-    /// have been set. Its disk does not have what the known server had.
-    private func isReplacement(_ facts: NodeFacts, at moment: borrowing Moment) -> Bool {
-        if isPromoted(facts), moment.rules.distrustsPromotion { return true }
-        guard let known = server else { return false }
-        if let now = facts.provenance, let before = known.provenance, moment.rules.comparesProvenance,
-            !now.continues(before, isSameRun: known.runID == facts.runID)
-        {
+    /// Whether this is the server that was seen last, and has lost nothing since. True if nothing shows a difference.
+    func isUnchanged(_ facts: NodeFacts, _ policy: Policy) -> Bool {
+        guard let seen else { return false }
+        if let now = facts.incarnation, let before = seen.incarnation, now != before { return false }
+        guard let id = seen.ownRecord?.id, facts.clock != nil, policy.rules.defect != .lostRecordIgnored else {
             return true
         }
-        return known.runID != facts.runID && latestStart(facts.uptime, at: moment) < aliveAt
+        return facts.ownRecord?.id == id
     }
 
-    /// The quarantine of a new server that has the data of another one, whatever its uptime and its durability are.
-    private func restOfTakeover(_ facts: NodeFacts, at moment: borrowing Moment) -> Quarantine? {
-        guard server == nil, moment.rules.distrustsTakeover, let age = facts.provenance?.sinceTakeover else {
+    /// Takes the answer to a handshake or a probe. Returns what the node's record should be, if it is something else. A new record
+    /// has no ID yet.
+    mutating func observe(_ facts: NodeFacts, isHandshake: Bool, at moment: borrowing Moment) -> NodeRecord? {
+        // A new connection may lead anywhere, so there the server has to show that it is the same.
+        let isProven =
+            !isHandshake || (facts.incarnation != nil && seen?.incarnation != nil)
+            || (facts.clock != nil && seen?.ownRecord != nil)
+        let isNew = !isProven || !isUnchanged(facts, moment.policy)
+        defer { seen = facts }
+        if isNew, seen != nil { lossNoticedAt = moment.now }
+        guard moment.parameters.quarantines else { return nil }
+
+        if let any = facts.record.flatMap({ NodeRecord($0) }), moment.rules.defect != .recordedTTLIgnored {
+            recordedTTL = any.maximumTTL
+        }
+        let now = moment.now
+        let maximumTTL = max(moment.parameters.maximumTTL, recordedTTL)
+        let length = moment.rules.quarantineLength(
+            maximumTTL: maximumTTL, partsPerMillion: moment.parameters.driftPartsPerMillion)
+        let record = moment.rules.defect == .recordNotShared ? nil : facts.ownRecord
+        let recordedEnd = record.map { now + ($0.grantsFrom - (facts.clock ?? .zero)) }
+        if isNew { noteLoss(facts, recordedEnd: recordedEnd, length: length, at: moment) }
+        // No quarantine is longer than a new one, even if the node's clock was set back or the maximum TTL was lowered.
+        ownEnd = min(ownEnd, now + length)
+        let end = min(max(ownEnd, recordedEnd ?? ownEnd, quarantine?.until ?? ownEnd), now + length)
+        if end > now { quarantine = Self.quarantine(of: facts, until: end, length: length, at: moment) }
+
+        guard let clock = facts.clock else { return nil }
+        if let recordedEnd, record?.maximumTTL == maximumTTL, (ownEnd...now + length).contains(max(recordedEnd, now)) {
             return nil
         }
-        let since = latestStart(age, at: moment)
-        return Quarantine(.replaced, since: since, until: since + moment.parameters.quarantine)
+        var new = record ?? NodeRecord(incarnation: facts.incarnation, id: 0)
+        (new.grantsFrom, new.maximumTTL) = (max(clock + (end - now), .zero), maximumTTL)
+        return new
     }
 
-    /// The quarantine that a server needs when it answers at this address now; nil if it may vote.
-    private func judge(_ facts: NodeFacts, at moment: borrowing Moment) -> Quarantine? {
-        let started = latestStart(facts.uptime, at: moment)
-        if isReplacement(facts, at: moment) { return quarantine(.replaced, started: started, at: moment) }
-        if server?.runID == facts.runID { return nil }
-        if facts.isDurable, server?.isDurable != false, moment.policy.believesDurability(of: facts) { return nil }
-        // Only grants before the record began can be lost.
-        let seen = facts.isDurable && isWatchedThroughout(at: moment) ? record?.since : nil
-        let end = moment.rules.quarantineEnd(
-            firstSeen: seen ?? moment.now, started: started, isReplacement: server != nil,
-            length: moment.parameters.quarantine)
-        return Quarantine(.started, since: started, until: end)
+    /// Decides from when the quarantine counts, for data that this client has not seen before.
+    private mutating func noteLoss(
+        _ facts: NodeFacts, recordedEnd: Instant?, length: Nanoseconds, at moment: borrowing Moment
+    ) {
+        // The start of the server explains neither a record that has vanished from it, nor one that somebody has overwritten.
+        let isOverwritten = facts.record.map { NodeRecord($0) == nil } ?? false
+        let isRestart = facts.incarnation != seen?.incarnation && !isOverwritten
+        let end = recordedEnd ?? (isRestart ? Self.latestStart(of: facts, at: moment) : moment.now) + length
+        // If this client has used other data since then, the address has moved, or the server's clock is wrong.
+        if end < confirmedAt + length, moment.rules.defect != .serversForgotten {
+            ownEnd = moment.now + length
+        } else if recordedEnd == nil {
+            ownEnd = max(ownEnd, end)
+        }
     }
 
-    /// The quarantine of a server that may have replaced the known one just now.
-    private func quarantine(
-        _ reason: Quarantine.Reason, started: Instant? = nil, at moment: borrowing Moment
-    ) -> Quarantine {
-        let end = moment.rules.quarantineEnd(
-            firstSeen: moment.now, started: started ?? moment.now, isReplacement: true,
-            length: moment.parameters.quarantine)
-        return Quarantine(reason, since: moment.now, until: end)
-    }
-
-    /// The latest moment at which the server can have started. Redis subtracts two clocks that count whole seconds, so
-    /// the server may be 1 s younger than it says, and its clock may be fast. If that clock was set back since the
-    /// start, the uptime is negative.
-    private func latestStart(_ uptime: Nanoseconds, at moment: borrowing Moment) -> Instant {
+    /// The latest instant at which the incarnation can have begun. Redis subtracts two clocks that count whole seconds, so the
+    /// server may be 1 s younger than it says, and its clock may be fast.
+    private static func latestStart(of facts: NodeFacts, at moment: borrowing Moment) -> Instant {
+        let uptime = facts.uptime ?? (moment.rules.defect == .promotionBelieved ? Limits.longestUptime : .zero)
         let age = max(min(uptime, Limits.longestUptime) - .seconds(1), .zero)
         return moment.now - max(age - moment.policy.drift(of: age), .zero)
     }
-}
 
-// MARK: - What a node is asked
-
-extension NodeSession {
-    /// Whether a command is sent to a node in quarantine.
-    ///
-    /// Acquires are not sent, because a lock must not rest on a node that may have lost another lock. Extensions are
-    /// sent, and their grants do not count. They only make a key of ours last longer. If the key is still there, it
-    /// guards the lease again after the quarantine. If it is gone, the holder has to know. Releases are sent and
-    /// counted, because they delete nothing but our own keys.
-    ///
-    /// If the node lost a key of ours, it is given the key again, so that no other client gets it there. That does not
-    /// count either. People may ask what a node has at any time.
-    static func isSent(_ command: Command, in quarantine: Vote.Failure) -> Bool {
-        if command.isRepair, case .quarantined(let quarantine, _) = quarantine,
-            case .keyGone = quarantine.reason
-        {
-            return true
-        }
-        return command.isExtension || command.operation == .ask(.key)
-    }
-
-    /// The vote of a node in quarantine; nil if its vote counts.
-    @inline(__always)
-    func quarantineFailure(at now: Instant) -> Vote.Failure? {
-        guard let end = memory.quarantineEnd, now < end else { return nil }
-        return memory.quarantine(at: now).map { .quarantined($0, at: now) }
-    }
-
-    /// What an answer counts as. While a node is barred it grants nothing, whenever it was asked. Every node is
-    /// believed if it says that a key is gone.
-    ///
-    /// An extension that was sent to a barred node and is answered after the quarantine does count: whatever the node
-    /// lost has expired by then, and our key has been there since it was extended.
-    ///
-    /// Mutating, because Swift would otherwise copy the session.
-    mutating func vote(_ answer: Answer, to operation: Command.Operation, at now: Instant) -> Vote {
-        guard answer.fits(operation) else { return .failed(.protocolViolation("the answer to another command")) }
-        let vote = answer.vote
-        // The server confirms the release under its other name.
-        if case .verb(.release) = operation { return twin.map { .failed(.sameServer(as: $0.first)) } ?? vote }
-        guard let failure = barredFailure(at: now), vote.isOurs else { return vote }
-        return .failed(failure)
+    /// Adds the likely reason, for people.
+    private static func quarantine(
+        of facts: NodeFacts, until end: Instant, length: Nanoseconds, at moment: borrowing Moment
+    ) -> Quarantine {
+        let start = latestStart(of: facts, at: moment)
+        if facts.uptime != nil, start + length > moment.now { return Quarantine(.started, since: start, until: end) }
+        return Quarantine(facts.incarnation == nil ? .unidentified : .replaced, since: end - length, until: end)
     }
 }
 
 extension Quarantine {
-    /// What a client decides when it meets a server for the first time, by the rules as they ship; nil if the server
-    /// votes at once.
-    package static func atFirstSight(
-        of greeting: Greeting, dialledAt: Instant, at now: Instant, _ parameters: Parameters
-    ) -> Quarantine? {
+    /// What a client decides when it meets a server for the first time; nil if the server grants at once.
+    package static func atFirstSight(of facts: NodeFacts, at now: Instant, _ parameters: Parameters) -> Quarantine? {
         var memory = NodeMemory()
-        _ = memory.met(greeting, dialledAt: dialledAt, at: Moment(now: now, policy: Policy(parameters)))
-        return memory.quarantine(at: now)
+        _ = memory.observe(facts, isHandshake: true, at: Moment(now: now, policy: Policy(parameters)))
+        return memory.quarantine
     }
 }

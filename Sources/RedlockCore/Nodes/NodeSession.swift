@@ -54,13 +54,15 @@ struct NodeSession: Sendable {
         }
     }
 
+    /// Its index in the list.
+    let node: Int
     private(set) var phase = Phase.idle
     /// Commands that were sent and not answered, oldest first. The first `timedOut` of them have timed out.
     private var unanswered = Deque<Entry>()
     private var timedOut = 0
     /// Until when it counts as slow, because a command timed out.
     private(set) var slowUntil = Instant(nanoseconds: Int64.min / 2)
-    /// Commands that wait for the connection. A command that is still here at its deadline was never sent, so it was
+    /// Commands that wait for the connection, or for a ``Confirmation``. A command that is still here at its deadline was never sent, so it was
     /// never applied.
     private var queued = Deque<Entry>()
     /// Releases for the next connection. They do not expire: a hanging node may wake and apply a SET that it was sent
@@ -68,10 +70,18 @@ struct NodeSession: Sendable {
     private var owed = Deque<Entry>()
     /// Which server it is, and whether it may have lost locks.
     var memory = NodeMemory()
+    var confirmation = Confirmation()
+    /// Set if its clock jumped, or if a key of ours vanished from it. It may be over.
+    var distrust: Quarantine?
+    /// The end of its quarantine and of the distrust; nil once that was reported. Every vote reads it, and a copy of a quarantine
+    /// would cost more than counting the vote.
+    var quarantineEnd: Instant?
+    var warnings: Set<Warning> = []
     var clock = ClockWatch()
     private(set) var window: Window
-    /// When the server is next asked again what it is; the distant future if it is not asked.
-    var lookDue = Instant.distantFuture
+    private var probedAt = Instant.distantPast
+    /// Whether the next probe reads back a record that this client has written.
+    private var isReadingBack = false
     /// The servers that its address led to lately.
     var names = ServerNames()
     /// The node that has this server's vote, if it is another node.
@@ -90,14 +100,15 @@ struct NodeSession: Sendable {
     /// The outage that was reported last; nil while there is a connection, and before the first one.
     private var reportedOutage: Outage?
 
-    init(window: Window = Window()) {
+    init(node: Int = 0, window: Window = Window()) {
+        self.node = node
         self.window = window
     }
 
     /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
     /// has answered what timed out.
     var isStalled: Bool { timedOut > 0 }
-    /// Whether a shutdown has to wait for a release or an announcement.
+    /// Whether a shutdown has to wait for a release, an announcement or a change of the record.
     ///
     /// - Parameter includingLate: Whether one that has timed out is awaited too, because the link may still hold it back: until the
     ///   connection ends, and on the next one.
@@ -106,7 +117,7 @@ struct NodeSession: Sendable {
         if isPatient, !owed.isEmpty { return true }
         return ((isPatient ? 0 : timedOut)..<unanswered.count).contains {
             let command = unanswered[$0].command
-            return command.isRelease || command.operation == .announce
+            return command.isRelease || command.operation == .announce || command.isRecordChange
         }
     }
     /// Whether a command is unanswered, so that a reply can come.
@@ -121,18 +132,12 @@ struct NodeSession: Sendable {
     /// Whether it is connected and not stalled, and its votes count.
     func isUsable(at now: Instant) -> Bool {
         guard case .ready = phase else { return false }
-        return !isStalled && twin == nil && quarantineFailure(at: now) == nil
+        return !isStalled && twin == nil && quarantineEnd ?? now <= now
     }
 
     /// Whether it is connected and not stalled, and its answer to a release counts.
     var isResponsive: Bool {
         if case .ready = phase { !isStalled && twin == nil } else { false }
-    }
-
-    /// Why its votes do not count; nil if they do. Inlined, because a call would copy the session.
-    @inline(__always)
-    func barredFailure(at now: Instant) -> Vote.Failure? {
-        if let twin { .sameServer(as: twin.first) } else { quarantineFailure(at: now) }
     }
 
     var connection: ConnectionID? {
@@ -161,16 +166,22 @@ extension NodeSession {
     ///
     /// The limits of the other commands do not apply to releases: each of those has one release at most, and must have
     /// it.
-    mutating func submit(_ entry: Entry) -> Submission {
+    mutating func submit(_ entry: Entry, _ policy: Policy) -> Submission {
         if entry.command.isRelease {
             guard case .ready = phase else { return .owed(droppedOldest: owe(entry)) }
             endsWithDebt = 0
-        } else if let failure = objection(to: entry.order, at: entry.sentAt) {
+        } else if let failure = objection(to: entry.order, at: entry.sentAt, policy.rules) {
             return .failed(failure)
         } else if case .connecting = phase {
             var entry = entry
             // A process that has just started has had no time to connect. The connect timeout limits this wait.
             if isFirstDial { entry.deadline = .distantFuture }
+            queued.append(entry)
+            return .queued
+        } else if !isConfirmed(at: entry.sentAt, policy), entry.command.isVote {
+            var entry = entry
+            // The connect timeout limits this wait too.
+            entry.deadline = .distantFuture
             queued.append(entry)
             return .queued
         }
@@ -182,13 +193,13 @@ extension NodeSession {
     ///
     /// A repair is sent now or not at all. It is never queued, so it delays nothing else, and a lease that ends meanwhile
     /// has nothing to take back. Mutating, because Swift would otherwise copy the session.
-    private mutating func objection(to order: Order, at now: Instant) -> Vote.Failure? {
-        let limit = order.command.isRepair ? Limits.commandsBeforeRepairs : Limits.commandsPerNode
+    private mutating func objection(to order: Order, at now: Instant, _ rules: Rules) -> Vote.Failure? {
+        let limit = order.command.isRepair && !order.isRenewal ? Limits.commandsBeforeRepairs : Limits.commandsPerNode
         guard waitingCount < limit else { return .overloaded }
         switch phase {
         case .ready:
             guard twin != nil || !isStalled else { return .stalled }
-            return barrier(to: order, at: now)
+            return barrier(to: order, at: now, rules)
         case .connecting:
             return order.command.isRepair ? .unreachable("not connected") : nil
         case .backingOff(_, let reason):
@@ -199,10 +210,8 @@ extension NodeSession {
     }
 
     /// Why the node is not sent this command, because its votes do not count; nil if it is sent.
-    private mutating func barrier(to order: Order, at now: Instant) -> Vote.Failure? {
-        guard let failure = barredFailure(at: now), twin != nil || !Self.isSent(order.command, in: failure) else {
-            return nil
-        }
+    private mutating func barrier(to order: Order, at now: Instant, _ rules: Rules) -> Vote.Failure? {
+        guard let failure = doubt(about: order, at: now, rules), !isSentInDoubt(order, at: now) else { return nil }
         return failure
     }
 
@@ -243,9 +252,8 @@ extension NodeSession {
         if case .connecting(connection, _) = phase, complaint == nil { complaint = text }
     }
 
-    /// What to do when a connection is made.
+    /// What to do when a connection is made or confirmed.
     struct Arrival: Sendable {
-        var news: [NodeMemory.News] = []
         var send: [Command] = []
         /// Queued commands that nobody wants any more.
         var drop: [Entry] = []
@@ -254,22 +262,28 @@ extension NodeSession {
     }
 
     /// Notes that the connection is made and greeted. Owed releases go out before any command that may set a key; then
-    /// the queued commands that are still wanted. Nil if it is not the connection that was being dialled.
+    /// the queued commands that are still wanted.
     mutating func connected(
-        _ connection: ConnectionID, _ greeting: Greeting, at moment: borrowing Moment, isWanted: (Purpose) -> Bool
-    ) -> Arrival? {
-        guard case .connecting(connection, _) = phase else { return nil }
+        _ connection: ConnectionID, _ facts: NodeFacts, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+    ) -> Arrival {
         phase = .ready(connection)
-        connectedAt = moment.now
+        connectedAt = batch.now
         reportedOutage = nil
         if owed.isEmpty { endsWithDebt = 0 }
+        let change = observe(facts, isHandshake: true, &batch)
+        (memory.confirmedAt, probedAt, isReadingBack) = (dialledAt, batch.now, false)
+        return open(changingRecord: change, at: batch.moment, isWanted: isWanted)
+    }
+
+    private mutating func open(
+        changingRecord change: Command?, at moment: borrowing Moment, isWanted: (Purpose) -> Bool
+    ) -> Arrival {
         var arrival = Arrival()
-        arrival.news = memory.met(greeting, dialledAt: dialledAt, at: moment)
-        scheduleLook(after: greeting, at: moment)
         // Deadlines must not fall along the queue. Queued commands keep theirs, if they have one.
         let latest = moment.now + moment.parameters.nodeTimeout
         let deadline = min(queued.first?.deadline ?? latest, latest)
         if moment.parameters.watchesClocks { arrival.send.append(beginSample(at: moment, deadline: deadline)) }
+        if let change { arrival.send += write(change, at: moment, deadline: deadline) }
         while var release = owed.popFirst() {
             release.command = release.command.delayed(by: moment.now - release.sentAt)
             release.sentAt = moment.now
@@ -277,12 +291,20 @@ extension NodeSession {
             unanswered.append(release)
             arrival.send.append(release.command)
         }
-        while var entry = queued.popFirst() {
+        sendQueued(into: &arrival, at: moment, isWanted: isWanted)
+        return arrival
+    }
+
+    /// Takes the commands out of the queue that the last confirmation covers.
+    mutating func sendQueued(into arrival: inout Arrival, at moment: borrowing Moment, isWanted: (Purpose) -> Bool) {
+        let latest = moment.now + moment.parameters.nodeTimeout
+        while var entry = queued.first, isConfirmed(at: entry.sentAt, moment.policy) {
+            _ = queued.popFirst()
             guard isWanted(entry.purpose) else {
                 arrival.drop.append(entry)
                 continue
             }
-            if let failure = barrier(to: entry.order, at: moment.now) {
+            if let failure = barrier(to: entry.order, at: moment.now, moment.rules) {
                 arrival.failed.append((entry, failure))
                 continue
             }
@@ -291,7 +313,6 @@ extension NodeSession {
             unanswered.append(entry)
             arrival.send.append(entry.command)
         }
-        return arrival
     }
 
     /// Notes that the connection ended, or was never made. Returns the commands that this leaves undecided.
@@ -307,8 +328,6 @@ extension NodeSession {
             failure = .connectionLost(reason)
             if Limits.isProven(connectedAt: connectedAt, at: moment.now) { failures = 0 }
         }
-
-        if case .connecting = phase, kind.servesNobody { memory.servedNobody(dialledAt: dialledAt, at: moment) }
 
         window.reset()
         var undecided: [(entry: Entry, failure: Vote.Failure)] = []
@@ -354,7 +373,12 @@ extension NodeSession {
     /// Begins to read the node's clock. The answer comes before those of all commands that are sent later.
     private mutating func beginSample(at moment: borrowing Moment, deadline: Instant? = nil) -> Command {
         clock.began(at: moment.now)
-        var entry = Entry(Command(asking: .clock), at: moment)
+        return ask(Command(asking: .clock), at: moment, deadline: deadline)
+    }
+
+    /// Notes that the session itself sends this command.
+    private mutating func ask(_ command: Command, at moment: borrowing Moment, deadline: Instant? = nil) -> Command {
+        var entry = Entry(command, at: moment)
         entry.deadline = deadline ?? entry.deadline
         unanswered.append(entry)
         return entry.command
@@ -365,16 +389,6 @@ extension NodeSession {
         isResponsive && !isFull && clock.due <= moment.now ? beginSample(at: moment) : nil
     }
 
-    /// Plans the next look. A server that may not be asked is not asked again before the next connection.
-    mutating func scheduleLook(after greeting: Greeting, at moment: borrowing Moment) {
-        let isWanted = moment.parameters.looksAgain && moment.parameters.quarantine > .zero
-        if case .unknown = greeting {
-            lookDue = .distantFuture
-        } else {
-            lookDue = isWanted ? moment.now + Limits.lookInterval : .distantFuture
-        }
-    }
-
     /// When to read the node's clock while a lease is held. A stalled node is asked nothing.
     func sampleDeadline(_ policy: Policy) -> Instant {
         guard case .ready = phase, policy.parameters.watchesClocks, !isStalled,
@@ -383,20 +397,53 @@ extension NodeSession {
         return clock.due
     }
 
-    /// When to ask the server again what it is, while a lease is held.
-    func lookDeadline(_ policy: Policy) -> Instant {
-        guard case .ready = phase, !isStalled, waitingCount < Limits.commandsPerNode else { return .distantFuture }
-        return lookDue
+    /// When to probe the server.
+    private func probeDeadline(interval: Nanoseconds = Limits.probeInterval, _ policy: Policy) -> Instant {
+        guard case .ready = phase, policy.parameters.quarantines, !isStalled, waitingCount < Limits.commandsPerNode
+        else { return .distantFuture }
+        return probedAt + interval
     }
 
-    /// Asks the server again what it is, if that is due. Call it before sending anything that counts, so that a changed
-    /// role is known before the vote.
-    mutating func lookIfDue(at moment: borrowing Moment) -> Command? {
-        guard lookDue <= moment.now, lookDeadline(moment.policy) <= moment.now else { return nil }
-        lookDue = moment.now + Limits.lookInterval
-        let look = Command(asking: .identity)
-        unanswered.append(Entry(look, at: moment))
-        return look
+    /// Probes the server if that is due. Call it before sending anything that counts, so that a changed role or a lost record is
+    /// known before the vote. A renewal that finds its key gone must know why, so it has a shorter interval.
+    mutating func probeIfDue(beforeRenewal: Bool = false, at moment: borrowing Moment) -> Command? {
+        let interval = beforeRenewal ? Limits.probeIntervalOfRenewals : Limits.probeInterval
+        guard probedAt + interval <= moment.now, probeDeadline(interval: interval, moment.policy) <= moment.now else {
+            return nil
+        }
+        probedAt = moment.now
+        return ask(Command(asking: .identity), at: moment)
+    }
+
+    /// Takes the answer to a probe, and returns the commands that follow from it.
+    mutating func probed(_ facts: NodeFacts, sentAt: Instant, _ batch: inout Batch) -> [Command] {
+        let change = observe(facts, isHandshake: false, &batch)
+        if !batch.moment.parameters.confirmed.contains(node) { memory.confirmedAt = sentAt }
+        // If the write has failed, the next regular probe tries again.
+        guard !exchange(&isReadingBack, with: false), let change else { return [] }
+        return write(change, at: batch.moment)
+    }
+
+    /// Writes the record and reads it back, because another client may have been first.
+    private mutating func write(_ change: Command, at moment: borrowing Moment, deadline: Instant? = nil) -> [Command] {
+        isReadingBack = true
+        return [change, Command(asking: .identity)].map { ask($0, at: moment, deadline: deadline) }
+    }
+
+    /// Whether a vote counts in a round that has begun by this instant.
+    @inline(__always)
+    private func isConfirmed(at instant: Instant, _ policy: Policy) -> Bool {
+        instant <= memory.confirmedAt + policy.confirmationLifetime || !policy.parameters.confirmed.contains(node)
+    }
+
+    /// Whether commands wait for the connection, or for a confirmation.
+    var hasQueued: Bool { !queued.isEmpty }
+
+    /// When to begin a confirmation, if this client holds or acquires locks.
+    @inline(__always)
+    func confirmationDeadline(_ policy: Policy) -> Instant {
+        guard case .ready = phase, policy.parameters.confirmed.contains(node) else { return .distantFuture }
+        return confirmation.due(confirmedAt: memory.confirmedAt, policy)
     }
 
     /// Begins to read the clock if that is due. Call it before sending anything that counts, so that a clock jump is
@@ -422,7 +469,6 @@ extension NodeSession {
         }
         if timedOut > 0 { timedOut -= 1 }
         lastHeard = moment.now
-        memory.heard(fromAfter: entry.sentAt)
         return entry
     }
 
@@ -464,6 +510,8 @@ extension NodeSession {
         case disconnect(reason: String, Outage)
         case timedOut(Entry)
         case quarantineOver
+        case beginConfirmation
+        case confirmationTimedOut
         /// Check again whether the server has its vote under another name.
         case appoint
         /// Read the node's clock, or ask what the server is.
@@ -482,8 +530,10 @@ extension NodeSession {
         if timedOut < unanswered.count { deadline = min(deadline, unanswered.look(at: timedOut) { $0.deadline }) }
         if !queued.isEmpty { deadline = min(deadline, queued.look(at: 0) { $0.deadline }) }
         if let twin { deadline = min(deadline, twin.until) }
-        if let end = memory.quarantineEnd { deadline = min(deadline, end) }
-        return isHolding ? min(deadline, sampleDeadline(policy), lookDeadline(policy)) : deadline
+        if let quarantineEnd { deadline = min(deadline, quarantineEnd) }
+        deadline = min(deadline, confirmation.timeout(policy))
+        if isHolding || hasQueued { deadline = min(deadline, confirmationDeadline(policy)) }
+        return isHolding ? min(deadline, sampleDeadline(policy), probeDeadline(policy)) : deadline
     }
 
     /// Returns one thing that is due. Call it until it returns nil.
@@ -503,10 +553,15 @@ extension NodeSession {
             _ = queued.popFirst()
             return .timedOut(first)
         }
-        if phase != .closed, memory.endQuarantine(at: moment.now) { return .quarantineOver }
+        if phase != .closed, let end = quarantineEnd, end <= moment.now {
+            quarantineEnd = nil
+            return .quarantineOver
+        }
+        if confirmation.timeout(moment.policy) <= heardUntil { return .confirmationTimedOut }
+        if isHolding || hasQueued, confirmationDeadline(moment.policy) <= moment.now { return .beginConfirmation }
         if phase != .closed, let twin, twin.until <= moment.now { return .appoint }
         if isHolding, let command = sampleIfDue(at: moment) { return .send(command) }
-        if isHolding, let command = lookIfDue(at: moment) { return .send(command) }
+        if isHolding, let command = probeIfDue(at: moment) { return .send(command) }
         switch phase {
         case .connecting(_, let deadline) where deadline <= moment.now:
             let late = "not connected within the connect timeout"

@@ -9,6 +9,8 @@ struct Nodes: Sendable {
         case failed(Purpose, Vote.Failure)
         /// Its clock jumped, so grants that were counted already may end too early.
         case distrusted(Quarantine)
+        /// It may have lost keys, which their holders are to reclaim.
+        case lostData
         /// It takes subscriptions from now on.
         case listening
         /// All subscriptions on it have ended.
@@ -41,7 +43,7 @@ struct Nodes: Sendable {
 
     init(count: Int, window: ClosedRange<Int> = Limits.window) {
         all = NodeSet(first: count)
-        sessions = [NodeSession](repeating: NodeSession(window: Window(window)), count: count)
+        sessions = (0..<count).map { NodeSession(node: $0, window: Window(window)) }
         subscriptions = Subscriptions(nodes: count)
     }
 
@@ -60,7 +62,6 @@ struct Nodes: Sendable {
             case .listen:
                 listen(node, &batch)
             case .turnAwayReplica:
-                sessions[node].memory.answeredAsReplica()
                 disconnect(node, Greeting.replica, .turnedAway, &batch)
             }
         }
@@ -79,9 +80,12 @@ extension Nodes {
     func isPrompt(_ node: Int, at now: Instant) -> Bool { isUsable(node, at: now) && sessions[node].slowUntil <= now }
     /// Whether the node is connected and not stalled, and its answer to a release counts.
     func isResponsive(_ node: Int) -> Bool { sessions[node].isResponsive }
-    /// Whether this client had met the node's present server by this instant.
-    func isSameRun(_ node: Int, as instant: Instant) -> Bool { sessions[node].clock.isSameRun(as: instant) }
-    func quarantine(of node: Int, at now: Instant) -> Quarantine? { sessions[node].memory.quarantine(at: now) }
+    /// Whether this client has noticed after this instant that the node may have lost data.
+    func hasLostData(_ node: Int, since instant: Instant) -> Bool { instant < sessions[node].memory.lossNoticedAt }
+
+    /// Whether the node is in the quarantine for lost data.
+    func isRecovering(_ node: Int, at now: Instant) -> Bool { now < sessions[node].memory.quarantine?.until ?? now }
+    func quarantine(of node: Int, at now: Instant) -> Quarantine? { sessions[node].quarantine(at: now) }
     func owedReleases(of node: Int) -> Int { sessions[node].owedCount }
 
     /// What the nodes' clocks read at this instant, as the time since 1970, by the last answers; nil without any. It is the
@@ -120,20 +124,68 @@ extension Nodes {
     /// Bars a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
     /// no key that was set before is certain, and the last of them ends after the longest ttl.
     mutating func bar(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) -> Quarantine {
-        let end = batch.now + batch.moment.parameters.longestTTL
+        let end = batch.now + batch.moment.parameters.maximumTTL
         let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
-        if sessions[node].memory.extendQuarantine(quarantine, at: batch.now) {
+        if sessions[node].distrust(quarantine, at: batch.now) {
             batch.report(.quarantined(node: node, quarantine))
         }
         return quarantine
     }
 
-    /// Judges the server again after a look. The connection ends if the server gives no locks, as after such a greeting.
-    private mutating func judge(_ greeting: Greeting, of node: Int, sentAt: Instant, _ batch: inout Batch) {
-        let (news, ending) = sessions[node].memory.looked(greeting, sentAt: sentAt, at: batch.moment)
-        for news in news { batch.report(news.report(on: node)) }
-        if case .unknown = greeting { sessions[node].scheduleLook(after: greeting, at: batch.moment) }
-        if let ending { disconnect(node, ending, .turnedAway, &batch) }
+    /// Takes the answer to a probe. The connection ends if the server gives no locks, or if a proxy has led it to another one.
+    private mutating func probed(_ greeting: Greeting, of node: Int, sentAt: Instant, _ batch: inout Batch) {
+        switch greeting.primary {
+        case .failure(let error):
+            disconnect(node, error.text, .turnedAway, &batch)
+        case .success(let facts) where facts.name != sessions[node].memory.seen?.name:
+            disconnect(node, "another server answers on this connection", .turnedAway, &batch)
+        case .success(let facts):
+            let loss = sessions[node].memory.lossNoticedAt
+            for command in sessions[node].probed(facts, sentAt: sentAt, &batch) {
+                batch.directives.append(.send(command, to: node))
+            }
+            if hasLostData(node, since: loss) { post(.lostData, of: node) }
+        }
+    }
+}
+
+// MARK: - Confirmation
+
+extension Nodes {
+    private mutating func beginConfirmation(_ node: Int, _ batch: inout Batch) {
+        let connection = newConnection()
+        sessions[node].confirmation.begin(connection, at: batch.now)
+        batch.directives.append(.beginConfirmation(node: node, connection))
+    }
+
+    /// Returns when the confirmation began; nil if none was under way.
+    @discardableResult
+    private mutating func endConfirmation(_ node: Int, _ batch: inout Batch) -> Instant? {
+        guard let start = sessions[node].confirmation.end() else { return nil }
+        batch.directives.append(.endConfirmation(node: node))
+        return start
+    }
+
+    /// Takes the handshake of the new connection.
+    private mutating func confirm(_ node: Int, by facts: NodeFacts, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
+        guard let start = endConfirmation(node, &batch), let seen = sessions[node].memory.seen else { return }
+        guard !sessions[node].memory.isUnchanged(facts, batch.moment.policy) else {
+            sessions[node].memory.confirmedAt = start
+            var arrival = NodeSession.Arrival()
+            sessions[node].sendQueued(into: &arrival, at: batch.moment, isWanted: isWanted)
+            return carryOut(arrival, node, &batch)
+        }
+        // If the address ever leads back to the old server, that must not look as if it had seen all locks.
+        let isDeposed = facts.incarnation != seen.incarnation
+        if isDeposed { batch.directives.append(.send(Command(record: "deposed", insteadOf: seen.record), to: node)) }
+        let reason = "its address leads to another server or other data now"
+        disconnect(node, reason, .unreachable, discardUnsent: !isDeposed, &batch)
+    }
+
+    /// The open connection stays until a vote would have to wait for a confirmation that does not come.
+    private mutating func failConfirmation(_ node: Int, _ reason: String, _ kind: Outage, _ batch: inout Batch) {
+        endConfirmation(node, &batch)
+        if sessions[node].hasQueued { disconnect(node, "a new connection fails: \(reason)", kind, &batch) }
     }
 }
 
@@ -159,10 +211,13 @@ extension Nodes {
             if isVote, let sample = sessions[node].sampleIfDue(beforeExtension: command.isExtension, at: batch.moment) {
                 batch.directives.append(.send(sample, to: node))
             }
-            if isVote, let look = sessions[node].lookIfDue(at: batch.moment) {
-                batch.directives.append(.send(look, to: node))
+            if isVote, let probe = sessions[node].probeIfDue(beforeRenewal: command.isExtension, at: batch.moment) {
+                batch.directives.append(.send(probe, to: node))
             }
-            switch sessions[node].submit(entry) {
+            if isVote, sessions[node].confirmationDeadline(batch.moment.policy) <= batch.now {
+                beginConfirmation(node, &batch)
+            }
+            switch sessions[node].submit(entry, batch.moment.policy) {
             case .send:
                 sent.insert(node)
                 asked.insert(node)
@@ -223,11 +278,16 @@ extension Nodes {
         if !isLate { batch.endPart(of: entry.broadcast, node) }
         switch entry.command.operation {
         case .ask(.clock):
-            let quarantine = sessions[node].compareClock(answer, of: node, sentAt: entry.sentAt, &batch)
+            let quarantine = sessions[node].compareClock(answer, sentAt: entry.sentAt, &batch)
             if let quarantine { post(.distrusted(quarantine), of: node) }
             return nil
         case .ask(.identity):
-            if case .identity(let greeting) = answer { judge(greeting, of: node, sentAt: entry.sentAt, &batch) }
+            if case .identity(let greeting) = answer { probed(greeting, of: node, sentAt: entry.sentAt, &batch) }
+            return nil
+        case .replaceRecord:
+            if case .failed(let error) = answer, error.kind == .denied {
+                sessions[node].warn(.facts, .unverified(node: node, "its record: \(error.text)"), &batch)
+            }
             return nil
         case .verb(.release(.nothing)):
             if case .released(subscribers: _?) = answer { break }
@@ -245,7 +305,7 @@ extension Nodes {
         } else if error == .replica {
             pending.append((node, .turnAwayReplica))
         }
-        let vote = sessions[node].vote(answer, to: entry.command.operation, at: batch.now)
+        let vote = sessions[node].vote(answer, to: entry.order, at: batch.moment)
         return (entry.order, vote)
     }
 }
@@ -303,7 +363,7 @@ extension Nodes {
         let command = Command(
             .announce, key: command.key, token: command.token, notice: .everywhere,
             mode: command.mode == .several ? .several : .exclusive)
-        guard sessions[announcer].submit(.init(command, at: batch.moment)) == .send else { return }
+        guard sessions[announcer].submit(.init(command, at: batch.moment), batch.moment.policy) == .send else { return }
         batch.directives.append(.send(command, to: announcer))
     }
 
@@ -337,35 +397,44 @@ extension Nodes {
         _ node: Int, _ connection: ConnectionID, _ greeting: Greeting, isWanted: (Purpose) -> Bool, _ batch: inout Batch
     ) {
         if subscriptions[node].connected(connection, at: batch.now) { return post(.listening, of: node) }
+        if sessions[node].confirmation.dial?.connection == connection {
+            switch greeting.primary {
+            case .success(let facts): return confirm(node, by: facts, isWanted: isWanted, &batch)
+            case .failure(let error): return failConfirmation(node, error.text, .turnedAway, &batch)
+            }
+        }
         guard case .connecting(connection, _) = sessions[node].phase else { return }
-        if let reason = greeting.unfitness {
-            sessions[node].memory.metUnfit(greeting, dialledAt: sessions[node].dialledAt)
-            return disconnect(node, reason, .turnedAway, &batch)
+        switch greeting.primary {
+        case .failure(let error):
+            disconnect(node, error.text, .turnedAway, &batch)
+        case .success(let facts):
+            sessions.identify(node, as: facts.name, &batch)
+            forgetScripts(of: node)
+            batch.report(.connected(node: node))
+            let loss = sessions[node].memory.lossNoticedAt
+            carryOut(sessions[node].connected(connection, facts, isWanted: isWanted, &batch), node, &batch)
+            if hasLostData(node, since: loss) { post(.lostData, of: node) }
+            pending.append((node, .listen))
         }
-        sessions.identify(node, greeting, &batch)
-        // Before queued commands are sent, because what the node grants now does not count.
-        let setBack = sessions[node].barIfSetBack(greeting, at: batch.moment)
-        guard let arrival = sessions[node].connected(connection, greeting, at: batch.moment, isWanted: isWanted) else {
-            return
-        }
-        forgetScripts(of: node)
-        batch.report(.connected(node: node))
-        if let setBack { batch.report(.quarantined(node: node, setBack)) }
-        for news in arrival.news { batch.report(news.report(on: node)) }
+    }
+
+    private mutating func carryOut(_ arrival: NodeSession.Arrival, _ node: Int, _ batch: inout Batch) {
         for command in arrival.send { batch.directives.append(.send(command, to: node)) }
         for entry in arrival.drop { batch.endPart(of: entry.broadcast, node) }
         for (entry, failure) in arrival.failed { pending.append((node, .unanswered(entry, failure))) }
-        if let setBack { post(.distrusted(setBack), of: node) }
-        pending.append((node, .listen))
     }
 
     mutating func disconnected(
         _ node: Int, _ connection: ConnectionID, _ reason: String, _ kind: Outage, _ batch: inout Batch
     ) {
         if subscriptions[node].connection == connection { return backOffListener(node, &batch) }
+        if sessions[node].confirmation.dial?.connection == connection {
+            return failConfirmation(node, reason, kind, &batch)
+        }
         guard let end = sessions[node].disconnected(connection, reason: reason, kind: kind, at: &batch.moment) else {
             return
         }
+        endConfirmation(node, &batch)
         sessions.startHandover(of: node, at: batch.moment)
         if end.isNews, case .backingOff(let until, _) = sessions[node].phase, !batch.isShuttingDown {
             batch.report(.disconnected(node: node, reason: reason, retryAt: until))
@@ -498,6 +567,9 @@ extension Nodes {
         timer.stepsLeft -= 1
         switch step {
         case .quarantineOver: batch.report(.quarantineOver(node: node))
+        case .beginConfirmation: beginConfirmation(node, &batch)
+        case .confirmationTimedOut:
+            failConfirmation(node, "not connected within the connect timeout", .unreachable, &batch)
         case .appoint: sessions.appoint(node, &batch)
         case .send(let command): batch.directives.append(.send(command, to: node))
         case .connect: connect(node, &batch)

@@ -9,16 +9,16 @@
 
 extension [NodeSession] {
     /// Records which server a node is, after the greeting and before the node is asked anything.
-    mutating func identify(_ node: Int, _ greeting: Greeting, _ batch: inout Batch) {
-        guard case .server(let facts) = greeting else { return }
-        self[node].names.met(facts.voterName, at: batch.now, remembering: batch.moment.parameters.longestTTL)
+    mutating func identify(_ node: Int, as name: String?, _ batch: inout Batch) {
+        guard let name else { return }
+        self[node].names.met(name, at: batch.now, remembering: batch.moment.parameters.maximumTTL)
         appoint(node, &batch)
         updateTwins(at: batch.now)
     }
 
     /// Starts the time after which another name may get the vote of a node whose connection has ended.
     mutating func startHandover(of node: Int, at moment: borrowing Moment) {
-        self[node].names.left(at: moment.now, remembering: moment.parameters.longestTTL)
+        self[node].names.left(at: moment.now, remembering: moment.parameters.maximumTTL)
         updateTwins(at: moment.now)
     }
 
@@ -52,7 +52,7 @@ extension [NodeSession] {
     }
 }
 
-/// The servers that answered at one node's address, now and recently, by ``NodeFacts/voterName``.
+/// The servers that answered at one node's address, now and recently, by ``NodeFacts/name``.
 ///
 /// Two nodes that share a server are two names of it, and get one vote between them. A server counts as recent for the
 /// longest ttl. Until then a key that it granted under this name may exist, and may be a vote in some tally.

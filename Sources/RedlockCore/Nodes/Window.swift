@@ -33,8 +33,10 @@ struct Window: Sendable {
 }
 
 extension NodeSession {
-    /// Whether its votes count, now or after the greeting or the stall that is under way.
-    var mayVoteSoon: Bool { connection != nil && twin == nil && memory.quarantineEnd == nil }
+    /// Whether its votes count, at least those on renewals: now, or after the handshake or the stall that is under way.
+    var mayVoteSoon: Bool {
+        connection != nil && twin == nil && (quarantineEnd == nil || quarantineEnd != distrust?.until)
+    }
 
     /// The vote of a command that was never sent, because too few nodes had room.
     var failureWithoutRoom: Vote.Failure {

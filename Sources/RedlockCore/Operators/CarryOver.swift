@@ -12,10 +12,10 @@ package enum CarryOver: Hashable, Sendable {
     case unknown
 
     /// - Parameter keys: What each node says; nil for a node that did not answer.
-    package init(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], longestTTL: Nanoseconds) {
+    package init(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], maximumTTL: Nanoseconds) {
         let quorum = Quorum(nodes: keys.count, lists: lists)
         let silent = NodeSet(first: keys.count).filter { keys[$0] == nil }
-        let lasting = keys.map { key in key.map { $0.outlives(longestTTL) ? $0 : KeyReport() } }
+        let lasting = keys.map { key in key.map { $0.outlives(maximumTTL) ? $0 : KeyReport() } }
         let report = LockReport(lasting, lists: lists)
         guard !quorum.isOutOfReach(without: silent) else {
             self = .unknown
@@ -36,7 +36,7 @@ package enum CarryOver: Hashable, Sendable {
             ? Command.marker(token, key: key, milliseconds: time.millisecondsRoundedUp)
             : Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, token: token)
         // The keys were not all set in the same moment.
-        let having = nodes(lasting: time - longestTTL)
+        let having = nodes(lasting: time - maximumTTL)
         let isConfirmed = quorum.isOutOfReach(without: having)
         let isComplete = Quorum(nodes: keys.count, lists: lists.suffix(1)).isMet(by: having)
         self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
@@ -53,10 +53,10 @@ package enum CarryOver: Hashable, Sendable {
 
 extension KeyReport {
     /// Whether it is a marker, or a lock that lasts longer than a lease can.
-    fileprivate func outlives(_ longestTTL: Nanoseconds) -> Bool {
+    fileprivate func outlives(_ maximumTTL: Nanoseconds) -> Bool {
         switch value {
         case .done: remaining > .zero
-        case .lock: remaining > longestTTL && remaining < .forever
+        case .lock: remaining > maximumTTL && remaining < .forever
         case .rows, .reserved, .other, nil: false
         }
     }

@@ -16,8 +16,8 @@ extension Hold {
         var keyAnswers = KeyAnswers()
         /// The votes of the extension that made the guards; see ``Hold/guardVotes``.
         var guardVotes: Tally?
-        /// The keys of guards of the previous round that have not answered in that extension yet.
-        var unheard: Keys?
+        /// The keys of earlier rounds, on nodes that have not answered a later one. Each node is in at most one of them.
+        var unheard: [Keys] = []
         /// When the nodes that are not guards are tried next.
         var nextRepair = Instant.distantFuture
         /// Since when it is known that there is no spare node; the distant future if there is one.
@@ -61,13 +61,17 @@ extension Hold.Activity {
     }
 
     mutating func recordGuardVote(_ vote: Vote, of node: Int) { guardVotes?.record(vote, of: node) }
-    mutating func hear(_ node: Int) { unheard?.nodes.remove(node) }
+    /// Forgets the earlier keys of nodes that have said what they have now.
+    mutating func hear(_ nodes: NodeSet) {
+        for index in unheard.indices { unheard[index].nodes = unheard[index].nodes.subtracting(nodes) }
+        unheard.removeAll { $0.nodes.isEmpty }
+    }
 
     /// Forgets the round that made the guards if all nodes granted it, because no answer is to come. True if nothing is left.
     fileprivate mutating func settle(round: UInt32) -> Bool {
         guard !isExtending, guardVotes?.isUnanimous != false else { return false }
         if guardVotes.take() != nil {
-            unheard = nil
+            unheard = []
             if keyAnswers.round == round { keyAnswers = Hold.KeyAnswers() }
         }
         return self == Self()

@@ -58,14 +58,17 @@ extension Hold {
     /// round is won without it. A node that reports its key gone stops being one at once.
     mutating func updateGuard(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) {
         switch vote {
-        case .granted, .numberTooLow: if round == guarding.round { guarding.keys.nodes.insert(node) }
+        case .granted, .numberTooLow:
+            guard round == guarding.round else { break }
+            guarding.keys.nodes.insert(node)
+            if !isAtRest { activity.hear(NodeSet(node)) }
         case .missing, .heldByAnother:
             guard moment.rules.guardsNeedTheKey else { break }
             guarding.keys.nodes.remove(node)
             guarding.uncounted.remove(node)
+            if !isAtRest { activity.hear(NodeSet(node)) }
         case .pending, .notAsked, .failed: break
         }
-        if !isAtRest, round == guarding.round { activity.hear(node) }
         planRepair(at: &moment)
     }
 
@@ -84,9 +87,8 @@ extension Hold {
         precondition(round.number > guarding.round, "guards come from a later round")
         let keysUntil = round.start + round.ttl
         if keysUntil >= guarding.keys.until {
-            var unheard = guarding.keys
-            unheard.nodes = unheard.nodes.subtracting(round.tally.locked).subtracting(round.tally.refused)
-            activity.unheard = unheard
+            activity.unheard.append(guarding.keys)
+            activity.hear(round.tally.locked.union(round.tally.refused))
             guarding.keys = Keys(until: keysUntil, ttl: round.ttl, wonAt: moment.now, nodes: round.tally.granted)
             guarding.round = round.number
             activity.guardVotes = round.tally
@@ -246,10 +248,11 @@ extension Hold {
     /// extension is under way.
     mutating func check(_ node: Int, at moment: borrowing Moment) -> ExtendStep? {
         guard !isExtending, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
-        // Never lower a key's expiry.
-        let left = guarding.keys.until - moment.now
-        return beginExtension(ttl: extendsItself ? max(left, ttl) : left, callers: [], at: moment)
+        return beginExtension(ttl: unplannedTTL(at: moment.now), callers: [], at: moment)
     }
+
+    /// The TTL of a renewal that neither the holder nor the plan has asked for. It never lowers a key's expiry.
+    func unplannedTTL(at now: Instant) -> Nanoseconds { max(guarding.keys.until - now, extendsItself ? ttl : .zero) }
 
     /// The extension under way, if the node granted it.
     func extensionGranted(by node: Int) -> UInt32? {

@@ -134,17 +134,17 @@ extension Hold {
         case lost(Loss, callers: [ExtensionID])
     }
 
-    /// Extends the lease for a caller, so that it is valid for `ttl` from now.
-    mutating func extend(_ caller: ExtensionID, ttl: Nanoseconds, at moment: borrowing Moment) -> ExtendStep {
+    /// Extends the lease for these callers, so that it is valid for `ttl` from now.
+    mutating func extend(for callers: [ExtensionID], ttl: Nanoseconds, at moment: borrowing Moment) -> ExtendStep {
         guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else {
             return .refused(refusal(.expired))
         }
         guard !isExtending else {
             activity.queued = QueuedExtension(
-                ttl: max(activity.queued?.ttl ?? ttl, ttl), callers: (activity.queued?.callers ?? []) + [caller])
+                ttl: max(activity.queued?.ttl ?? ttl, ttl), callers: (activity.queued?.callers ?? []) + callers)
             return .wait
         }
-        return beginExtension(ttl: ttl, callers: [caller], at: moment)
+        return beginExtension(ttl: ttl, callers: callers, at: moment)
     }
 
     mutating func beginExtension(ttl: Nanoseconds, callers: [ExtensionID], at moment: borrowing Moment) -> ExtendStep {

@@ -24,7 +24,7 @@ extension Requests {
             return .present
         case .missing, .heldByAnother:
             guard let keys = locks[place].hold?.value.keys(on: node), let early = keys.left(at: moment),
-                nodes.isSameRun(node, as: keys.wonAt)
+                !nodes.hasLostData(node, since: keys.wonAt)
             else { return nil }
             return .gone(early: early)
         case .pending, .notAsked, .numberTooLow, .failed:
@@ -55,7 +55,7 @@ extension Requests {
             // If a quorum lost the keys of a lease, that says more than one node does.
             guard case .lost(let hold, let reason) = locks[lost].state, reason != .taken,
                 let keys = hold.value.keys(on: node), let early = keys.left(at: batch.moment),
-                nodes.isSameRun(node, as: keys.wonAt)
+                !nodes.hasLostData(node, since: keys.wonAt)
             else { continue }
             // From the decision, because the commands of a first attempt may have waited for their connections.
             let latestEnd = keys.wonAt + keys.ttl + policy.parameters.nodeTimeout
@@ -94,7 +94,7 @@ extension Requests {
         let early = attempt.start + (ttl - policy.drift(of: ttl)) - batch.now
         // If no other node has the key, somebody deleted it.
         guard early > .zero, attempt.owners.contains(node), attempt.owners.count > 1,
-            nodes.isSameRun(node, as: attempt.askedAt)
+            !nodes.hasLostData(node, since: attempt.askedAt)
         else { return }
         barForLostKey(on: node, early: early, &nodes, &waiting, &batch)
     }
@@ -141,12 +141,10 @@ extension Hold {
         var early = Nanoseconds.zero
     }
 
-    /// The key that a node is known to have, until the node says otherwise: that of the last round that was won, or
-    /// that of the round before if the node has not answered in the last one yet. Nil if no key is known.
+    /// The key that a node is known to have, until the node says otherwise: that of the last round that was won with it. Nil if
+    /// no key is known.
     func keys(on node: Int) -> Keys? {
-        if guarding.nodes.contains(node) { return guarding.keys }
-        guard let unheard = activity.unheard, unheard.nodes.contains(node) else { return nil }
-        return unheard
+        guarding.nodes.contains(node) ? guarding.keys : activity.unheard.first { $0.nodes.contains(node) }
     }
 
     /// Notes that a node has, or does not have, our key. Returns the nodes that lost it while another node has it.

@@ -534,7 +534,7 @@ extension LockMachine {
         case .ended: return .refused(ExtensionRefusal(reason: .released, votes: []))
         case .queued, .acquiring, .waiting: preconditionFailure("a lock cannot be extended when \(self)")
         }
-        return changeHeld { $0.extend(caller, ttl: ttl, at: moment) } ?? .wait
+        return changeHeld { $0.extend(for: [caller], ttl: ttl, at: moment) } ?? .wait
     }
 
     mutating func countExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) -> Hold

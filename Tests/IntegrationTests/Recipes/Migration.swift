@@ -12,7 +12,7 @@ protocol Migratable: Sendable {
 /// The transaction's own check is what protects the tables from an instance that was paused. The lock saves the others from
 /// failing by it.
 func migrate(_ database: some Migratable, to target: Int, _ redlock: Redlock) async throws {
-    try await redlock.withLock("migration", ttl: .seconds(30), waitingUpTo: .seconds(600)) { _ in
+    try await redlock.withLock("migration", ttl: .seconds(15), waitingUpTo: .seconds(600)) { _ in
         while true {
             let current = try await database.version()
             guard current < target else { return }

@@ -5,7 +5,7 @@ import Redlock
 /// - Returns: Whether it was this machine.
 func runNightly(_ redlock: Redlock, report: () async throws -> Void) async throws -> Bool {
     let slot = try Slot.due(every: .seconds(86_400), offset: .seconds(3 * 3_600))
-    return try await redlock.once("nightly", slot: slot, ttl: .seconds(30), waitingUpTo: .seconds(7_200)) { _ in
+    return try await redlock.once("nightly", slot: slot, ttl: .seconds(15), waitingUpTo: .seconds(7_200)) { _ in
         try await report()
     } != nil
 }
@@ -27,7 +27,7 @@ func runOnce(
     work: () async throws -> Void
 ) async throws -> Bool {
     do {
-        return try await redlock.withLock("cron/\(job)", ttl: .seconds(30)) { _ in
+        return try await redlock.withLock("cron/\(job)", ttl: .seconds(15)) { _ in
             guard try await !log.hasRun(job, on: day) else { return false }
             try await work()
             try await log.noteRun(job, on: day)

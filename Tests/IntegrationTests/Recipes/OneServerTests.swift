@@ -7,16 +7,10 @@ import Testing
 struct OneServerTests {
     private let clock = ManualClock()
 
-    private func connect(to nodes: InMemoryNodes) throws -> Redlock {
-        var configuration = Redlock.Configuration()
-        configuration.ttlLimits = .seconds(1) ... .seconds(10)
-        return try Redlock(nodes: nodes, configuration: configuration)
-    }
-
     @Test("a holder keeps its lock through a short outage, and loses it in one of a whole ttl")
     func outage() async throws {
         let nodes = InMemoryNodes(1, clock: clock)
-        let lease = try await connect(to: nodes).acquire("r", ttl: .seconds(10), extendingItself: true)
+        let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), extendingItself: true)
         await clock.advance(by: .seconds(3))
         nodes[0].hang()
         await clock.advance(by: .seconds(2))
@@ -28,17 +22,17 @@ struct OneServerTests {
         #expect(lease.loss?.code == .lost)
     }
 
-    @Test("after a restart without its keys, the holder loses its lock, and nobody gets one for the longest ttl")
+    @Test("after a restart without its keys, the holder keeps its lock, and new locks wait for 20 s")
     func restart() async throws {
         let nodes = InMemoryNodes(1, clock: clock, keepsKeys: false)
-        let lease = try await connect(to: nodes).acquire("r", ttl: .seconds(10), extendingItself: true)
+        let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), extendingItself: true)
         nodes[0].restart()
-        let other = try connect(to: nodes)
-        await clock.advance(by: .seconds(9))
-        let error = await #expect(throws: RedlockError.self) { try await other.withLock("r") { _ in } }
+        let other = try Redlock(nodes: nodes)
+        await clock.advance(by: .seconds(19))
+        let error = await #expect(throws: RedlockError.self) { try await other.withLock("s") { _ in } }
         #expect(error?.votes.map(\.kind) == [.quarantined])
         await clock.advance(by: .seconds(3))
-        #expect(lease.loss?.code == .lost)
-        try await other.withLock("r") { _ in }
+        #expect(lease.isValid)
+        try await other.withLock("s") { _ in }
     }
 }

@@ -22,8 +22,8 @@ func makeRedlock(from environment: [String: String]) throws -> Redlock {
         // The same for all clients of these nodes.
         configuration.ttlLimits = .milliseconds(10) ... .seconds(seconds)
     }
-    // Only if the nodes always kept every write.
-    configuration.trustsDurableNodes = environment["LOCK_TRUST_DURABLE"] == "1"
+    // Only for tests, or if the nodes lose nothing.
+    if environment["LOCK_QUARANTINE"] == "off" { configuration.quarantine = .off }
     // Set only while the list changes.
     let oldHosts = try environment["LOCK_OLD_HOSTS"].map { try Redlock.nodes(inList: $0, named: "LOCK_OLD_HOSTS") }
     func url(_ host: String) -> String { "redis://\(credentials)\(host)" }

@@ -95,10 +95,8 @@ enum Snippets {
 
     static func first() async {
         let nodes = ["redis://127.0.0.1:7101", "redis://127.0.0.1:7102", "redis://127.0.0.1:7103"]
-        var configuration = Redlock.Configuration()
-        configuration.trustsDurableNodes = true  // These servers always kept every write.
         do {
-            try await Redlock.withClient(nodes: nodes, configuration: configuration) { redlock in
+            try await Redlock.withClient(nodes: nodes) { redlock in
                 try await redlock.withLock("first", ttl: .seconds(5), waitingUpTo: .seconds(90)) { lease in
                     for second in 1...60 {
                         print(second, lease.remaining)
@@ -114,13 +112,12 @@ enum Snippets {
     static func oneServer() async throws {
         var configuration = Redlock.Configuration()
         configuration.keyPrefix = "lock:"  // Keeps the locks apart from the other keys of the server.
-        configuration.ttlLimits = .seconds(1) ... .seconds(10)  // After a restart, no lock for 10 s in place of 60 s.
         let redlock = try Redlock(nodes: ["redis://:password@10.0.0.1"], configuration: configuration)
         try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { _ in try await write() }
     }
 
     static func byHand(_ redlock: Redlock) async throws {
-        let lease = try await redlock.acquire("report", ttl: .seconds(30), waitingUpTo: .seconds(5))
+        let lease = try await redlock.acquire("report", ttl: .seconds(15), waitingUpTo: .seconds(5))
         print(lease.remaining, lease.isValid)
         try await lease.extend()
         await lease.release()
@@ -167,7 +164,7 @@ enum Snippets {
     static func onceForASlot(_ redlock: Redlock) async throws {
         // Twenty machines start this at three o'clock.
         let slot = try Slot.due(every: .seconds(86_400), offset: .seconds(3 * 3_600))
-        try await redlock.once("nightly", slot: slot, ttl: .seconds(30), waitingUpTo: .seconds(3_600)) { lease in
+        try await redlock.once("nightly", slot: slot, ttl: .seconds(15), waitingUpTo: .seconds(3_600)) { lease in
             try await report()
         }
     }
@@ -231,7 +228,7 @@ enum Snippets {
         configuration.nodeTimeout = .milliseconds(250)  // nodes in three regions, 80 ms apart
         configuration.lossMargin = .seconds(3)
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
-        try await redlock.withLock("report", ttl: .seconds(30), waitingUpTo: .seconds(60)) { _ in
+        try await redlock.withLock("report", ttl: .seconds(15), waitingUpTo: .seconds(60)) { _ in
             try await write()
         }
     }

@@ -108,8 +108,8 @@ struct UnitTests {
         let error = await #expect(throws: RedlockError.self) { try await payments.pay("42") }
         #expect(error?.code == .unavailable)
         for node in nodes { node.start() }
-        // A node that was restarted may have lost locks: it votes after the longest ttl, one minute by default.
-        await clock.advance(by: .seconds(61))
+        // A node that was restarted may have lost locks: it grants after a quarantine, 20 s by default.
+        await clock.advance(by: .seconds(21))
         #expect(try await payments.pay("42"))
         await payments.redlock.shutdown()
     }

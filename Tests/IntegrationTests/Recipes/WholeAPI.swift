@@ -55,10 +55,10 @@ enum WholeAPI {
     }
 
     static func leases(_ redlock: Redlock) async throws {
-        let lease: Lease = try await redlock.acquire("report", ttl: .seconds(30), extendingItself: true)
+        let lease: Lease = try await redlock.acquire("report", ttl: .seconds(15), extendingItself: true)
         print(lease.resource, lease.id, lease.fencingToken ?? 0)
         print(lease.isValid, lease.isAtRisk, lease.remaining, lease.validUntil, lease.loss as Any)
-        try await lease.extend(ttl: .seconds(60))
+        try await lease.extend(ttl: .seconds(15))
         async let loss = lease.waitForLoss()
         await lease.release()
         print(await loss as Any)  // Nil: it was released.
@@ -67,7 +67,7 @@ enum WholeAPI {
         await (try redlock.tryLock("licences", kind, ttl: .seconds(10)))?.release()
 
         // A lease passes to another process as one word of text. A ticket is also Codable.
-        let word = try await redlock.acquire("deploy", ttl: .seconds(60)).detach().description
+        let word = try await redlock.acquire("deploy", ttl: .seconds(15)).detach().description
         guard let ticket = LeaseTicket(word) else { return }
         print(ticket.resource, ticket.ttl, ticket.fencingToken ?? 0)
         let adopted = try await redlock.adopt(ticket)
@@ -91,18 +91,17 @@ enum WholeAPI {
 
     static func settings() async throws {
         var configuration = Redlock.Configuration()
-        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
+        configuration.ttlLimits = .milliseconds(10) ... .seconds(15)
         configuration.maximumHold = .seconds(86_400)
         configuration.lossMargin = nil  // A tenth of the ttl.
         configuration.driftFactor = 0.01
-        configuration.nodeTimeout = .milliseconds(100)
-        configuration.connectTimeout = .seconds(1)
+        configuration.nodeTimeout = .milliseconds(500)
+        configuration.connectTimeout = .seconds(2)
         configuration.retryDelay = .milliseconds(100)
         configuration.retryJitter = .milliseconds(100)
         configuration.fallbackDelay = .seconds(1)
         configuration.maximumAttempts = nil  // No limit.
-        configuration.quarantine = .longestTTL
-        configuration.trustsDurableNodes = false
+        configuration.quarantine = .on
         configuration.clockGuard = true
         configuration.fencing = false
         configuration.keyPrefix = ""
@@ -115,7 +114,7 @@ enum WholeAPI {
         configuration.tls.serverName = nil  // The host of the URL.
         configuration.tls.acceptsAnyCertificateUnsafely = false
 
-        let quarantines: [Redlock.Configuration.Quarantine] = [.longestTTL, .lasting(.seconds(300)), .off]
+        let quarantines: [Redlock.Configuration.Quarantine] = [.on, .off]
         let holders: [Redlock.Configuration.Holder] = [.process, .process(adding: "nightly"), .anonymous]
         print(quarantines, holders, configuration.observers.count)
     }
@@ -136,6 +135,7 @@ enum WholeAPI {
             [.extended, .notExtended, .repaired, .atRisk, .recovered, .lost, .released],
             [.nodeConnected, .nodeDisconnected, .nodeStalled, .nodeAnswers, .nodeQuarantined, .nodeQuarantineEnded],
             [.nodeUnverified, .sameServer, .releaseDropped, .overloaded, .notificationsDenied, .noProgress],
+            [.nodeEvicts, .maximumTTLDiffers],
         ]
         print(kinds)
 

@@ -16,8 +16,8 @@ enum Programs {
     static func trustingServers(_ words: [String]) -> [String] {
         zip([""] + words, words).flatMap { previous, word in
             switch (previous, word) {
-            case (redlock, "run"): [word, "--trust-durable", "--node-timeout", "10s"]
-            case (redlock, "doctor"): [word, "--trust-durable"]
+            case (redlock, "run"): [word, "--quarantine", "off", "--max-ttl", "60s", "--node-timeout", "10s"]
+            case (redlock, "doctor"): [word, "--quarantine", "off"]
             default: [word]
             }
         }

@@ -13,6 +13,25 @@ func startCluster(
     }
 }
 
+/// Starts servers that grant at once with the quarantine on, as after `redlock init`.
+func startDeclaredCluster(nodes: Int, persistence: LocalNode.Persistence = .everyWrite) async throws -> LocalCluster {
+    let cluster = try await startCluster(
+        nodes: nodes, persistence: persistence, options: ["--repl-diskless-sync-delay", "0"])
+    for node in cluster.nodes { node.declareEmpty() }
+    return cluster
+}
+
+extension LocalNode {
+    /// Makes this server a replica, and waits until it has the primary's data.
+    func follow(_ primary: LocalNode) async throws {
+        command("REPLICAOF", "127.0.0.1", "\(primary.port)")
+        try await eventually("the replica is in step") {
+            guard case .string(let text) = self.command("INFO", "replication") else { return false }
+            return text.contains("master_link_status:up")
+        }
+    }
+}
+
 enum Faults {
     /// How many faults a test causes. `REDLOCK_FAULTS=60` makes it run for a minute or more.
     static let count = unsafe getenv("REDLOCK_FAULTS").flatMap { unsafe Int(String(cString: $0)) } ?? 6
@@ -75,7 +94,8 @@ extension Redlock.Configuration {
         var configuration = Self()
         configuration.nodeTimeout = .seconds(10)
         configuration.connectTimeout = .seconds(10)
-        configuration.trustsDurableNodes = true
+        configuration.quarantine = .off
+        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
         return configuration
     }
 
@@ -95,12 +115,20 @@ extension Redlock {
     /// The default settings, for servers that just started.
     static func trusting(_ nodes: [String]) throws -> Redlock {
         var configuration = Configuration()
-        configuration.trustsDurableNodes = true
+        configuration.quarantine = .off
+        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
         return try Redlock(nodes: nodes, configuration: configuration)
     }
 
     static func patient(_ nodes: [String]) throws -> Redlock {
         try Redlock(nodes: nodes, configuration: .patient)
+    }
+
+    /// A coordinator for tests with the quarantine on, and a recorder of its events.
+    static func guarded(_ nodes: [String], maximumTTL: Duration = .seconds(86_400)) throws -> (
+        redlock: Redlock, events: EventRecorder
+    ) {
+        try observed(nodes) { ($0.quarantine, $0.ttlLimits) = (.on, .milliseconds(10)...maximumTTL) }
     }
 
     /// A coordinator for tests, with a recorder of its events.
@@ -109,6 +137,26 @@ extension Redlock {
     ) throws -> (redlock: Redlock, events: EventRecorder) {
         let (configuration, events) = Configuration.observed(adjust)
         return (try Redlock(nodes: nodes, configuration: configuration), events)
+    }
+}
+
+extension Redlock {
+    /// What a new client is told: "granted", or the vote of the only node.
+    static func firstAnswer(of url: String, maximumTTL: Duration = .seconds(86_400)) async throws -> String {
+        let (redlock, _) = try guarded([url], maximumTTL: maximumTTL)
+        let answer = await redlock.answer(ttl: min(maximumTTL, .seconds(60)))
+        await redlock.shutdown()
+        return answer
+    }
+
+    /// "granted", or the vote of the only node.
+    func answer(ttl: Duration = .seconds(60)) async -> String {
+        do throws(RedlockError) {
+            await (try acquire("resource", ttl: ttl)).release()
+            return "granted"
+        } catch {
+            return error.votes.first.map { "\($0.kind.rawValue) \($0.detail)" } ?? "\(error)"
+        }
     }
 }
 

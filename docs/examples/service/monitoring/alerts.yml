@@ -2,17 +2,17 @@ groups:
   - name: redlock-nodes
     rules:
       - alert: RedlockNoQuorum
-        # No `for`: nobody gets a lock now. After a start of all nodes at once this is normal for the longest ttl.
+        # No `for`: nobody gets a lock now. After a start of all nodes at once this is normal for 20 s.
         expr: redlock_doctor_exit_code == 69
         labels: {severity: page}
         annotations: {summary: "Too few lock nodes vote: nobody gets a lock"}
       - alert: RedlockNoSpareNode
-        # With three nodes, add `for: 2m`: each planned restart looks like this for the longest ttl.
+        # With three nodes, add `for: 2m`: each planned restart looks like this for 20 s.
         expr: redlock_doctor_bears_more == 0 and redlock_doctor_exit_code == 1
         labels: {severity: page}
         annotations: {summary: "No spare lock node: one more failure, and nobody gets a lock"}
       - alert: RedlockNodeHasNoVote
-        # Longer than the longest ttl (60 s): a node that was restarted is barred for that time.
+        # Longer than the quarantine of a node that was restarted.
         expr: redlock_doctor_node_votes == 0
         for: 2m
         labels: {severity: ticket}

@@ -45,7 +45,7 @@ extension Redlock.Event {
         // Contention, work that is done and callers that leave are what a lock is for. Nobody has to act.
         case .refused where [.heldByAnother, .alreadyDone, .cancelled, .shutDown].contains(code): .debug
         case .refused, .notExtended, .atRisk, .nodeDisconnected, .nodeStalled, .nodeQuarantined, .nodeUnverified,
-            .sameServer:
+            .sameServer, .nodeEvicts, .maximumTTLDiffers:
             .warning
         case .nodeConnected, .nodeAnswers, .nodeQuarantineEnded: .info
         case .vote, .attempt, .retry: .trace

@@ -12,8 +12,8 @@ struct Settings: Sendable {
     let nodes: [String]
     /// `REDLOCK_KEY_PREFIX`: put before the names of locks. Default: nothing.
     let keyPrefix: String
-    /// `REDLOCK_TRUST_DURABLE`: 1 if the nodes always kept every write. Default 0.
-    let trustsDurableNodes: Bool
+    /// `REDLOCK_QUARANTINE`: `off` in tests, so that new nodes grant at once. Default `on`.
+    let quarantine: Redlock.Configuration.Quarantine
     /// `REPORT_INTERVAL_S`: seconds from report to report, 1 to 86,400. Default 60.
     let interval: Duration
     /// `PORT`: where probes and metrics are served. Default 8080.
@@ -25,8 +25,8 @@ struct Settings: Sendable {
         nodes = try Redlock.nodes(inList: environment["REDLOCK_NODES"] ?? "", named: "REDLOCK_NODES")
         guard !nodes.isEmpty else { throw Failure(description: "REDLOCK_NODES is missing: redis://host,redis://host…") }
         keyPrefix = environment["REDLOCK_KEY_PREFIX"] ?? ""
-        trustsDurableNodes = try Self.value(of: "REDLOCK_TRUST_DURABLE", in: environment, "0 or 1", default: false) {
-            ["0": false, "1": true][$0]
+        quarantine = try Self.value(of: "REDLOCK_QUARANTINE", in: environment, "on or off", default: .on) {
+            Redlock.Configuration.Quarantine(rawValue: $0)
         }
         let seconds = try Self.value(of: "REPORT_INTERVAL_S", in: environment, "1 to 86400", default: 60) {
             Int($0).flatMap { (1...86_400).contains($0) ? $0 : nil }
@@ -42,7 +42,7 @@ struct Settings: Sendable {
     var configuration: Redlock.Configuration {
         var configuration = Redlock.Configuration()
         configuration.keyPrefix = keyPrefix
-        configuration.trustsDurableNodes = trustsDurableNodes
+        configuration.quarantine = quarantine
         return configuration
     }
 

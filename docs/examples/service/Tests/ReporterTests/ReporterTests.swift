@@ -35,7 +35,7 @@ struct ReporterTests {
         #expect(throws: Settings.Failure.self) { try Settings([:]) }
         #expect(throws: RedlockError.self) { try Settings(["REDLOCK_NODES": "redis://a,,redis://b"]) }
         for (name, value) in [
-            ("PORT", "http"), ("REPORT_INTERVAL_S", "0"), ("LOG_LEVEL", "loud"), ("REDLOCK_TRUST_DURABLE", "yes"),
+            ("PORT", "http"), ("REPORT_INTERVAL_S", "0"), ("LOG_LEVEL", "loud"), ("REDLOCK_QUARANTINE", "yes"),
         ] {
             let error = #expect(throws: Settings.Failure.self) {
                 try Settings(nodes.merging([name: value]) { $1 })

@@ -8,7 +8,7 @@ struct Invoices {
         let environment = Environment()
         let nodes = try Redlock.nodes(inList: environment.require("REDLOCK_NODES"), named: "REDLOCK_NODES")
         var configuration = Redlock.Configuration()
-        configuration.trustsDurableNodes = environment.get("REDLOCK_TRUST_DURABLE") == "1"
+        if environment.get("REDLOCK_QUARANTINE") == "off" { configuration.quarantine = .off }
         let port = environment.get("PORT", as: Int.self) ?? 8080
 
         // After SIGTERM, the server finishes its requests. Then the lock shuts down.

@@ -1,0 +1,165 @@
+import RedlockCore
+
+// One mutant for each condition of the quarantine, of the reclaim and of the confirmation, and the worlds that show them.
+
+extension Mutant {
+    static var quarantineMutants: [Mutant] {
+        let twoHolders: [Oracle] = [.quorumMargin, .overlap]
+        return [
+            without(
+                .quarantineOff, "a node that may have lost locks grants at once", killedBy: twoHolders,
+                hunt: { $0.repeatFault(.nodeKill) }),
+            without(
+                .quarantineTooShort, "the quarantine lasts for half of the maximum TTL", killedBy: twoHolders,
+                hunt: { $0.cutHolderOff(after: .nodeKill) }),
+            without(
+                .quarantineOmitsConfirmation, "the quarantine does not cover the last renewals of a deposed primary",
+                killedBy: twoHolders, hunt: { $0.deposeUnnoticed() }),
+            without(
+                .serversForgotten, "a client believes an uptime although it has used another server since",
+                killedBy: twoHolders, hunt: { $0.restartWithClockAhead() }),
+            without(
+                .promotionBelieved, "a new client takes a promoted replica for an old server", killedBy: twoHolders,
+                hunt: { $0.cutHolderOff(after: .nodeFailover, newRival: true) }),
+            without(
+                .recordNotShared, "each process begins a quarantine of its own", killedBy: [.recovery, .liveness],
+                hunt: { $0.failOverUnderFleet() }),
+            without(
+                .lostRecordIgnored, "a record that is gone begins no quarantine", killedBy: [.quarantine],
+                hunt: { $0.flushBetweenLocks() }),
+            without(
+                .recordedTTLIgnored, "a client ignores the larger maximum TTL of others", killedBy: twoHolders,
+                hunt: { $0.disagreeOnMaximumTTL() }),
+            without(
+                .withoutConfirmation, "an open connection counts for ever", killedBy: twoHolders,
+                hunt: { $0.repeatFault(.nodeDeposed) }),
+            without(
+                .renewalsQuarantined, "renewals do not count in a quarantine", killedBy: [.retention],
+                hunt: { $0.repeatFault(.nodeKill) }),
+            without(
+                .withoutReclaim, "a holder does not set a lost key again", killedBy: [.retention],
+                hunt: { $0.repeatFault(.nodeKill) }),
+            without(
+                .reclaimAnywhere, "a holder reclaims on a node that never had its key", killedBy: twoHolders,
+                hunt: { $0.restartTheNodeOfARival() }),
+            without(
+                .reclaimWithoutLoss, "a holder reclaims a key that an operator has deleted", killedBy: [.repair],
+                hunt: { $0.breakLock(inQuarantine: false) }),
+        ]
+    }
+}
+
+extension Schedule {
+    /// Replaces the world by that of a scenario: two scripted clients, a TTL of 6 s, and nodes that persist nothing.
+    private mutating func script(nodes: Int = 1) {
+        self = Schedule(seed: seed)
+        (options.nodes, options.clients, options.scripted, options.persistence) = (nodes, 2, true, .none)
+        options.ttl = WorldOptions.milliseconds(6_000)
+        (healAt, endAt) = (0, WorldOptions.milliseconds(30_000))
+    }
+
+    /// A time in milliseconds that differs from seed to seed, so that a fault meets every phase of the renewals.
+    private var sometime: Double { Double(3_000 + seed * 137 % 2_000) }
+
+    /// Lets the only node lose its data twice under a holder that renews, while a rival waits.
+    mutating func repeatFault(_ kind: Fault.Kind) {
+        script()
+        acquire(0, at: 100, extendsItself: true)
+        acquire(1, at: 500, wait: 29_000)
+        let duration: Int64 = kind == .nodeKill ? 200 : kind == .nodeDeposed ? 12_000 : 0
+        for time in [sometime, sometime + 13_000] {
+            fault(kind, at: time, nodes: [0], for: duration, amount: kind.unit == nil ? 0 : 20_000)
+        }
+        if kind == .nodeDeposed { fault(.clientCrash, at: sometime + 100, clients: [1], for: 100) }
+        if kind == .nodeDeposed { acquire(1, at: sometime + 500, wait: 25_000) }
+        faults.sort { $0.at < $1.at }
+    }
+
+    /// Lets the only node lose the key of a holder that cannot reach it any more.
+    mutating func cutHolderOff(after kind: Fault.Kind, newRival: Bool = false) {
+        script()
+        acquire(0, at: 100)
+        fault(.partition, at: 300, nodes: [0], clients: [0], for: 20_000)
+        fault(kind, at: 400, nodes: [0], for: kind == .nodeKill ? 100 : 0, amount: kind == .nodeFailover ? 350 : 0)
+        if newRival { fault(.clientCrash, at: 400, clients: [1], for: 200) }
+        acquire(1, at: 1_000, wait: 15_000)
+    }
+
+    /// Deletes all keys of the only node, while a client acquires and releases every two seconds.
+    mutating func flushBetweenLocks() {
+        script()
+        fault(.nodeFlush, at: 1_000, nodes: [0])
+        for time in [100.0, 2_100, 4_100] {
+            acquire(0, at: time)
+            then(.release, 0, at: time + 100)
+        }
+    }
+
+    /// Lets a holder renew on a deposed primary, and then cuts it off before it has noticed.
+    mutating func deposeUnnoticed() {
+        script()
+        options.lossMargin = 0
+        acquire(0, at: 100)
+        fault(.nodeDeposed, at: sometime, nodes: [0], for: 20_000, amount: 100)
+        fault(.clientCrash, at: sometime, clients: [1], for: 10)
+        then(.extend, 0, at: sometime + 500)
+        fault(.partition, at: sometime + 510, nodes: [0], clients: [0], for: 20_000)
+        acquire(1, at: sometime + 100, wait: 15_000)
+    }
+
+    /// Gives the only node a restart, and an uptime of an hour. The clock guard would notice that too.
+    mutating func restartWithClockAhead() {
+        cutHolderOff(after: .nodeKill)
+        options.guardsClocks = false
+        fault(.nodeClockJump, at: 500.001, nodes: [0], amount: 3_600_000)
+    }
+
+    /// Promotes a replica, under a client whose processes live for half a second.
+    mutating func failOverUnderFleet() {
+        script()
+        options.processLifetime = WorldOptions.milliseconds(500)
+        fault(.nodeFailover, at: 1_000, nodes: [0], amount: 100)
+        for time in stride(from: 1_100.0, to: 15_000, by: 500) {
+            acquire(1, at: time)
+            then(.release, 1, at: time + 100)
+        }
+    }
+
+    /// Restarts a node that keeps its record and loses the key, under a rival with a sixth of the holder's TTL.
+    mutating func disagreeOnMaximumTTL() {
+        script()
+        var short = ClientSettings()
+        (short.ttl, short.longestTTL) = (WorldOptions.milliseconds(1_000), WorldOptions.milliseconds(1_000))
+        options.clientSettings = [ClientSettings(), short]
+        fault(.clientCrash, at: 0, clients: [1], for: 1_500)
+        acquire(0, at: 1_000)
+        fault(.partition, at: 1_100, nodes: [0], clients: [0], for: 20_000)
+        fault(.nodeFailover, at: 1_200, nodes: [0], amount: 500)
+        acquire(1, at: 1_600, wait: 15_000)
+    }
+
+    /// A rival's attempt has node 2 and waits for node 1. Node 2 restarts. If the holder may count it, the holder needs node 1 no
+    /// longer, and the rival gets that when the key there has expired.
+    mutating func restartTheNodeOfARival() {
+        script(nodes: 3)
+        (options.nodeTimeout, options.connectTimeout) = (
+            WorldOptions.milliseconds(5_000), WorldOptions.milliseconds(5_000)
+        )
+        options.guardsClocks = false
+        fault(.nodeErrors, at: 0, nodes: [2], for: 2_000, text: Self.errors[0])
+        acquire(0, at: 100)
+        fault(.nodePause, at: 2_900, nodes: [1], for: 3_300)
+        fault(.partition, at: 2_900, nodes: [1], clients: [0], for: 20_000)
+        acquire(1, at: 3_000)
+        fault(.nodeKill, at: 3_100, nodes: [2], for: 100)
+        then(.extend, 0, at: 4_000)
+    }
+
+    /// An operator takes the lock away after its holder has renewed it, or reclaimed it.
+    mutating func breakLock(inQuarantine: Bool) {
+        script()
+        acquire(0, at: 100, extendsItself: true)
+        if inQuarantine { fault(.nodeKill, at: 1_000, nodes: [0], for: 100) }
+        fault(.clientBreak, at: 2_000, clients: [1], for: 10)
+    }
+}

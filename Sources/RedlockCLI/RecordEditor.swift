@@ -1,0 +1,90 @@
+import CommandSupport
+import NodeLinks
+import Redlock
+import RedlockCore
+import RedlockRedis
+
+/// Reads and replaces the ``NodeRecord`` of one node of any store, for an operator. It blocks.
+final class RecordEditor {
+    struct Failure: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    static let options = Nodes.options + [.init("key-prefix", .bytes("TEXT"), "the prefix of the clients' keys (none)")]
+
+    /// How long a node may take for each step.
+    private static let timeout = Nanoseconds.seconds(10)
+
+    let address: NodeAddress
+    let facts: NodeFacts
+    private let link: BlockingLink
+
+    static func addresses(_ arguments: Arguments) throws -> [NodeAddress] {
+        do {
+            return try NodeAddress.set(of: try Nodes.urls(arguments), tls: try Nodes.tls(arguments).settings)
+        } catch let error as NodeAddress.ParseError {
+            throw UsageError("\(error)")
+        }
+    }
+
+    /// Connects, and reads the record.
+    init(_ address: NodeAddress, keyPrefix: [UInt8]) throws {
+        let link = try BlockingLink {
+            StoreLinks.make(to: [address], loop: $0, identity: .anonymous, keyPrefix: keyPrefix)
+        }
+        do {
+            guard case .connected(let greeting) = try Self.next(of: link) else {
+                throw Failure(description: "it answered what was not asked")
+            }
+            switch greeting.primary {
+            case .failure(let error): throw Failure(description: error.text)
+            case .success(let facts) where facts.clock == nil:
+                throw Failure(description: facts.hidden ?? "its record cannot be read")
+            case .success(let facts): self.facts = facts
+            }
+        } catch {
+            link.end()
+            throw error
+        }
+        (self.address, self.link) = (address, link)
+    }
+
+    deinit { link.end() }
+
+    /// The record, whichever incarnation it is for.
+    var record: NodeRecord? { facts.record.flatMap { NodeRecord($0) } }
+
+    /// Stores a record, unless a client has changed the old one meanwhile.
+    func replace(by record: NodeRecord) throws {
+        link.send([Command(record: record.description, insteadOf: facts.record)])
+        switch try Self.next(of: link) {
+        case .answers([.granted]): return
+        case .answers(let answers):
+            if case .failed(let error) = answers.first { throw Failure(description: error.text) }
+        default: break
+        }
+        throw Failure(description: "a client has just changed its record; try again")
+    }
+
+    private static func next(of link: BlockingLink) throws -> LinkEvent {
+        let deadline = BootClock.nanoseconds + timeout.count
+        while let event = link.next(until: deadline) {
+            if case .closed(let reason, _) = event { throw Failure(description: reason) }
+            if case .complained = event { continue }
+            return event
+        }
+        throw Failure(description: "it did not answer within \(timeout.secondsRoundedUp) s")
+    }
+}
+
+extension NodeAddress {
+    /// Does something with this node. Prints the error and returns nil if it fails.
+    func reportingFailure<Value>(_ body: () throws -> Value) -> Value? {
+        do {
+            return try body()
+        } catch {
+            Console.complain("redlock: \(self): \(error)")
+            return nil
+        }
+    }
+}
