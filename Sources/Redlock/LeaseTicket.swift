@@ -168,7 +168,8 @@ extension Redlock {
                     resource: ticket.resource, votes: error.votes)
             }
             throw RedlockError(
-                .lost, "the lease of this ticket is over: it has expired, or was released", resource: ticket.resource,
+                .lost, "the lease of this ticket is over: it has expired, or was released, or the nodes have lost it",
+                resource: ticket.resource,
                 votes: error.votes)
         }
     }

@@ -27,6 +27,8 @@ struct WaitNotice: Sendable {
     let isEndless: Bool
     /// The end of each node's last quarantine.
     private var barred: [String: ContinuousClock.Instant] = [:]
+    /// What a node does not show. It may be why each process has to wait.
+    private var hidden = ""
     private var refusal: Redlock.Event?
     private var noQuorumSince: ContinuousClock.Instant?
     private var printed: (cause: Cause, at: ContinuousClock.Instant)?
@@ -39,6 +41,7 @@ struct WaitNotice: Sendable {
     mutating func line(after event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
         switch event.kind {
         case .nodeQuarantined: barred[event.node ?? ""] = now + (event.remaining ?? .zero)
+        case .nodeUnverified: hidden = " (\(event.node ?? ""): \(event.reason); see `redlock doctor`)"
         case .acquired: (refusal, noQuorumSince, printed) = (nil, nil, nil)
         case .refused: refusal = event
         case .retry:
@@ -68,7 +71,7 @@ struct WaitNotice: Sendable {
     private func quarantine(at now: ContinuousClock.Instant) -> (text: String, seconds: Int)? {
         guard cause == .quarantine, let end = barredVotes.compactMap({ barred[$0.node] }).max() else { return nil }
         let seconds = max(Int(((end - now) / .seconds(1)).rounded(.up)), 1)
-        return ("nodes may have lost locks, so they grant new ones in \(seconds) s", seconds)
+        return ("nodes may have lost locks, so they grant new ones in \(seconds) s\(hidden)", seconds)
     }
 
     private var barredVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
@@ -83,7 +86,8 @@ struct WaitNotice: Sendable {
 
     private func isDue(at now: ContinuousClock.Instant) -> Bool {
         guard let since = noQuorumSince else { return printed.map { $0.cause != .holder } ?? false }
-        guard cause == .quarantine || now - since >= Self.outagePatience else { return false }
+        if cause == .quarantine, printed?.cause != .quarantine { return true }
+        guard now - since >= Self.outagePatience else { return false }
         return printed.map { now - $0.at >= (cause.isNews(after: $0.cause) ? Self.shortestPause : Self.repetition) }
             ?? true
     }

@@ -37,8 +37,10 @@ extension NodeFindings {
                     risk: isStarted || server.hasRecord
                         ? "{It grants|They grant} no new lock for another \(left). Holders keep their locks."
                         : "{It grants|They grant} no new lock until \(left) after the first client has connected. The doctor is none.",
-                    change: server.recordedTTL == nil
-                        ? "Wait. If all nodes are new, `redlock init` ends the wait." : "Wait.",
+                    change: !isStarted && !server.hasRecord
+                        ? "Begin the wait: redlock run -n first -- true"
+                        : server.recordedTTL == nil
+                            ? "Wait. If all nodes are new, `redlock init` ends the wait." : "Wait.",
                     costsVote: true))
         }
         if let hidden = server.hidden {

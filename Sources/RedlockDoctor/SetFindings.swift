@@ -54,7 +54,7 @@ enum SetFindings {
                     seen: nodes == 1
                         ? "the vote of the only node\(list) does not count"
                         : "\(voting == 0 ? "none" : "only \(voting)") of \(nodes) nodes\(list) can vote; a quorum is \(quorum)",
-                    risk: "Nobody can acquire a lock, and holders lose theirs.",
+                    risk: "Nobody can acquire a lock. Unless a quarantine is the only cause, holders lose theirs.",
                     change: nodes == 1 ? "Fix the problem above." : "Fix the nodes above whose votes do not count.")
             ]
         }

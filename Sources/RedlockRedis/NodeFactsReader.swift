@@ -105,16 +105,20 @@ extension NodeFactsReader {
             $0.hasPrefix("\(process)/") ? $0 : nil
         }
         facts.incarnation = former.map { "\(process)/\($0)" } ?? recorded ?? process
-        if former == nil || wasNeverReplica(info), let seconds = info["uptime_in_seconds"].flatMap({ UInt32($0) }) {
+        let isNeverPromoted = former == nil ? info["master_replid2"] != nil : wasNeverReplica(info)
+        // The start does not explain a missing record if keys were deleted since.
+        let isFlushed =
+            facts.clock != nil && ["flushall", "flushdb", "swapdb"].contains { info["cmdstat_\($0)"] != nil }
+        if isNeverPromoted, !isFlushed, let seconds = info["uptime_in_seconds"].flatMap({ UInt32($0) }) {
             facts.uptime = .seconds(Int64(seconds))
         }
     }
 
     /// Since 7.0, a primary that starts from a snapshot has a second replication ID too. Unlike a promoted replica, it has neither
-    /// received data from a primary nor been told to stop following one.
+    /// received data from a primary nor been told to stop following one, by statistics that nobody has reset.
     private static func wasNeverReplica(_ info: InfoText) -> Bool {
         info["total_net_repl_input_bytes"] == "0" && info["cmdstat_info"] != nil
-            && info["cmdstat_replicaof"] == nil && info["cmdstat_slaveof"] == nil
+            && ["replicaof", "slaveof", "config|resetstat"].allSatisfy { info["cmdstat_\($0)"] == nil }
     }
 
     /// An ID that fits into a record: 1 to 128 visible ASCII characters. Those of Redis have 40.

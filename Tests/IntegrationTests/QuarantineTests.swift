@@ -51,6 +51,15 @@ struct QuarantineTests {
     }
 
     @Test(
+        "A new process notices that keys were deleted since the start",
+        arguments: [["FLUSHALL"], ["FLUSHDB"], ["SWAPDB", "0", "1"]])
+    func flushed(command: [String]) async throws {
+        let cluster = try await startDeclaredCluster(nodes: 1)
+        cluster.nodes[0].command(command)
+        #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).contains("in a failover, a restart or a restore"))
+    }
+
+    @Test(
         "A restart that switches the append-only file on, or back on, lets in no second holder",
         arguments: [false, true])
     func logSwitchedOn(byConfigSet: Bool) async throws {
@@ -150,6 +159,14 @@ struct QuarantineTests {
         try await eventually("it has reconnected") { await redlock.answer() == "granted" }
         await redlock.shutdown()
         #expect(events.events.count { $0.kind == .nodeEvicts } == 1)
+    }
+
+    @Test("A wait names the record, if the user may not read it")
+    func recordDenied() async throws {
+        let cluster = try await startCluster(nodes: 1, options: ["--user", "bob", "on", ">secret1", "~r", "+@all"])
+        let node = "--node redis://bob:secret1@127.0.0.1:\(cluster.nodes[0].port)"
+        try await cluster.expect(
+            "$R run -n --max-ttl 1h --node-timeout 10s \(node) r -- true", exits: 69, saying: "the record: NOPERM")
     }
 
     @Test("No lock can have the name of the record")

@@ -27,7 +27,8 @@ struct NodeFactsReaderTests {
     @Test(
         "A second replication ID makes another incarnation, whose age is known only if the process never was a replica",
         arguments: [
-            (neverReplica, true), ("", false), (neverReplica.replacing(":0", with: ":9"), false),
+            (neverReplica, true), ("", false), (neverReplica + "cmdstat_config|resetstat:calls=1\r\n", false),
+            (neverReplica.replacing(":0", with: ":9"), false),
             (neverReplica + "cmdstat_replicaof:calls=1\r\n", false),
             (neverReplica + "cmdstat_slaveof:calls=1\r\n", false),
         ])
@@ -35,6 +36,9 @@ struct NodeFactsReaderTests {
         let facts = try facts(Self.primary + "master_replid2:b\r\n" + statistics)
         #expect(facts.name == "a" && facts.incarnation == "a/b" && (facts.uptime != nil) == hasUptime)
     }
+
+    @Test("The age of a server that hides its second replication ID is unknown")
+    func hiddenPromotion() throws { #expect(try facts(Self.primary).uptime == nil) }
 
     @Test("A process that has forgotten its second replication ID keeps its incarnation", arguments: ["a/b", "c/b"])
     func forgottenID(recorded: String) throws {
@@ -64,7 +68,7 @@ struct NodeFactsReaderTests {
 
     @Test("An uptime that makes no sense is unknown", arguments: ["soon", "1.5", "-3600", "99999999999999999999"])
     func badUptime(text: String) throws {
-        #expect(try facts(Self.primary.replacing("18", with: text)).uptime == nil)
+        #expect(try facts(Self.primary.replacing("18", with: text) + "master_replid2:0\r\n").uptime == nil)
     }
 
     @Test(
