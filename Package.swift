@@ -35,6 +35,8 @@ let package = Package(
         .library(name: "StopShim", type: .dynamic, targets: ["StopShim"]),
         // Preloaded into programs whose system calls a test disturbs.
         .library(name: "FaultShim", type: .dynamic, targets: ["FaultShim"]),
+        // Preloaded into programs whose file system hangs.
+        .library(name: "HangShim", type: .dynamic, targets: ["HangShim"]),
     ],
     traits: [
         .trait(name: "TLS", description: "rediss:// URLs, by OpenSSL 3 (libssl-dev)"),
@@ -263,6 +265,7 @@ let package = Package(
         ),
         .target(name: "StopShim", path: "Tests/StopShim"),
         .target(name: "FaultShim", path: "Tests/FaultShim"),
+        .target(name: "HangShim", path: "Tests/HangShim"),
         // A process that takes locks: the integration tests start several of them.
         .executableTarget(
             name: "LockWorker", dependencies: ["HostSystem", "LocalCluster", "Platform", "Redlock"],
@@ -284,7 +287,8 @@ let package = Package(
 // The tools that need /proc, LD_PRELOAD or timers of Linux, and the tests that use them or Linux's own programs.
 if !isLinux {
     let linuxOnly = [
-        "Benchmarks", "CLivePage", "ClockShim", "FaultShim", "LockWorker", "RedlockLive", "StopShim", "TCPProxy",
+        "Benchmarks", "CLivePage", "ClockShim", "FaultShim", "HangShim", "LockWorker", "RedlockLive", "StopShim",
+        "TCPProxy",
         "redlock-bench", "redlock-sim",
         "BenchmarksTests", "ComposeTests", "IntegrationTests", "LiveTests", "NodeContract", "NodeLinksTests",
         "RedlockRedisTests", "SimulationTests",

@@ -67,6 +67,12 @@ static inline void redlock_curl_set_list(redlock_libcurl library, CURL *request,
     library.curl_easy_setopt(request, option, value);
 }
 
+// The bytes are copied.
+static inline void redlock_curl_set_bytes(redlock_libcurl library, CURL *request, CURLoption option, const void *bytes, size_t count) {
+    struct curl_blob blob = {(void *)bytes, count, CURL_BLOB_COPY};
+    library.curl_easy_setopt(request, option, &blob);
+}
+
 // The body is copied.
 static inline void redlock_curl_set_body(redlock_libcurl library, CURL *request, const char *bytes, long count) {
     library.curl_easy_setopt(request, CURLOPT_POSTFIELDSIZE, count);

@@ -19,7 +19,7 @@
 
 // The library is loaded when a URL names its store. Linking it would cost every process some milliseconds.
 #define REDLOCK_LIBPQ_FUNCTIONS(F) \
-    F(PQbackendPID) F(PQclear) F(PQcmdTuples) F(PQconnectPoll) F(PQconnectStartParams) F(PQconnectdbParams) \
+    F(PQbackendPID) F(PQclear) F(PQcmdTuples) F(PQconnectPoll) F(PQconnectStartParams) \
     F(PQconsumeInput) F(PQenterPipelineMode) F(PQerrorMessage) F(PQfinish) F(PQflush) F(PQfreemem) \
     F(PQgetResult) F(PQgetisnull) F(PQgetvalue) F(PQisBusy) F(PQnfields) F(PQnotifies) F(PQntuples) \
     F(PQpipelineSync) F(PQresultErrorField) F(PQresultStatus) F(PQsendPrepare) F(PQsendQuery) F(PQsendQueryParams) \

@@ -25,6 +25,8 @@ package struct NodeAddress: Hashable, Sendable {
     package var schema: String?
     /// Nil for a connection without TLS. For stores other than Redis: nil for what their client library does by itself.
     package var tls: TLSSettings?
+    /// Options of the URL that libpq gets as they are.
+    package var libpqOptions: [String: String] = [:]
 
     package static let defaultPort: UInt16 = 6379
     /// Most bytes of the path of a Unix socket: the size of `sun_path` without the terminating zero.
@@ -133,8 +135,6 @@ extension NodeAddress {
         _ options: Substring, scheme: String, url: String
     ) throws(ParseError) -> TLSSettings {
         var settings = TLSSettings()
-        // The option of libpq, which providers put into their URLs.
-        var mode = "verify-full"
         for option in options.split(separator: "&") {
             let name = option.prefix { $0 != "=" }
             let value = try percentDecoded(option[name.endIndex...].dropFirst(), url: url)
@@ -144,10 +144,6 @@ extension NodeAddress {
             case "cert": settings.certificate = value
             case "key": settings.key = value
             case "name": settings.serverName = value
-            case "sslmode" where scheme == Store.postgreSQL.scheme: mode = value
-            case "sslrootcert" where scheme == Store.postgreSQL.scheme: settings.authorities = value
-            case "sslcert" where scheme == Store.postgreSQL.scheme: settings.certificate = value
-            case "sslkey" where scheme == Store.postgreSQL.scheme: settings.key = value
             case "accept-any-certificate" where value == "unsafe": settings.acceptsAnyCertificate = true
             case "accept-any-certificate":
                 throw error(
@@ -161,14 +157,6 @@ extension NodeAddress {
                         + "name=HOST and password-file=FILE, with & between them")
             }
         }
-        guard mode == "verify-full" || mode == "require" else {
-            throw error(
-                url,
-                "sslmode must be require or verify-full; without any option, the connection is encrypted if the server offers that"
-            )
-        }
-        // With an authority, libpq checks the certificate in this mode too.
-        if mode == "require", settings.authorities == nil { settings.acceptsAnyCertificate = true }
         guard (settings.certificate == nil) == (settings.key == nil) else {
             throw error(url, "give both options cert and key, or neither")
         }

@@ -1,7 +1,9 @@
 internal import PrintableText
 package import RedlockCore
 
-/// Links whose credentials change. It fetches them for each new connection, and regularly for connections that stay.
+/// Links whose credentials change. It fetches them with each new connection, and regularly for connections that stay.
+///
+/// Only the first connection waits for that. Later ones try the last credentials, so that a source that hangs costs no lock.
 package final class RenewingLinks: NodeLinks {
     package enum Source: Sendable {
         case file(String, user: String?)
@@ -15,12 +17,13 @@ package final class RenewingLinks: NodeLinks {
         let source: Source?
         /// Counts the fetches, so that the result of one that took too long is dropped.
         var fetches = 0
-        var running: Task<Void, Never>?
+        var isFetching = false
+        var task: Task<Void, Never>?
         /// When to fetch again, in nanoseconds of the loop's time source; nil before the first dial.
         var due: Int64?
-        /// Whether the last fetch was for a dial that has had no outcome. If a fetch and a dial together take longer than the
-        /// connect timeout, the next dial needs no fetch.
-        var isUntried = false
+        var last: Secret?
+        /// Reads the file.
+        let reader: BlockingWork<Outcome>
         /// The handler of the dial that waits for credentials.
         var waiting: ((LinkEvent) -> Void)?
     }
@@ -41,15 +44,18 @@ package final class RenewingLinks: NodeLinks {
         self.followers = followers
         self.loop = loop
         self.interval = interval
-        nodes = sources.map { Node(source: $0) }
+        nodes = sources.map { Node(source: $0, reader: BlockingWork(loop: loop, threads: 1)) }
     }
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
         guard nodes[node].source != nil else { return links.connect(node, handler) }
-        nodes[node].waiting = handler
-        if nodes[node].isUntried { return dial(node) }
-        guard nodes[node].running == nil else { return handler(.complained("its credentials have not come yet")) }
-        fetch(node)
+        if nodes[node].last != nil {
+            links.connect(node, handler)
+        } else {
+            nodes[node].waiting = handler
+            if nodes[node].isFetching { handler(.complained("its credentials have not come yet")) }
+        }
+        if !nodes[node].isFetching { fetch(node) }
     }
 
     package func disconnect(_ node: Int, discardUnsent: Bool) {
@@ -58,7 +64,7 @@ package final class RenewingLinks: NodeLinks {
 
     /// Nothing waits for this link. So it does not wait for a closure either: if it is refused, the next dial has the result.
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        if nodes[node].source != nil, nodes[node].running == nil { fetch(node) }
+        if nodes[node].source != nil, !nodes[node].isFetching { fetch(node) }
         links.listen(node, handler)
     }
 
@@ -70,8 +76,8 @@ package final class RenewingLinks: NodeLinks {
     }
 
     package func close() {
-        for node in nodes { node.running?.cancel() }
-        nodes = nodes.map { _ in Node(source: nil) }
+        for node in nodes { node.task?.cancel() }
+        nodes = nodes.map { Node(source: nil, reader: $0.reader) }
         links.close()
     }
 
@@ -90,49 +96,39 @@ extension RenewingLinks {
     private typealias Outcome = Result<Secret, any Error>
 
     private func fetch(_ node: Int) {
-        nodes[node].running.take()?.cancel()
+        nodes[node].task.take()?.cancel()
         nodes[node].fetches += 1
-        nodes[node].due = loop.time.nanoseconds + interval.count
-        let (number, isForDial) = (nodes[node].fetches, nodes[node].waiting != nil)
+        (nodes[node].isFetching, nodes[node].due) = (true, loop.time.nanoseconds + interval.count)
+        let number = nodes[node].fetches
         switch nodes[node].source {
         case .file(let path, let user):
-            finish(Outcome { try Secret(user: user, file: path) }, of: node, number, isForDial: false)
+            nodes[node].reader.run(
+                { Outcome { try Secret(user: user, file: path) } },
+                or: { .failure(NodeAddress.ParseError(description: $0)) },
+                answer: { [weak self] in self?.finish($0, of: node, number) })
         case .closure(let closure):
-            let passage = Passage(links: self)
-            nodes[node].running = Task.detached { [loop] in
+            let links = Passage(self)
+            nodes[node].task = Task.detached { [loop] in
                 let outcome: Outcome
                 do { outcome = .success(try await closure()) } catch { outcome = .failure(error) }
-                loop.perform { passage.links.finish(outcome, of: node, number, isForDial: isForDial) }
+                loop.perform { links.content.finish(outcome, of: node, number) }
             }
         case nil: break
         }
     }
 
     /// An open connection outlives a fetch that fails.
-    private func finish(_ outcome: Outcome, of node: Int, _ number: Int, isForDial: Bool) {
+    private func finish(_ outcome: Outcome, of node: Int, _ number: Int) {
         guard nodes[node].fetches == number else { return }
-        nodes[node].running = nil
+        (nodes[node].isFetching, nodes[node].task) = (false, nil)
         switch outcome {
         case .success(let credentials):
+            guard exchange(&nodes[node].last, with: credentials) != credentials else { return }
             links.use(credentials, at: node)
             followers?.use(credentials, at: node)
-            nodes[node].isUntried = isForDial
-            dial(node)
+            if let handler = nodes[node].waiting.take() { links.connect(node, handler) }
         case .failure(let error):
             nodes[node].waiting.take()?(.closed(reason: "no credentials: \("\(error)".excerpt())", kind: .turnedAway))
         }
-    }
-
-    private func dial(_ node: Int) {
-        guard let handler = nodes[node].waiting.take() else { return }
-        links.connect(node) { [self] event in
-            nodes[node].isUntried = false
-            handler(event)
-        }
-    }
-
-    /// Passes the links through the task, which does not touch them, back to a turn of the loop.
-    private struct Passage: @unchecked Sendable {
-        let links: RenewingLinks
     }
 }

@@ -1,60 +1,31 @@
-internal import Platform
-
 /// Resolves one node's host name on another thread, because `getaddrinfo` may block for many seconds. There is one
 /// lookup at a time. A reconnect joins the lookup that is running.
-package final class Resolver {
+package struct Resolver {
     package typealias Outcome = Result<[SocketAddress], SocketAddress.ResolveError>
 
     private let endpoint: NodeAddress.Endpoint
-    private let loop: EventLoop
-    private var isLookingUp = false
-    private var waiting: ((Outcome) -> Void)?
+    private let lookups: BlockingWork<Outcome>
 
     package init(_ endpoint: NodeAddress.Endpoint, loop: EventLoop) {
         self.endpoint = endpoint
-        self.loop = loop
+        lookups = BlockingWork(loop: loop, threads: 1)
     }
 
     /// Answers at once for addresses and paths, and later for names. A new call replaces an earlier one that was not
     /// answered.
     package func resolve(_ answer: @escaping (Outcome) -> Void) {
-        loop.preconditionInTurn()
-        guard case .tcp(let host, let port) = endpoint else {
-            if case .unix(let path) = endpoint { answer(.success([SocketAddress(path: path)])) }
-            return
-        }
-        if case .success(let addresses) = SocketAddress.resolve(host: host, port: port, numeric: true) {
-            answer(.success(addresses))
-            return
-        }
-        waiting = answer
-        guard !isLookingUp else { return }
-        isLookingUp = true
-        let lookup = Lookup(resolver: self)
-        do throws(ThreadError) {
-            try startThread { [loop] in
-                let outcome = SocketAddress.resolve(host: host, port: port, numeric: false)
-                loop.perform { lookup.resolver.finish(outcome) }
+        switch endpoint {
+        case .unix(let path): answer(.success([SocketAddress(path: path)]))
+        case .tcp(let host, let port):
+            if case .success(let addresses) = SocketAddress.resolve(host: host, port: port, numeric: true) {
+                return answer(.success(addresses))
             }
-        } catch {
-            finish(.failure(SocketAddress.ResolveError(description: "\(host): \(error)")))
+            lookups.run(
+                { SocketAddress.resolve(host: host, port: port, numeric: false) },
+                or: { .failure(SocketAddress.ResolveError(description: "\(host): \($0)")) }, answer: answer)
         }
     }
 
     /// Drops the answer of the running lookup.
-    package func cancel() {
-        waiting = nil
-    }
-
-    private func finish(_ outcome: Outcome) {
-        isLookingUp = false
-        let answer = waiting
-        waiting = nil
-        answer?(outcome)
-    }
-
-    /// Passes the resolver through the lookup's thread, which does not touch it, back to a turn of the loop.
-    private struct Lookup: @unchecked Sendable {
-        let resolver: Resolver
-    }
+    package func cancel() { lookups.cancel() }
 }

@@ -11,9 +11,10 @@ package enum Store: Hashable, Sendable, CaseIterable {
 
     /// The store of a URL other than Redis'; nil for an unknown scheme.
     init?(scheme: String) {
-        switch scheme {
+        // Frameworks add the name of their driver.
+        switch scheme.prefix(while: { $0 != "+" }) {
         case "postgres", "postgresql": self = .postgreSQL
-        case "mysql", "mariadb": self = .mariaDB
+        case "mysql", "mysql2", "mariadb": self = .mariaDB
         case "etcd": self = .etcd
         default: return nil
         }
@@ -140,24 +141,10 @@ extension NodeAddress {
             }
             address.databaseName = path
         }
-        var others = location[mark...].dropFirst().split(separator: "&")
-        if store == .postgreSQL, let index = others.firstIndex(where: { $0.hasPrefix("schema=") }) {
-            address.schema = try parseSchema(others.remove(at: index).dropFirst("schema=".count), url: url)
-        }
-        let options = others.joined(separator: "&")[...]
-        if !options.isEmpty { address.tls = try parseTLSOptions(options, scheme: store.scheme, url: url) }
+        try address.takeOptions(location[mark...].dropFirst(), url: url)
         guard store != .mariaDB || address.tls?.serverName == nil else {
             throw error(url, "mysql:// has no option name: the certificate must be for the host of the URL")
         }
         return address
-    }
-
-    /// Accepts only names that need no escape in SQL. Returns nil for `public`, so that one node has one address.
-    private static func parseSchema(_ name: Substring, url: String) throws(ParseError) -> String? {
-        let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
-        guard isPlain, (1...63).contains(name.count), !name.hasPrefix("pg_") else {
-            throw error(url, "a schema has 1 to 63 letters, digits, _ and -, and does not begin with pg_")
-        }
-        return name == "public" ? nil : String(name)
     }
 }

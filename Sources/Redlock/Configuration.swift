@@ -141,7 +141,7 @@ extension Redlock {
         /// Its argument is an element of ``Redlock/nodes``. It may return nil for a node whose URL has the credentials. It is not
         /// asked for a URL with the option `password-file`; that file is read at the same moments.
         ///
-        /// It is called for each new connection, and once a minute for each node. A connection to Redis then signs in again, and
+        /// It is called with each new connection, which tries the last result first, and once a minute for each node. A connection to Redis then signs in again, and
         /// other stores keep their sessions. A node that is down is dialled up to twice a second, so keep a token for as long as
         /// it is valid. If the closure throws, the connection fails with the error's text. After a minute its task is cancelled.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?

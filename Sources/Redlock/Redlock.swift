@@ -81,6 +81,11 @@ public final class Redlock: Sendable {
             throw RedlockError(.invalidArgument, error.description)
         }
         let addresses = given.addresses
+        for address in addresses {
+            if let failure = StoreLinks.prepare(address) {
+                throw RedlockError(.invalidArgument, "the node \(address): \(failure)")
+            }
+        }
         try self.init(
             nodes: addresses.map(\.description), databases: addresses.map(\.databaseDescription), lists: given.lists,
             stores: addresses.map(\.store.capabilities),

@@ -14,6 +14,18 @@ package typealias ClientLinks = (commands: any NodeLinks, confirmations: (any No
 
 /// Makes the links to the nodes of a lock, by their stores.
 package enum StoreLinks {
+    /// Loads what a node needs from the disk, because the event loop must not. Returns why that has failed.
+    static func prepare(_ address: NodeAddress) -> String? {
+        #if Etcd
+        if address.store == .etcd { return EtcdLinks.prepare(address) }
+        #endif
+        #if PostgreSQL || MySQL
+        return SQLLinks.prepare(address)
+        #else
+        return nil
+        #endif
+    }
+
     /// The links of a client, whose credentials may change, and a second set for ``Directive/beginConfirmation(node:_:)``.
     static func make(to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration)
         -> ClientLinks

@@ -12,6 +12,8 @@ enum ClientOptions {
         configuration.ttlLimits = try ttlLimits(arguments)
         if let time = try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) {
             configuration.nodeTimeout = time
+            // A handshake takes several round trips.
+            configuration.connectTimeout = min(max(configuration.connectTimeout, time * 4), .seconds(60))
         }
         configuration.tls = try Nodes.tls(arguments)
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []

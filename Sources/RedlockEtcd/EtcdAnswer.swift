@@ -30,7 +30,8 @@ enum EtcdAnswer {
                             "with users, the JSON gateway of etcd refuses a client certificate that has a common name (CN); "
                             + "make one without, and write etcd://user:password@host"))
             }
-            return .failure(EtcdFailure(text: "this is not the JSON gateway of etcd: HTTP status \(status)"))
+            let advice = status == 404 ? "; if it is etcd, start it with enable-grpc-gateway" : ""
+            return .failure(EtcdFailure(text: "this is not the JSON gateway of etcd: HTTP status \(status)\(advice)"))
         }
         // Part of an endless response, where it follows the status.
         if let error = value["error"], case .object = error {

@@ -38,6 +38,17 @@ package final class EtcdLinks: NodeLinks {
         nodes = addresses.map { Node(address: $0, resolvers: $0.members.map { Resolver($0, loop: loop) }) }
     }
 
+    /// Loads libcurl and the certificates of a node, and blocks for that long. Returns why they cannot be used.
+    package static func prepare(_ address: NodeAddress) -> String? {
+        guard HTTPClient.isReady else { return LibCurl.failure ?? "libcurl cannot start" }
+        do throws(EtcdFailure) {
+            if let tls = address.tls { try Certificates.cache.read(tls) }
+            return nil
+        } catch {
+            return error.text
+        }
+    }
+
     // MARK: Opening and closing
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {

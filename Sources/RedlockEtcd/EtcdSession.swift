@@ -28,7 +28,8 @@ final class EtcdSession {
         let name = written(address.tls?.serverName ?? host)
         server = HTTPClient.Server(
             url: "\(address.tls == nil ? "http" : "https")://\(name):\(port)",
-            connectTo: "::\(written(numericHost ?? host)):\(port)", tls: address.tls)
+            connectTo: "::\(written(numericHost ?? host)):\(port)", tls: address.tls,
+            certificates: try? address.tls.map(Certificates.cache.latest))
     }
 
     /// Another session with the same member.

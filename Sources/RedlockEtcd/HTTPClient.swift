@@ -7,8 +7,6 @@ internal import RedlockCore
 /// POST requests by libcurl, in turns of the event loop. Connections are kept and used again. Redirects are not followed, and no proxy
 /// is used.
 @safe final class HTTPClient {
-    /// For how many seconds the authorities are kept. Their file may change, but a large one takes 40 ms of a turn to read.
-    fileprivate static let authoritySeconds = 2
 
     /// A server, and how requests to it are made.
     struct Server {
@@ -17,6 +15,7 @@ internal import RedlockCore
         /// Where to connect, whatever name the URL has for the certificate: `::host:port`.
         var connectTo: String
         var tls: TLSSettings?
+        var certificates: Certificates?
         /// For the header `Authorization`.
         var authorization: String?
     }
@@ -44,7 +43,7 @@ internal import RedlockCore
     static let bodyBytes = 1 << 20
 
     /// Whether libcurl is ready. It must be made so once in a process.
-    private static let isReady = LibCurl.failure == nil && libcurl.curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
+    static let isReady = LibCurl.failure == nil && libcurl.curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
 
     private let loop: EventLoop
     private var multi: UnsafeMutableRawPointer?
@@ -118,7 +117,7 @@ extension HTTPClient {
         if let limit {
             unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_TIMEOUT_MS, Int(limit.millisecondsRoundedUp))
         }
-        if let tls = server.tls { request.secure(by: tls) }
+        if let tls = server.tls { request.secure(by: tls, server.certificates) }
         unsafe redlock_curl_set_write(
             libcurl, easy,
             { bytes, size, count, context in
@@ -252,19 +251,22 @@ extension HTTPClient {
             unsafe redlock_curl_set_list(libcurl, easy, option, list)
         }
 
-        func secure(by tls: TLSSettings) {
+        func secure(by tls: TLSSettings, _ files: Certificates?) {
+            func set(_ option: CURLoption, _ bytes: [UInt8]?) {
+                if let bytes { unsafe redlock_curl_set_bytes(libcurl, easy, option, bytes, bytes.count) }
+            }
             if tls.acceptsAnyCertificate {
                 unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_SSL_VERIFYPEER, 0)
                 unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_SSL_VERIFYHOST, 0)
             }
-            if let file = tls.authorities {
-                unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAINFO, file)
+            if tls.authorities != nil {
                 // Otherwise the system's authorities would count too.
+                unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAINFO, nil)
                 unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_CAPATH, nil)
             }
-            unsafe redlock_curl_set_number(libcurl, easy, CURLOPT_CA_CACHE_TIMEOUT, HTTPClient.authoritySeconds)
-            if let file = tls.certificate { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_SSLCERT, file) }
-            if let file = tls.key { unsafe redlock_curl_set_text(libcurl, easy, CURLOPT_SSLKEY, file) }
+            set(CURLOPT_CAINFO_BLOB, files?.authorities)
+            set(CURLOPT_SSLCERT_BLOB, files?.certificate)
+            set(CURLOPT_SSLKEY_BLOB, files?.key)
         }
 
         /// Returns how many bytes were taken. Fewer than all end the request.
@@ -288,7 +290,11 @@ extension HTTPClient {
             }
             guard result == CURLE_OK else {
                 let cause = unsafe String(cString: cause).printable
-                let reason = cause.contains("SSL") ? cause : unsafe String(cString: libcurl.curl_easy_strerror(result)!)
+                var reason = cause.contains("SSL") ? cause : unsafe String(cString: libcurl.curl_easy_strerror(result)!)
+                if result == CURLE_GOT_NOTHING { reason += "; if it expects TLS, add ?ca=FILE" }
+                if cause.contains("wrong version number") {
+                    reason = "it does not speak TLS; remove the options for TLS"
+                }
                 return .failure(
                     Failure(reason: reason, isRefused: unsafe redlock_curl_was_refused(libcurl, easy, result) != 0))
             }

@@ -11,7 +11,9 @@ enum LibCurl {
 
     private static func load() -> (functions: redlock_libcurl, failure: String?) {
         var functions = redlock_libcurl()
-        let failure = unsafe redlock_libcurl_load(&functions).map { unsafe "\(String(cString: $0)); install libcurl4" }
+        let failure = unsafe redlock_libcurl_load(&functions).map {
+            unsafe "\(String(cString: $0)); install libcurl4, version 7.88 or later"
+        }
         keepOpenSSLAtExit()
         return (functions, failure)
     }

@@ -48,6 +48,7 @@ package struct BlockingConnection: ~Copyable {
         let addresses = try Self.addresses(of: address)
         let security: (any TransportSecurity)?
         do throws(TLSFailure) {
+            try connector?.readFiles()
             security = try connector?.connect()
         } catch {
             throw .tls(error)

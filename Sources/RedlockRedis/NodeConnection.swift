@@ -408,6 +408,8 @@ extension NodeConnection {
         if case .greeting(_, _, let complaint?) = phase, kind == .unreachable {
             // The node replied with an error and closed the connection, so the error is the reason.
             (reason, kind) = (complaint, .turnedAway)
+        } else if case .greeting = phase, kind == .unreachable, connector == nil, case .tcp = address.endpoint {
+            reason += "; if it expects TLS, write rediss://"
         }
         if descriptor >= 0 { shut() }
         phase = .closed

@@ -31,13 +31,12 @@ package final class RedisLinks: NodeLinks {
         self.loop = loop
         self.identity = identity
         outbox = Outbox(label: identity.label, keyPrefix: keyPrefix)
-        let contexts = TLSContextCache()
         nodes = addresses.map {
             Node(
                 address: $0, resolver: Resolver($0.endpoint, loop: loop),
                 listenerResolver: Resolver($0.endpoint, loop: loop),
-                connector: TLSConnector(for: $0, contexts: contexts),
-                listenerConnector: TLSConnector(for: $0, contexts: contexts))
+                connector: TLSConnector(for: $0),
+                listenerConnector: TLSConnector(for: $0))
         }
     }
 

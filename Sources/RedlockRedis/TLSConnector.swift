@@ -53,7 +53,6 @@ protocol TransportSecurity: AnyObject {
 final class TLSConnector {
     private let settings: TLSSettings
     private let host: String
-    private let contexts: TLSContextCache
 
     #if TLS
     /// The context of the last connection. A session can be resumed only in the same context.
@@ -62,19 +61,25 @@ final class TLSConnector {
     #endif
 
     /// Nil for an address without TLS, and for a store whose client library speaks TLS itself.
-    init?(for address: NodeAddress, contexts: TLSContextCache = TLSContextCache()) {
+    init?(for address: NodeAddress) {
         guard address.store == .redis, let settings = address.tls, case .tcp(let host, _) = address.endpoint else {
             return nil
         }
         self.settings = settings
         self.host = host
-        self.contexts = contexts
+    }
+
+    /// Reads the files of the settings, and blocks for that long.
+    func readFiles() throws(TLSFailure) {
+        #if TLS
+        try TLSContext.cache.read(settings)
+        #endif
     }
 
     /// - Throws: ``TLSFailure`` if a file of the settings cannot be used.
     func connect() throws(TLSFailure) -> any TransportSecurity {
         #if TLS
-        let context = try contexts.context(for: settings)
+        let context = try TLSContext.cache.latest(settings)
         if context !== self.context { (self.context, resumption) = (context, TLSResumption()) }
         return try TLSSession(context, settings, host: host, resumption)
         #else
@@ -83,36 +88,19 @@ final class TLSConnector {
     }
 }
 
-/// Caches OpenSSL's contexts: nodes with the same settings share one. Files are read again when they have changed, so
-/// that a certificate can be replaced without a restart.
-final class TLSContextCache {
-    #if TLS
-    private var contexts: [TLSSettings: TLSContext] = [:]
-
-    func context(for settings: TLSSettings) throws(TLSFailure) -> TLSContext {
-        var key = settings
-        key.serverName = nil
-        let files = TLSContext.Files(settings)
-        if let context = contexts[key], context.files == files { return context }
-        let context = try TLSContext(settings, files)
-        contexts[key] = context
-        return context
-    }
-    #endif
-}
-
 extension NodeLists {
     /// Parses the URLs of a lock's nodes.
     ///
     /// - Parameter tls: Settings for `rediss://` nodes, where their URLs have none. Their files must be readable.
     package init(_ urls: [String], tls: TLSSettings = TLSSettings()) throws(NodeAddress.ParseError) {
-        let contexts = TLSContextCache()
         try self.init(urls) { url throws(NodeAddress.ParseError) in
             var address = try NodeAddress(url)
             try address.readPassword()
             address.tls = address.tls?.filled(from: tls)
             do throws(TLSFailure) {
-                _ = try TLSConnector(for: address, contexts: contexts)?.connect()
+                let connector = TLSConnector(for: address)
+                try connector?.readFiles()
+                _ = try connector?.connect()
             } catch {
                 throw NodeAddress.ParseError(description: "TLS of the node \(address): \(error)")
             }

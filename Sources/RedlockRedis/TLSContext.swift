@@ -4,9 +4,16 @@ internal import NodeLinks
 internal import Platform
 internal import PrintableText
 
-/// OpenSSL's settings for connections: trusted authorities and this client's certificate.
+/// OpenSSL's settings for connections: trusted authorities and this client's certificate. It does not change, so threads can
+/// share it.
 @safe
-final class TLSContext {
+final class TLSContext: @unchecked Sendable {
+    static let cache = TLSFileCache<TLSContext, TLSFailure> { settings, old throws(TLSFailure) in
+        let files = Files(settings)
+        if let old, old.files == files { return old }
+        return try TLSContext(settings, files)
+    }
+
     /// The versions of the files that a context was made from.
     struct Files: Hashable {
         private struct Version: Hashable {

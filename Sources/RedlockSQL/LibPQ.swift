@@ -11,7 +11,9 @@ enum LibPQ {
 
     private static func load() -> (functions: redlock_libpq, failure: String?) {
         var functions = redlock_libpq()
-        let failure = unsafe redlock_libpq_load(&functions).map { unsafe "\(String(cString: $0)); install libpq5" }
+        let failure = unsafe redlock_libpq_load(&functions).map {
+            unsafe "\(String(cString: $0)); install libpq5, version 14 or later"
+        }
         keepOpenSSLAtExit()
         return (functions, failure)
     }

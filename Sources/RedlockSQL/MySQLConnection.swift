@@ -13,8 +13,6 @@ internal import NodeLinks
         case dialling
         /// The session gets its settings, and the rights of its user are checked.
         case preparing
-        /// The server is asked whether the user may see its replication.
-        case probing
         case idle
         case running
         /// A statement failed. What was done before it is undone.
@@ -30,7 +28,7 @@ internal import NodeLinks
     }
 
     private let address: NodeAddress
-    private let dialler: MySQLDialler
+    private let dialler: Dialler<MySQLHandle>
     private let loop: EventLoop
     private let handler: (SQLEvent) -> Void
     private var phase = Phase.dialling
@@ -50,7 +48,10 @@ internal import NodeLinks
 
     var canListen: Bool { false }
 
-    init(to address: NodeAddress, by dialler: MySQLDialler, loop: EventLoop, handler: @escaping (SQLEvent) -> Void) {
+    init(
+        to address: NodeAddress, by dialler: Dialler<MySQLHandle>, loop: EventLoop,
+        handler: @escaping (SQLEvent) -> Void
+    ) {
         self.address = address
         self.dialler = dialler
         self.loop = loop
@@ -65,7 +66,7 @@ internal import NodeLinks
         switch phase {
         case .dialling: dialler.cancel()
         case .closed: return
-        case .preparing, .probing, .idle, .running, .undoing: break
+        case .preparing, .idle, .running, .undoing: break
         }
         phase = .closed
         // The library says goodbye to the server. That must not wait for a server that does not read.
@@ -91,7 +92,7 @@ extension MySQLConnection {
             guard case .dialling = phase else { return }
             switch outcome {
             case .success(let handle): prepare(handle)
-            case .failure(let message): end(message.outage.reason, message.outage.kind)
+            case .failure(let failure): end(failure.reason, failure.kind)
             }
         }
     }
@@ -219,11 +220,7 @@ extension MySQLConnection {
         let phase = phase
         self.phase = .idle
         switch phase {
-        case .preparing where !dialect.isMariaDB:
-            self.phase = .probing
-            dialect.showsSources = true
-            query(["SELECT 1 \(MySQLStatements.sources)"], owners: [nil])
-        case .preparing, .probing: handler(.opened)
+        case .preparing: handler(.opened)
         case .running: handler(.committed(results, server: server))
         case .undoing(let failure): handler(.rolledBack(failure))
         case .dialling, .idle, .closed: preconditionFailure("a query ended that nobody began")
@@ -235,9 +232,6 @@ extension MySQLConnection {
         switch phase {
         case .preparing where message.isReadOnly:
             // The greeting says why.
-            finish()
-        case .probing where !message.isOfConnection:
-            dialect.showsSources = false
             finish()
         case .preparing where !message.isOfConnection:
             end(message.failure(of: nil).reason, .turnedAway)

@@ -7,8 +7,6 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
     /// Numbers from 2000 to 2999, and from 5000 on, are those of the client library.
     let code: UInt32
     let text: String
-    /// Whether the server's port refused the connection.
-    var isRefused = false
 
     private var isOfLibrary: Bool { (2_000..<3_000).contains(code) || code >= 5_000 }
 
@@ -21,10 +19,9 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
     var description: String { "MySQL error \(code): \(text.printable)" }
 
     /// Why a connection was not made, or ended.
-    var outage: (reason: String, kind: Outage) {
-        if isRefused { return ("Connection refused", .refused) }
-        guard !isOfLibrary else { return (text.printable, .unreachable) }
-        return (failure(of: nil).reason, isOfConnection ? .unreachable : .turnedAway)
+    var outage: DialFailure {
+        guard !isOfLibrary else { return DialFailure(text.printable, .unreachable) }
+        return DialFailure(failure(of: nil).reason, isOfConnection ? .unreachable : .turnedAway)
     }
 
     func failure(of statement: Int?) -> SQLFailure {

@@ -29,17 +29,9 @@ enum MySQLStatements {
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
 
-    /// The sources of a MySQL replica. The user may lack the right to read them.
-    static let sources = """
-        FROM performance_schema.replication_applier_status
-        WHERE CHANNEL_NAME NOT IN ('group_replication_applier', 'group_replication_recovery')
-        """
-
     /// The servers differ in where they keep their status.
     struct Dialect: Hashable {
         var isMariaDB = true
-        /// Whether the user may read the sources of a MySQL server.
-        var showsSources = false
 
     }
 
@@ -199,33 +191,29 @@ enum MySQLStatements {
     /// For the columns, see ``Greeting/init(facts:)``.
     ///
     /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
-    /// primary.
+    /// primary. It is known by `read_only` alone, because a server that replicates other databases is a valid node.
     private static func facts(_ dialect: Dialect) -> [String] {
         let isMariaDB = dialect.isMariaDB
-        let applies = dialect.showsSources ? "EXISTS (SELECT 1 \(sources) AND SERVICE_STATE = 'ON')" : "@@read_only"
-        let replicates = isMariaDB ? "replicating > 0" : applies
         let schema = isMariaDB ? "information_schema" : "performance_schema"
         let table = "WHERE table_schema = DATABASE() AND table_name = 'redlock'"
         let text = """
-            SELECT CASE WHEN \(replicates) THEN NULL
-            WHEN CONCAT(@@read_only) NOT IN ('0', 'OFF') THEN 'read_only is on; set it to off, or name the primary'
+            SELECT CASE
             WHEN galera <> '' AND (quorate = 0 OR EXISTS (SELECT 1 FROM \(schema).global_variables
             WHERE VARIABLE_NAME = 'WSREP_ON' AND VARIABLE_VALUE = 'OFF')) THEN 'it is cut off from its Galera cluster, or wsrep_on is off'
             WHEN NOT (SELECT engine FROM information_schema.tables \(table)) <=> 'InnoDB'
             THEN 'its table has no transactions; ALTER TABLE redlock ENGINE = InnoDB'
             WHEN NOT (SELECT GROUP_CONCAT(column_name, COALESCE(sub_part, '')) FROM information_schema.statistics \(table)
             AND index_name = 'PRIMARY') <=> 'resource' THEN '\(SQLServer.keyMissing)' END,
-            \(replicates), token, holder, \(microseconds("UTC_TIMESTAMP(6)")),
+            CONCAT(@@read_only) NOT IN ('0', 'OFF'), token, holder, \(microseconds("UTC_TIMESTAMP(6)")),
             @@innodb_flush_log_at_trx_commit IN (1, 3) AND CONCAT(@@innodb_doublewrite) NOT IN ('0', 'OFF', 'DETECT_ONLY')
             AND (NOT @@log_bin OR @@sync_binlog = 1),
             CONCAT_WS(':', @@server_id, \(isMariaDB ? "" : "@@server_uuid, ")DATABASE()), CONCAT_WS(':', @@hostname, @@port, UNIX_TIMESTAMP() - uptime),
             NULLIF(galera, '')
             FROM (SELECT CAST(SUM(IF(VARIABLE_NAME = 'UPTIME', VARIABLE_VALUE, 0)) AS SIGNED) AS uptime,
-            SUM(IF(VARIABLE_NAME = 'SLAVES_RUNNING', VARIABLE_VALUE, 0)) AS replicating,
             SUM(VARIABLE_VALUE = 'Primary') AS quorate,
             MAX(IF(VARIABLE_NAME LIKE 'WSREP%UUID', LEFT(VARIABLE_VALUE, 64), '')) AS galera
             FROM \(schema).global_status WHERE VARIABLE_NAME IN
-            ('UPTIME', 'SLAVES_RUNNING', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS')) AS status
+            ('UPTIME', 'WSREP_CLUSTER_STATE_UUID', 'WSREP_CLUSTER_STATUS')) AS status
             LEFT JOIN redlock ON resource = ''
             """
         return [text]

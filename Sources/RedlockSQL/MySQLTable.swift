@@ -6,10 +6,10 @@ struct MySQLTable: BlockingTable {
     private let handle: MySQLHandle
 
     init(at address: NodeAddress) throws(SQLTable.Failure) {
-        do throws(MySQLMessage) {
+        do throws(DialFailure) {
             handle = try MySQLHandle.connect(to: address, name: "redlock", blocks: true)
         } catch {
-            throw SQLTable.Failure(error.outage.reason)
+            throw SQLTable.Failure(error.reason)
         }
         for statement in MySQLStatements.settings { try run(statement) }
     }

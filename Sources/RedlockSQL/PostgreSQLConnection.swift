@@ -7,7 +7,6 @@ internal import NodeLinks
 /// A connection by libpq, in its pipeline mode: all statements of a transaction are sent at once.
 @safe final class PostgreSQLConnection: SQLConnection {
     private enum Phase {
-        case resolving
         case dialling
         /// Finds out whether there is a pooler.
         case discovering
@@ -18,12 +17,11 @@ internal import NodeLinks
 
     private let address: NodeAddress
     private let statements: PostgreSQLStatements
-    private let name: String
     private let loop: EventLoop
-    private let resolver: Resolver
+    private let dialler: Dialler<PostgreSQLHandle>
     private let handler: (SQLEvent) -> Void
-    private var phase = Phase.resolving
-    private var connection: OpaquePointer?
+    private var phase = Phase.dialling
+    private var handle: PostgreSQLHandle?
     private var socket: ForeignSocket?
     /// The results that are missing, oldest first: whether each is the last one of its statement.
     private var expected: ArraySlice<Bool> = []
@@ -39,6 +37,7 @@ internal import NodeLinks
     private var isPooled = false
 
     var canListen: Bool { !isPooled }
+    private var connection: OpaquePointer? { unsafe handle?.pointer }
 
     private var settings: [PostgreSQLCall] {
         [PostgreSQLStatements.searchPath, PostgreSQLStatements.settings].map { .text($0, [.text(String(isPooled))]) }
@@ -52,14 +51,12 @@ internal import NodeLinks
     }
 
     init(
-        to address: NodeAddress, name: String, loop: EventLoop, resolver: Resolver,
+        to address: NodeAddress, by dialler: Dialler<PostgreSQLHandle>, loop: EventLoop,
         handler: @escaping (SQLEvent) -> Void
     ) {
-        self.address = address
         statements = PostgreSQLStatements(schema: address.schema)
-        self.name = name
         self.loop = loop
-        self.resolver = resolver
+        (self.address, self.dialler) = (address, dialler)
         self.handler = handler
     }
 
@@ -68,12 +65,11 @@ internal import NodeLinks
     }
 
     func close(discardUnsent: Bool) {
-        if case .resolving = phase { resolver.cancel() }
+        if case .dialling = phase { dialler.cancel() }
         phase = .closed
         socket?.close(discardUnsent: discardUnsent)
         socket = nil
-        if let connection = unsafe connection { unsafe libpq.PQfinish(connection) }
-        unsafe connection = nil
+        handle = nil
     }
 
     private func end(_ reason: String, _ kind: Outage) {
@@ -87,65 +83,25 @@ internal import NodeLinks
 
 extension PostgreSQLConnection {
     func open() {
-        if let failure = LibPQ.failure { return end(failure, .turnedAway) }
-        resolver.resolve { [self] outcome in
-            guard phase == .resolving else { return }
+        dialler.dial(address) { [self] outcome in
             switch outcome {
-            case .success(let addresses): dial(addresses.compactMap(\.numericHost))
-            case .failure(let error): end(error.description, .unreachable)
+            case .success(let handle): discover(handle)
+            case .failure(let failure): end(failure.reason, failure.kind)
             }
         }
     }
 
-    private func dial(_ hosts: [String]) {
-        guard !hosts.isEmpty else { return end("the host has no address", .unreachable) }
-        phase = .dialling
-        let parameters = PostgreSQLParameters.all(for: address, hosts: hosts, name: name)
-        unsafe connection = unsafe withCStrings(parameters.map(\.0)) { names in
-            unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }
-        }
-        guard let connection = unsafe connection else { return end("out of memory", .unreachable) }
-        _ = unsafe libpq.PQsetNoticeReceiver(connection, { _, _ in }, nil)
-        _ = unsafe libpq.PQsetErrorVerbosity(connection, PQERRORS_VERBOSE)
-        guard unsafe libpq.PQstatus(connection) != CONNECTION_BAD else { return endDialling() }
-        watch(.readAndWrite) { [self] in goOnDialling() }
-    }
-
-    /// The socket may be another one after each step.
-    private func watch(_ interest: EventLoop.Interest, _ handler: @escaping () -> Void) {
-        socket?.close()
-        socket = nil
+    private func discover(_ handle: PostgreSQLHandle) {
+        (phase, self.handle) = (.discovering, handle)
         do throws(EventLoop.SystemError) {
-            socket = try ForeignSocket(unsafe libpq.PQsocket(connection), interest, loop: loop, handler: handler)
+            socket = try ForeignSocket(unsafe libpq.PQsocket(connection), .read, loop: loop) { [self] in ready() }
         } catch {
-            end(error.description, .unreachable)
+            return end(error.description, .unreachable)
         }
-    }
-
-    private func goOnDialling() {
-        // Before libpq may close the socket that is watched.
-        socket?.close()
-        socket = nil
-        switch unsafe libpq.PQconnectPoll(connection) {
-        case PGRES_POLLING_READING: watch(.read) { [self] in goOnDialling() }
-        case PGRES_POLLING_WRITING: watch(.readAndWrite) { [self] in goOnDialling() }
-        case PGRES_POLLING_OK: discover()
-        default: endDialling()
+        guard unsafe libpq.PQsetnonblocking(connection, 1) == 0, unsafe libpq.PQenterPipelineMode(connection) == 1
+        else {
+            return endRunning()
         }
-    }
-
-    private func endDialling() {
-        let text = unsafe String(cString: libpq.PQerrorMessage(connection)!)
-        let (reason, kind) = PostgreSQLMessage.outage(text)
-        end(reason, kind)
-    }
-
-    private func discover() {
-        phase = .discovering
-        watch(.read) { [self] in ready() }
-        guard let connection = unsafe connection, unsafe libpq.PQsetnonblocking(connection, 1) == 0,
-            unsafe libpq.PQenterPipelineMode(connection) == 1
-        else { return }
         send(.text(PostgreSQLStatements.process))
         sync(expecting: [true])
     }
@@ -296,8 +252,8 @@ extension PostgreSQLConnection {
     private func endRunning() {
         guard phase != .closed else { return }
         let text = failure?.reason ?? (unsafe String(cString: libpq.PQerrorMessage(connection)!))
-        let (reason, kind) = PostgreSQLMessage.outage(text)
-        end(reason, kind)
+        let outage = PostgreSQLMessage.outage(text)
+        end(outage.reason, outage.kind)
     }
 }
 

@@ -6,19 +6,19 @@ internal import RedlockCore
 /// What errors of PostgreSQL and of libpq mean for a lock.
 enum PostgreSQLMessage {
     /// Why a connection was not made, or ended. The text is libpq's, with codes: `FATAL:  28P01: password authentication …`.
-    static func outage(_ text: String) -> (reason: String, kind: Outage) {
+    static func outage(_ text: String) -> DialFailure {
         let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? "the connection was lost"
         guard let mark = ["FATAL:  ", "ERROR:  "].compactMap({ firstRange(of: $0, in: line) }).first else {
             let isRefused = line.contains("Connection refused") || text.contains("Connection refused")
-            return (line.excerpt(), isRefused ? .refused : .unreachable)
+            return DialFailure(line.excerpt(), isRefused ? .refused : .unreachable)
         }
         let code = line[mark...].prefix(5)
         let reason = "PostgreSQL: " + line[mark...].dropFirst(7).excerpt()
         switch code {
         // Starting, recovering or shutting down: it serves nobody.
-        case "57P03": return (reason, .notReady)
-        case "57P01", "57P02": return (reason, .unreachable)
-        default: return (reason, .turnedAway)
+        case "57P03": return DialFailure(reason, .notReady)
+        case "57P01", "57P02": return DialFailure(reason, .unreachable)
+        default: return DialFailure(reason, .turnedAway)
         }
     }
 

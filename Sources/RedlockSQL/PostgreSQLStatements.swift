@@ -235,7 +235,8 @@ struct PostgreSQLStatements {
 
     /// For the columns, see ``Greeting/init(facts:)``.
     ///
-    /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID.
+    /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID. Managed servers may refuse the
+    /// functions for the WAL. The control file has the new timeline in one field until the next checkpoint, and then in another.
     private var factsText: String {
         """
         SELECT CASE WHEN pg_is_in_recovery() THEN NULL
@@ -255,7 +256,7 @@ struct PostgreSQLStatements {
         line.token, line.holder, \(microseconds("clock_timestamp()")),
         (current_setting('fsync')::bool AND current_setting('full_page_writes')::bool)::int,
         concat_ws('.', system_identifier, (SELECT oid FROM pg_database WHERE datname = current_database()), own.oid,
-        CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END),
+        greatest((pg_control_recovery()).min_recovery_end_timeline, (pg_control_checkpoint()).timeline_id)),
         concat_ws(':', system_identifier, current_setting('port'), \(microseconds("pg_postmaster_start_time()"))), NULL
         FROM pg_control_system(), pg_class own LEFT JOIN \(table) line ON line.\(isRecord)
         WHERE own.oid = '\(table)'::regclass

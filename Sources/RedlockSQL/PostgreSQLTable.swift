@@ -5,25 +5,19 @@ internal import Platform
 
 @safe
 final class PostgreSQLTable: BlockingTable {
-    private let connection: OpaquePointer?
+    private let handle: PostgreSQLHandle
     private let statements: PostgreSQLStatements
 
     init(at address: NodeAddress) throws(SQLTable.Failure) {
         statements = PostgreSQLStatements(schema: address.schema)
-        if let failure = LibPQ.failure { throw SQLTable.Failure(failure) }
-        let parameters =
-            PostgreSQLParameters.all(for: address, hosts: []) + [("connect_timeout", String(SQLTable.patience))]
-        unsafe connection = unsafe withCStrings(parameters.map(\.0)) { names in
-            unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectdbParams(names, values, 0) }
-        }
-        _ = unsafe libpq.PQsetNoticeReceiver(connection, { _, _ in }, nil)
-        guard unsafe libpq.PQstatus(connection) == CONNECTION_OK else {
-            throw SQLTable.Failure(
-                PostgreSQLMessage.outage(unsafe String(cString: libpq.PQerrorMessage(connection)!)).reason)
+        do throws(DialFailure) {
+            handle = try PostgreSQLHandle.connect(to: address, name: "redlock")
+        } catch {
+            throw SQLTable.Failure(error.reason)
         }
     }
 
-    deinit { unsafe libpq.PQfinish(connection) }
+    private var connection: OpaquePointer { unsafe handle.pointer }
 
     var name: String { statements.table }
     var clock: String { statements.text(.clock) }
@@ -67,11 +61,9 @@ final class PostgreSQLTable: BlockingTable {
 
     private static let lost = SQLTable.Failure("the connection was lost")
 
-    /// libpq itself would wait for a silent server without end.
     private func nextResult() throws(SQLTable.Failure) -> OpaquePointer? {
         while unsafe libpq.PQisBusy(connection) == 1 {
-            var entry = pollfd(fd: unsafe libpq.PQsocket(connection), events: Int16(POLLIN), revents: 0)
-            guard unsafe poll(&entry, 1, Int32(SQLTable.patience) * 1_000) != 0 else { throw .silence }
+            guard handle.wait(for: POLLIN) else { throw .silence }
             guard unsafe libpq.PQconsumeInput(connection) == 1 else { throw Self.lost }
         }
         return unsafe libpq.PQgetResult(connection)

@@ -33,6 +33,17 @@ package final class SQLLinks: NodeLinks {
         }
     }
 
+    /// Loads the client library of a node, and blocks for that long. Returns why it cannot be used.
+    package static func prepare(_ address: NodeAddress) -> String? {
+        #if PostgreSQL
+        if address.store == .postgreSQL { return LibPQ.failure }
+        #endif
+        #if MySQL
+        if address.store == .mariaDB { return LibMariaDB.failure }
+        #endif
+        return nil
+    }
+
     // MARK: Opening and closing
 
     private func link(to server: SQLServer, _ handler: @escaping (LinkEvent) -> Void) -> SQLLink {

@@ -12,21 +12,23 @@ struct SQLServer {
         "another session has locked the row or the table for too long; if it is a backup, leave the table redlock out of it"
 
     var address: NodeAddress
-    /// The name of its connections on the server.
-    let name: String
-    /// For connections of one kind: there is one at a time.
-    private let resolver: Resolver
+    // For connections of one kind: there is one at a time.
+    #if PostgreSQL
+    private let postgreSQL: Dialler<PostgreSQLHandle>
+    #endif
     #if MySQL
-    private let dialler: MySQLDialler
+    private let mySQL: Dialler<MySQLHandle>
     #endif
 
     /// - Parameter name: The name of its connections; nil for that of the program.
     init(_ address: NodeAddress, name: String?, loop: EventLoop) {
         self.address = address
-        self.name = name ?? "redlock"
-        resolver = Resolver(address.endpoint, loop: loop)
+        let name = name ?? "redlock"
+        #if PostgreSQL
+        postgreSQL = Dialler(loop: loop) { address throws(DialFailure) in try .connect(to: address, name: name) }
+        #endif
         #if MySQL
-        dialler = MySQLDialler(name: self.name, loop: loop)
+        mySQL = Dialler(loop: loop) { address throws(DialFailure) in try .connect(to: address, name: name) }
         #endif
     }
 
@@ -35,11 +37,11 @@ struct SQLServer {
     func connection(_ loop: EventLoop, _ handler: @escaping (SQLEvent) -> Void) -> any SQLConnection {
         #if PostgreSQL
         if store == .postgreSQL {
-            return PostgreSQLConnection(to: address, name: name, loop: loop, resolver: resolver, handler: handler)
+            return PostgreSQLConnection(to: address, by: postgreSQL, loop: loop, handler: handler)
         }
         #endif
         #if MySQL
-        if store == .mariaDB { return MySQLConnection(to: address, by: dialler, loop: loop, handler: handler) }
+        if store == .mariaDB { return MySQLConnection(to: address, by: mySQL, loop: loop, handler: handler) }
         #endif
         preconditionFailure("the URL of a store that is not built in is refused")
     }

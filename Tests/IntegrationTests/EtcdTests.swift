@@ -216,7 +216,8 @@ struct EtcdTests {
         await (try redlock.acquire("resource", ttl: Self.ttl)).release()
         await redlock.shutdown()
         for (url, words) in [
-            (url.replacing("127.0.0.1", with: "localhost"), "certificate"), (server.url, "returned nothing"),
+            (url.replacing("127.0.0.1", with: "localhost"), "certificate"),
+            (server.url, "if it expects TLS, add ?ca=FILE"),
         ] {
             let other = try Redlock.patient([url])
             let refusal = await Self.refusal(of: other)

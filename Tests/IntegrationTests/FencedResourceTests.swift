@@ -1,6 +1,6 @@
 import HostSystem
 import LocalCluster
-import Platform
+import Redlock
 import Testing
 
 /// Runs the examples of docs/fencing.md as printed: each refuses a token that is lower than one it has seen.
@@ -55,28 +55,25 @@ struct FencedResourceTests {
         withExtendedLifetime(folder) {}
     }
 
-    @Test("A SQL table refuses a lower token", .enabled(if: unsafe access("/usr/bin/sqlite3", X_OK) == 0))
+    #if PostgreSQL
+    @Test("A PostgreSQL table takes two writes of a holder, and none after those of a later one")
     func sqlTable() async throws {
-        let folder = try TemporaryFolder()
-        // sqlite3 would take a comment at the start for an option.
-        let statements = try example("sql").split(separator: "\n").filter { !$0.hasPrefix("--") }.map(String.init)
-        try #require(statements.count == 2)
-        func changed(_ sql: String, token: Int, total: Int = 0) async throws -> String? {
-            let bound = sql.split(separator: ":token", omittingEmptySubsequences: false).joined(separator: "\(token)")
-                .split(separator: ":total", omittingEmptySubsequences: false).joined(separator: "\(total)")
-            return try await run("sqlite3", "\(folder.path)/db", bound + "; SELECT changes();").lines.last
+        let server = try await PostgreSQLServer.start()
+        try server.administrate("CREATE TABLE invoice AS SELECT 42 AS id, 0::bigint AS total, 0::bigint AS fence")
+        func execute(_ sql: String, _ values: [Int64]) throws -> Int {
+            let output = try server.administrate(
+                "PREPARE s AS WITH w AS (\(sql) RETURNING 1) SELECT count(*) FROM w; EXECUTE s(\(values[0]), \(values[1]))"
+            )
+            return output.hasSuffix("1") ? 1 : 0
         }
-        _ = try await run(
-            "sqlite3", "\(folder.path)/db",
-            "CREATE TABLE invoice (id INTEGER PRIMARY KEY, total INTEGER, fence BIGINT NOT NULL DEFAULT 0);"
-                + "INSERT INTO invoice (id, total) VALUES (42, 0);")
-        #expect(try await changed(statements[0], token: 10) == "1")
-        #expect(try await changed(statements[1], token: 10, total: 1) == "1")
-        #expect(try await changed(statements[1], token: 10, total: 2) == "1")
-        #expect(try await changed(statements[0], token: 11) == "1")
-        #expect(try await changed(statements[1], token: 10, total: 3) == "0")
-        #expect(try await changed(statements[0], token: 10) == "0")
-        #expect(try await run("sqlite3", "\(folder.path)/db", "SELECT total FROM invoice;").lines == ["2"])
-        withExtendedLifetime(folder) {}
+        let (redlock, _) = try Redlock.observed([server.url]) { $0.fencing = true }
+        let first = try await redlock.acquire("invoice:42", ttl: .seconds(60))
+        for total: Int64 in [1, 2] { try await setTotal(total, under: first, execute: execute) }
+        await first.release()
+        try await redlock.withLock("invoice:42") { try await setTotal(3, under: $0, execute: execute) }
+        await #expect(throws: LaterHolder.self) { try await setTotal(4, under: first, execute: execute) }
+        #expect(try server.administrate("SELECT total FROM invoice") == "3")
+        await redlock.shutdown()
     }
+    #endif
 }

@@ -73,19 +73,24 @@ struct StoreIdentityTests {
 #if PostgreSQL || MySQL
 @Suite("A SQL server that is not what it was", .timeLimit(.minutes(4)))
 struct SQLIdentityTests {
-    #if MySQL
-
-    @Test("No statement makes a replica of a MariaDB without a source")
-    func noSource() async throws {
-        let server = try await MySQLServer.start(.mariaDB)
-        for statement in [
-            "START REPLICA", "RESET REPLICA ALL", "CHANGE MASTER TO MASTER_LOG_POS = 4, RELAY_LOG_POS = 4",
-        ] {
-            _ = try? server.administrate(statement)
-            #expect(try await Redlock.firstAnswer(of: server.url) == "granted", "\(statement)")
+    @Test("An application's DATABASE_URL can be pasted", arguments: SQLStore.allCases)
+    func pasted(on store: SQLStore) async throws {
+        let server = try await store.start()
+        let options = store(
+            postgreSQL: [
+                "sslmode=disable&connect_timeout=10", "sslmode=prefer&channel_binding=prefer&application_name=shop",
+            ],
+            mariaDB: ["ssl-mode=DISABLED&charset=utf8mb4"])
+        for options in options {
+            #expect(
+                try await Redlock.firstAnswer(of: "\(server.url.replacing("://", with: "+driver://"))?\(options)")
+                    == "granted")
         }
+        let strict = store(postgreSQL: "channel_binding=require", mariaDB: "sslmode=verify-full")
+        #expect(try await Redlock.firstAnswer(of: "\(server.url)?\(strict)").hasPrefix("unreachable"))
     }
 
+    #if MySQL
     @Test("A held lock is refused although the table changes its row at each attempt")
     func versions() async throws {
         let server = try await MySQLServer.start(.mariaDB)
@@ -109,18 +114,17 @@ struct SQLIdentityTests {
 
     /// Slow: each case has two servers.
     @Test(
-        "A replica that takes writes gives no locks, and is barred after its promotion",
+        "An ordinary user gets locks after a failover and its quarantine, also while the server has a source",
         arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
     func writableReplica(of product: MySQLServer.Product) async throws {
         let primary = try await MySQLServer.start(product, settings: ["--log-bin"])
         #expect(try await Redlock.firstAnswer(of: primary.url, maximumTTL: .seconds(1)) == "granted")
         let replica = try await primary.standby()
-        try replica.administrate("SET GLOBAL read_only = 0")
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
         let forgetting = [Programs.redlock, "forget-numbers", "--older-than", "1h", "--node", replica.url]
         #expect(try await Programs.run(forgetting).lines.joined().contains("it is a replica"))
         primary.kill()
-        try replica.promote()
+        try replica.administrate("SET GLOBAL read_only = 0")
         #expect(try await Redlock.firstAnswer(of: replica.url, maximumTTL: .seconds(5)).contains(replaced))
         try await eventually("the quarantine ends") {
             try await Redlock.firstAnswer(of: replica.url, maximumTTL: .seconds(1)) == "granted"
@@ -153,6 +157,13 @@ struct PostgreSQLIdentityTests {
             "CREATE SUBSCRIPTION feed CONNECTION '\(primary.url(user: "admin:secret"))' PUBLICATION everything WITH (copy_data = false)"
         )
         #expect(try await Redlock.firstAnswer(of: copy.url).contains("it is a replica"))
+    }
+
+    @Test("A server that refuses the functions for the WAL gives locks")
+    func withoutWAL() async throws {
+        let server = try await PostgreSQLServer.start()
+        try server.administrate("ALTER FUNCTION pg_catalog.pg_current_wal_lsn RENAME TO refused")
+        #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
     }
 
     @Test("A table with partitions gives no locks")

@@ -26,7 +26,7 @@ struct NodeOptionTests {
         + (Store.postgreSQL.isBuilt
             ? [
                 ("postgres://a,b/locks", "name one host"),
-                ("postgres://h/locks?sslmode=prefer", "require or verify-full"),
+                ("postgres://h/locks?sslmode=maybe", "verify-ca or verify-full"),
             ] : [])
 
     @Test("A URL that cannot be used says what is wrong", arguments: invalid)

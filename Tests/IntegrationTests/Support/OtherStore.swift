@@ -33,6 +33,22 @@ enum OtherStore: Sendable, CustomTestStringConvertible {
         }
     }
 
+    /// Starts a server that speaks TLS.
+    func start(certificate: String, key: String) async throws -> any StoreServer {
+        switch self {
+        #if PostgreSQL || MySQL
+        case .sql(let store):
+            return try await store.start(
+                settings: store(
+                    postgreSQL: ["-c", "ssl=on", "-c", "ssl_cert_file=\(certificate)", "-c", "ssl_key_file=\(key)"],
+                    mariaDB: ["--ssl-cert=\(certificate)", "--ssl-key=\(key)"]))
+        #endif
+        #if Etcd
+        case .etcd: return try await EtcdServer.start(settings: ["--cert-file=\(certificate)", "--key-file=\(key)"])
+        #endif
+        }
+    }
+
     func start() async throws -> any StoreServer {
         switch self {
         #if PostgreSQL || MySQL

@@ -1,7 +1,7 @@
 #if MySQL
 internal import CMariaDB
 internal import NodeLinks
-internal import Platform
+internal import RedlockCore
 
 /// An open connection of the client library. It is closed with its last reference.
 @safe final class MySQLHandle {
@@ -17,11 +17,11 @@ internal import Platform
     /// Connects, and blocks for that long.
     ///
     /// - Parameter name: Names the connection on the server.
-    static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(MySQLMessage) -> MySQLHandle
+    static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(DialFailure) -> MySQLHandle
     {
-        if let failure = LibMariaDB.failure { throw MySQLMessage(code: 2_000, text: failure) }
+        if let failure = LibMariaDB.failure { throw DialFailure(failure, .turnedAway) }
         guard case .tcp(let host, let port) = address.endpoint, isReady, let pointer = libmariadb.mysql_init(nil) else {
-            throw MySQLMessage(code: 2_008, text: "out of memory")
+            throw DialFailure("out of memory")
         }
         let handle = unsafe MySQLHandle(pointer)
         handle.setOptions(for: address, name: name, blocks: blocks)
@@ -29,14 +29,13 @@ internal import Platform
             pointer, host, address.user, address.password, address.databaseName, UInt32(port), nil,
             UInt(CLIENT_MULTI_STATEMENTS))
         guard unsafe connection != nil else {
-            var message = handle.message
             // The library says only that it could not connect.
-            message.isRefused =
-                [2_002, 2_003].contains(message.code) && SocketAddress.isRefused(host: host, port: port)
-            throw message
+            let isRefused =
+                [2_002, 2_003].contains(handle.message.code) && SocketAddress.isRefused(host: host, port: port)
+            throw isRefused ? DialFailure("Connection refused", .refused) : handle.message.outage
         }
         guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else {
-            throw MySQLMessage(code: 2_026, text: "the server does not offer TLS")
+            throw DialFailure("the server does not offer TLS")
         }
         return handle
     }
@@ -67,70 +66,6 @@ internal import Platform
     var message: MySQLMessage {
         unsafe MySQLMessage(
             code: libmariadb.mysql_errno(pointer), text: String(cString: libmariadb.mysql_error(pointer)!))
-    }
-}
-
-/// Connects to one server on another thread: the library blocks while it looks up a name and while it agrees on TLS.
-///
-/// There is one attempt at a time. A caller that gave up and tries again joins the attempt that is running.
-final class MySQLDialler {
-    typealias Outcome = Result<MySQLHandle, MySQLMessage>
-
-    private let name: String
-    private let loop: EventLoop
-    private var isDialling = false
-    private var waiting: ((Outcome) -> Void)?
-
-    init(name: String, loop: EventLoop) {
-        self.name = name
-        self.loop = loop
-    }
-
-    /// Answers in a later turn of the event loop. A new call replaces an earlier one that was not answered.
-    func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
-        waiting = answer
-        guard !isDialling else { return }
-        isDialling = true
-        let passage = Passage(dialler: self)
-        do throws(ThreadError) {
-            try startThread { [name, loop] in
-                let outcome = Passage.Arrival(outcome: Self.connect(to: address, name: name))
-                loop.perform { passage.dialler.finish(outcome.outcome) }
-            }
-        } catch {
-            let message = MySQLMessage(code: 2_000, text: error.description)
-            loop.perform { passage.dialler.finish(.failure(message)) }
-        }
-    }
-
-    /// Drops the connection that is being made.
-    func cancel() {
-        waiting = nil
-    }
-
-    private static func connect(to address: NodeAddress, name: String) -> Outcome {
-        do throws(MySQLMessage) {
-            return .success(try MySQLHandle.connect(to: address, name: name))
-        } catch {
-            return .failure(error)
-        }
-    }
-
-    private func finish(_ outcome: Outcome) {
-        isDialling = false
-        let answer = waiting
-        waiting = nil
-        answer?(outcome)
-    }
-
-    /// Passes the dialler through the thread, which does not touch it, back to a turn of the loop.
-    private struct Passage: @unchecked Sendable {
-        let dialler: MySQLDialler
-
-        /// The thread does not use the connection any more.
-        struct Arrival: @unchecked Sendable {
-            let outcome: Outcome
-        }
     }
 }
 #endif

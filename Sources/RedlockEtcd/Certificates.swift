@@ -1,0 +1,35 @@
+#if Etcd
+internal import NodeLinks
+internal import Platform
+internal import PrintableText
+
+/// The contents of the files of ``TLSSettings``. libcurl would read the files on the event loop.
+struct Certificates: Sendable {
+    /// The largest file, in bytes. The authorities of a system take about 200 KiB.
+    static let fileBytes = 1 << 20
+
+    static let cache = TLSFileCache<Certificates, EtcdFailure> { settings, _ throws(EtcdFailure) in
+        try Certificates(
+            authorities: read(settings.authorities), certificate: read(settings.certificate), key: read(settings.key))
+    }
+
+    var authorities: [UInt8]?
+    var certificate: [UInt8]?
+    var key: [UInt8]?
+
+    private static func read(_ path: String?) throws(EtcdFailure) -> [UInt8]? {
+        guard let path else { return nil }
+        guard let file = unsafe fopen(path, "re") else {
+            throw EtcdFailure(text: "cannot read \(path.printable): \(describeError(errno))")
+        }
+        defer { unsafe fclose(file) }
+        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: fileBytes + 1) {
+            unsafe $1 = fread($0.baseAddress, 1, $0.count, file)
+        }
+        guard (1...fileBytes).contains(bytes.count) else {
+            throw EtcdFailure(text: "\(path.printable) must have 1 to \(fileBytes) bytes")
+        }
+        return bytes.map { $0 }
+    }
+}
+#endif

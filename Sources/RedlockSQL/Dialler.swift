@@ -1,0 +1,36 @@
+internal import NodeLinks
+internal import RedlockCore
+
+/// Why a connection was not made, or ended.
+struct DialFailure: Error, Hashable {
+    let reason: String
+    let kind: Outage
+
+    init(_ reason: String, _ kind: Outage = .unreachable) { (self.reason, self.kind) = (reason, kind) }
+}
+
+/// Connects to one server on another thread: the client libraries block while they look up names and read files.
+struct Dialler<Handle> {
+    typealias Outcome = Result<Handle, DialFailure>
+
+    /// A dial to a server that is gone lasts for ``SQLTable/patience``. Later dials must not wait for it: the address may have moved.
+    private static var threads: Int { 8 }
+
+    private let dials: BlockingWork<Outcome>
+    private let connect: @Sendable (NodeAddress) throws(DialFailure) -> Handle
+
+    init(loop: EventLoop, connect: @escaping @Sendable (NodeAddress) throws(DialFailure) -> Handle) {
+        (dials, self.connect) = (BlockingWork(loop: loop, threads: Self.threads), connect)
+    }
+
+    /// Answers in a later turn of the event loop. A new call replaces an earlier one that was not answered.
+    func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
+        dials.run(
+            { [connect] in Outcome { () throws(DialFailure) in try connect(address) } },
+            or: { .failure(DialFailure($0)) },
+            answer: answer)
+    }
+
+    /// Drops the connection that is being made.
+    func cancel() { dials.cancel() }
+}

@@ -1,0 +1,1 @@
+// Preloaded: it declares nothing for Swift. See hang.c.
