@@ -322,7 +322,7 @@ inline raise() {
 
 /* Extend. A client that begins the next extension has given up the last one. */
 #define may_extend ((me.phase == HOLDING || me.phase == EXTENDING) && MAY_EXTEND)
-inline extend() { begin_round(EXTENDING); send(EXTEND, 0) }
+inline extend(ttl) { begin_round(EXTENDING); me.round = me.round - (TTL - ttl); send(EXTEND, ttl) }
 
 #define may_hold_longer (me.phase == EXTENDING && count(granted) >= EXTENSION_QUORUM && MAY_EXTEND)
 inline hold_longer() {
@@ -337,13 +337,13 @@ inline hold_longer() {
 #define repair_ttl (me.valid + DRIFT)
 
 /*
- * Reclaim: the holder sets its key again for the whole ttl, and that is a vote. It may do so on a node that has confirmed a key which
+ * Reclaim: the holder sets its key again for the ttl of its extension, and that is a vote. It may do so on a node that has confirmed a key which
  * would still be there. The model allows it wherever that is true; a client knows it of fewer nodes.
  */
 #define may_reclaim (me.valid > 0 && (MAY_RECLAIM(0) || MAY_RECLAIM(1) || MAY_RECLAIM(2)))
-inline reclaim() {
+inline reclaim(ttl) {
     for (i : 0 .. 2) { if :: MAY_RECLAIM(i) -> nodes[i].claim[c] = me.token :: else fi }
-    send(RECLAIM, 0)
+    send(RECLAIM, ttl)
 }
 
 /* Release a lease, or give up an attempt: at any time, so also for every timeout and refusal. */
@@ -393,12 +393,12 @@ inline run_command() {
     if
     :: command.kind == SET -> set_key(TTL); vote(); compare_number()
     :: command.kind == RAISE -> compare_number()
-    :: command.kind == EXTEND -> here.left = TTL; vote()
+    :: command.kind == EXTEND -> here.left = max(here.left, command.value); vote()
     :: command.kind == REPAIR ->
         reach(REPAIRED_KEY, is_free && me.valid > 0);
         set_key(command.value);
         if :: REPAIR_IS_VOTE -> vote() :: else fi
-    :: command.kind == RECLAIM -> reach(RECLAIMED_KEY, is_free && is_awaited); set_key(TTL); vote()
+    :: command.kind == RECLAIM -> reach(RECLAIMED_KEY, is_free && is_awaited); set_key(command.value); vote()
     :: command.kind == RELEASE -> delete_key(n)
     fi
 }
@@ -451,10 +451,10 @@ end:
         :: may_ask && may_send -> propose_above(0); d_step { ask() }
         :: d_step { may_hold -> hold() }
         :: may_raise && may_send && me.number < NUMBERS -> propose_above(me.number); d_step { raise() }
-        :: d_step { EXTENDS && may_extend && may_send -> extend() }
+        :: d_step { EXTENDS && may_extend && may_send -> extend(TTL) }
         :: d_step { may_hold_longer -> hold_longer() }
         :: d_step { EXTENDS && MAY_REPAIR && may_send -> send(REPAIR, repair_ttl) }
-        :: d_step { EXTENDS && may_reclaim && may_send -> reclaim() }
+        :: d_step { EXTENDS && may_reclaim && may_send -> reclaim(TTL) }
         :: d_step { may_release && may_send -> release() }
         fi;
         d_step { proposal = 0; sort_nodes() }

@@ -38,10 +38,10 @@ active proctype follower() {
         :: event == GRANTED -> assert(may_hold && proposal == me.number); hold(); assert(argument <= me.valid)
         /* The model forgets the votes of an attempt whose validity is over. Such an attempt cannot win. */
         :: event == RAISE -> assert(may_raise && proposal > me.number || me.round == 0); raise()
-        :: event == EXTEND -> assert(may_extend); extend()
+        :: event == EXTEND -> assert(may_extend); extend(argument)
         :: event == EXTENDED -> assert(may_hold_longer); hold_longer(); assert(argument <= me.valid)
         :: event == REPAIR -> assert(MAY_REPAIR && argument <= repair_ttl); send(REPAIR, argument)
-        :: event == RECLAIM -> assert(me.valid > 0); reclaim()
+        :: event == RECLAIM -> assert(me.valid > 0); reclaim(argument)
         :: event == RELEASE -> assert(may_release); release()
         :: event == OBEYS -> n = c; slot = argument; c = sender(slot); assert(can_run(slot)); run_command()
         :: event == REFUSES -> n = c; slot = argument; assert(!can_run(slot))

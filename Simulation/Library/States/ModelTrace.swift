@@ -22,6 +22,7 @@ package struct ModelTrace {
     private var releaseSlots: [[Token: Int]] = [[:], [:]]
     /// The token that each client has not released yet.
     private var tokens: [Token?] = [nil, nil]
+    private var lastExtensions: [Verb?] = [nil, nil]
 
     /// The model has three nodes and no adoption.
     package static let worlds = TickWorld.all.filter { $0.nodes == 3 && $0.feature != .adoption }
@@ -90,11 +91,12 @@ package struct ModelTrace {
             tokens[client] = token
             return send(Line(event: "SET", who: client, number: take.number))
         case .raise(let number): return send(Line(event: "RAISE", who: client, number: number))
-        case .extend: return send(Line(event: "EXTEND", who: client))
-        case .repair where verb == TickWorld.reclaim: return send(Line(event: "RECLAIM", who: client))
-        case .repair(let milliseconds):
-            let end = TickWorld.instant(0) + .milliseconds(milliseconds)
-            return send(Line(event: "REPAIR", who: client, value: TickWorld.tick(of: end)))
+        case .extend(let time):
+            lastExtensions[client] = verb
+            return send(Line(event: "EXTEND", who: client, value: TickWorld.ticks(ofMilliseconds: time)))
+        case .repair(let time):
+            let event = verb.isReclaim(after: lastExtensions[client]) ? "RECLAIM" : "REPAIR"
+            return send(Line(event: event, who: client, value: TickWorld.ticks(ofMilliseconds: time)))
         case .release:
             if tokens[client] == token { giveUp(client) }
             return releaseSlots[client][token]!

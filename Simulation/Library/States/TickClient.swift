@@ -120,8 +120,8 @@ struct TickClient {
             connections[node] = connection
             output.messages.append((node, .hello))
         case .broadcast(let command, let targets, _, _):
-            let message = message(
-                for: command, isNewRound: command.isExtension || command.verb == TickWorld.reclaim, &output)
+            let isReclaim = command.verb?.isReclaim(after: commands.last(where: \.isExtension)?.verb) == true
+            let message = message(for: command, isNewRound: command.isExtension || isReclaim, &output)
             output.messages += targets.map { ($0, message) }
         case .send(let command, let node):
             let message = message(for: command, isNewRound: false, &output)
@@ -143,7 +143,7 @@ struct TickClient {
 
     /// - Parameter isNewRound: Whether it is another command than an equal one before.
     private mutating func message(for command: Command, isNewRound: Bool, _ output: inout Output) -> TickMessage {
-        guard command.verb != nil else { return .command(command, index: -1) }
+        guard command.operation != .ask(.identity) else { return .command(command, index: -1) }
         let command = Command(command.operation, key: command.key, token: name(of: command.token), notice: .nothing)
         if !isNewRound, let index = commands.lastIndex(of: command) { return .command(command, index: index) }
         commands.append(command)

@@ -29,10 +29,10 @@ package struct TickWorld: Sendable {
     /// A key lives through its last millisecond, and must be gone at the third tick.
     static let ttl = tick * Int64(ttlTicks) - .milliseconds(1)
 
-    /// Only a reclaim sets a key again for the whole ttl.
-    static let reclaim = Verb.repair(milliseconds: ttl.millisecondsRoundedUp)
-
     static func instant(_ ticks: Int) -> Instant { Instant(nanoseconds: 0) + tick * Int64(ticks) }
+
+    /// How many ticks a key lives that is set for this time.
+    static func ticks(ofMilliseconds time: Int64) -> Int { tick(of: instant(0) + .milliseconds(time)) }
 
     /// The first tick at which the instant has come.
     static func tick(of instant: Instant) -> Int { Int((instant.nanoseconds + tick.count - 1) / tick.count) }
@@ -111,5 +111,12 @@ struct TickNode: Sendable {
         stored.forgetChanges()
         stored.forgetMessages()
         return .answer(answer)
+    }
+}
+
+extension Verb {
+    /// A reclaim has the TTL of the extension before it. Any other repair comes later, and has less.
+    func isReclaim(after extension: Verb?) -> Bool {
+        if case .repair(let milliseconds) = self { `extension` == .extend(milliseconds: milliseconds) } else { false }
     }
 }
