@@ -2,11 +2,12 @@
 
 extension NodeAddress {
     /// They concern an application's own connections and pools. The lock has its own settings.
-    private static let ignoredOptions: Set<Substring> = [
-        "application_name", "charset", "connect_timeout", "connection_limit", "encoding", "parseTime", "pgbouncer",
-        "pool",
-        "pool_timeout", "reconnect",
-    ]
+    private static func isIgnored(_ name: Substring) -> Bool {
+        ["application_name", "charset", "connection_limit", "encoding", "parseTime", "pgbouncer", "reconnect"].contains(
+            name)
+            || name.hasPrefix("pool") || name.hasPrefix("keepalives") || name.lowercased().hasSuffix("timeout")
+    }
+
     private static let passedOptions: Set<Substring> = [
         "channel_binding", "options", "sslnegotiation", "target_session_attrs",
     ]
@@ -30,7 +31,7 @@ extension NodeAddress {
             let value = option[name.endIndex...].dropFirst()
             switch name {
             case _ where store == .etcd: forTLS.append(option)
-            case _ where Self.ignoredOptions.contains(name): continue
+            case _ where Self.isIgnored(name): continue
             case _ where Self.passedOptions.contains(name) && store == .postgreSQL:
                 libpqOptions[String(name)] = try Self.percentDecoded(value, url: url)
             case "schema" where store == .postgreSQL: schema = try Self.parseSchema(value, url: url)
@@ -44,10 +45,19 @@ extension NodeAddress {
         }
         guard mode != nil || !forTLS.isEmpty else { return }
         tls = try Self.parseTLSOptions(forTLS.joined(separator: "&")[...], scheme: store.scheme, url: url)
+        switch mode {
+        case "disable", "allow", "prefer":
+            guard forTLS.isEmpty else {
+                throw Self.error(url, "with options for TLS, sslmode must be require or stricter")
+            }
+            tls = nil
+        case "require" where tls?.serverName != nil: mode = "verify-full"
+        // libpq would check nothing if the file were missing.
+        case "require" where tls?.authorities != nil: mode = "verify-ca"
+        case "require": tls?.acceptsAnyCertificate = true
+        default: break
+        }
         if store == .postgreSQL { libpqOptions["sslmode"] = mode }
-        // With an authority, libpq checks the certificate in this mode too.
-        if mode == "require", tls?.authorities == nil { tls?.acceptsAnyCertificate = true }
-        if mode == "disable" || (forTLS.isEmpty && (mode == "allow" || mode == "prefer")) { tls = nil }
     }
 
     /// Accepts only names that need no escape in SQL. Returns nil for `public`, so that one node has one address.

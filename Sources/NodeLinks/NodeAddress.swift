@@ -154,7 +154,8 @@ extension NodeAddress {
                 throw error(
                     url,
                     "unknown option '\(name.printable)'; the options of \(scheme):// are ca=FILE, cert=FILE, key=FILE, "
-                        + "name=HOST and password-file=FILE, with & between them")
+                        + "name=HOST and password-file=FILE, with & between them"
+                        + (scheme == "rediss" ? "" : "; docs/stores.md has more"))
             }
         }
         guard (settings.certificate == nil) == (settings.key == nil) else {

@@ -3,7 +3,7 @@ internal import Platform
 /// Keeps what is made from the files of ``TLSSettings``, so that the event loop never reads them: a file system can hang.
 ///
 /// A connection gets what was read last, and has the files read again for the next one. So certificates can be replaced without a
-/// restart, and files that cannot be used do no harm while the old ones are valid.
+/// restart, and files that cannot be loaded leave the old ones in use.
 package final class TLSFileCache<Value: Sendable, Failure: Error>: Sendable {
     private let load: @Sendable (TLSSettings, _ old: Value?) throws(Failure) -> Value
     private let values = Locked<[TLSSettings: Value]>([:])

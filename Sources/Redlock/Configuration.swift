@@ -110,9 +110,6 @@ extension Redlock {
         /// The bytes of ``keyPrefix``: any bytes are allowed, as in a ``Resource``. Default empty. 0 to 1,023 bytes.
         public var keyPrefixBytes: [UInt8] = []
 
-        /// Whether the client takes no locks.
-        package var isOnlooker = false
-
         /// Whether every exclusive lease gets a ``Lease/fencingToken``, a number that is higher than those of all earlier leases
         /// of the resource. Default false.
         ///
@@ -141,7 +138,8 @@ extension Redlock {
         /// Its argument is an element of ``Redlock/nodes``. It may return nil for a node whose URL has the credentials. It is not
         /// asked for a URL with the option `password-file`; that file is read at the same moments.
         ///
-        /// It is called with each new connection, which tries the last result first, and once a minute for each node. A connection to Redis then signs in again, and
+        /// It is called once a minute for each node, and with each reconnect, which tries the last result first.
+        /// A connection to Redis then signs in again, and
         /// other stores keep their sessions. A node that is down is dialled up to twice a second, so keep a token for as long as
         /// it is valid. If the closure throws, the connection fails with the error's text. After a minute its task is cancelled.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
@@ -166,7 +164,7 @@ extension Redlock {
 extension Redlock.Configuration {
     /// Settings for connections by TLS (version 1.2 or later).
     ///
-    /// Files are read for each new connection if they have changed, so a certificate can be replaced without a restart. The
+    /// Each connection has the files read again for the next one, so a certificate can be replaced without a restart. The
     /// certificate of a server must be for the host of its URL: for the name, or for the IP address.
     public struct TLS: Hashable, Sendable {
         /// A file with the certificates of trusted authorities, as PEM. Default nil: the authorities of the system.

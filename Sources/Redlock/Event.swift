@@ -73,7 +73,7 @@ extension Redlock {
             /// has the server's one vote; this node has none. Reported once for each pair, until the pair changes.
             public static let sameServer = Kind(rawValue: "sameServer")
             /// A fact about a node could not be read. ``Event/reason`` says which fact and why. Locking goes on
-            /// without it. Reported once for each node and fact.
+            /// without it. Reported once for a node's identity, and once for its clock.
             public static let nodeUnverified = Kind(rawValue: "nodeUnverified")
             /// A node has a memory limit and evicts keys, locks among them. ``Event/reason`` names the policy. Reported once for
             /// each node.

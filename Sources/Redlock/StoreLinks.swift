@@ -34,7 +34,7 @@ package enum StoreLinks {
             make(
                 to: addresses, loop: loop, identity: configuration.holder.identity,
                 keyPrefix: configuration.keyPrefixBytes,
-                nodeTimeout: Nanoseconds(configuration.nodeTimeout), isOnlooker: configuration.isOnlooker)
+                nodeTimeout: Nanoseconds(configuration.nodeTimeout))
         }
         let (commands, confirmations, sources) = (links(), links(), addresses.map(configuration.source))
         guard sources.contains(where: { $0 != nil }) else { return (commands, confirmations) }
@@ -43,7 +43,7 @@ package enum StoreLinks {
 
     /// - Parameters:
     ///   - nodeTimeout: For stores that choose among the members of a node; nil to stay with one.
-    ///   - isOnlooker: Whether the client takes no locks.
+    ///   - isOnlooker: Whether the doctor asks.
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keyPrefix: [UInt8] = [],
         nodeTimeout: Nanoseconds? = nil, isOnlooker: Bool = false
@@ -52,8 +52,7 @@ package enum StoreLinks {
             switch store {
             #if PostgreSQL || MySQL
             case .postgreSQL, .mariaDB:
-                return SQLLinks(
-                    to: addresses, loop: loop, identity: identity)
+                return SQLLinks(to: addresses, loop: loop, identity: identity)
             #endif
             #if Etcd
             case .etcd:

@@ -38,7 +38,14 @@ enum InitCommand {
                 Console.say("-- \(address.databaseDescription), \(address.store.name)\n\(statements)")
                 return true
             }
-            guard let outcome = address.reportingFailure({ try SQLTable.make(at: address) }) else { return false }
+            let outcome = address.reportingFailure {
+                let outcome = try SQLTable.make(at: address)
+                // A replica that has the table without a record would take it for a new one after its promotion.
+                let node = try RecordEditor(address, keyPrefix: [])
+                if node.facts.record == nil { try node.declareEmpty() }
+                return outcome
+            }
+            guard let outcome else { return false }
             Console.say("\(address): the table redlock \(outcome == .made ? "was created" : "is there already")")
             return true
         }
@@ -67,8 +74,7 @@ enum InitCommand {
             return false
         }
         return nodes.filter { $0.address.store == .redis }.allSatisfy { node in
-            let record = NodeRecord(incarnation: node.facts.incarnation, id: .random(in: 0 ... .max))
-            guard node.address.reportingFailure({ try node.replace(by: record) }) != nil else { return false }
+            guard node.address.reportingFailure({ try node.declareEmpty() }) != nil else { return false }
             Console.say("\(node.address): declared empty; it grants at once")
             return true
         }

@@ -29,7 +29,6 @@ struct Onlooker {
         // Nothing is decided by what a server is, or by its clock. So it is not asked again.
         configuration.clockGuard = false
         configuration.quarantine = .off
-        configuration.isOnlooker = true
         let urls = try Nodes.urls(arguments)
         redlock = try Redlock(nodes: urls, configuration: configuration)
         nodes = try NodeLists(urls, tls: configuration.tls.settings)

@@ -66,6 +66,11 @@ final class RecordEditor {
         throw Failure(description: "a client has just changed its record; try again")
     }
 
+    /// Stores a record without a quarantine.
+    func declareEmpty() throws {
+        try replace(by: NodeRecord(incarnation: facts.incarnation, id: .random(in: 0 ... .max)))
+    }
+
     private static func next(of link: BlockingLink) throws -> LinkEvent {
         let deadline = BootClock.nanoseconds + timeout.count
         while let event = link.next(until: deadline) {

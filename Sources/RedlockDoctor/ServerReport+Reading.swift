@@ -9,7 +9,9 @@ extension ServerReport {
         self.init()
         var info = InfoText("")
         // The fourth reply is the record, which anybody may have written.
-        for case .text(let text) in answers.facts.prefix(2) + answers.facts.dropFirst(4) + answers.info {
+        for case .text(let text) in answers.facts.prefix(2) + answers.facts.dropFirst(NodeFactsReader.probeReplies)
+            + answers.info
+        {
             info.add(text)
         }
         read(info)

@@ -292,8 +292,8 @@ extension HTTPClient {
                 let cause = unsafe String(cString: cause).printable
                 var reason = cause.contains("SSL") ? cause : unsafe String(cString: libcurl.curl_easy_strerror(result)!)
                 if result == CURLE_GOT_NOTHING { reason += "; if it expects TLS, add ?ca=FILE" }
-                if cause.contains("wrong version number") {
-                    reason = "it does not speak TLS; remove the options for TLS"
+                if result == CURLE_SSL_CONNECT_ERROR {
+                    reason += "; if it does not speak TLS, remove the options for TLS"
                 }
                 return .failure(
                     Failure(reason: reason, isRefused: unsafe redlock_curl_was_refused(libcurl, easy, result) != 0))

@@ -16,7 +16,7 @@ package enum NodeFactsReader {
         probe(recordKey: recordKey) + ["memory", "stats", "commandstats"].map { words(["INFO", $0]) }
     }
 
-    static let probeReplies = 4
+    package static let probeReplies = 4
 
     private static func words(_ words: [String]) -> [[UInt8]] { words.map { [UInt8]($0.utf8) } }
 

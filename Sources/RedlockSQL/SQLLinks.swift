@@ -21,9 +21,7 @@ package final class SQLLinks: NodeLinks {
     private var nodes: [Node]
 
     /// - Parameter addresses: Those of other stores are never used.
-    package init(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous
-    ) {
+    package init(to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous) {
         self.loop = loop
         label = identity.label
         nodes = addresses.map {
@@ -47,9 +45,7 @@ package final class SQLLinks: NodeLinks {
     // MARK: Opening and closing
 
     private func link(to server: SQLServer, _ handler: @escaping (LinkEvent) -> Void) -> SQLLink {
-        SQLLink(
-            loop: loop, by: { server.connection(loop, $0) },
-            handler: handler)
+        SQLLink(loop: loop, by: { server.connection(loop, $0) }, handler: handler)
     }
 
     package func use(_ credentials: Secret, at node: Int) {

@@ -215,9 +215,11 @@ struct EtcdTests {
         let redlock = try Redlock.patient([url])
         await (try redlock.acquire("resource", ttl: Self.ttl)).release()
         await redlock.shutdown()
+        let plain = try await EtcdServer.start()
         for (url, words) in [
             (url.replacing("127.0.0.1", with: "localhost"), "certificate"),
             (server.url, "if it expects TLS, add ?ca=FILE"),
+            ("\(plain.url)?ca=\(certificates.authority)", "remove the options for TLS"),
         ] {
             let other = try Redlock.patient([url])
             let refusal = await Self.refusal(of: other)

@@ -78,7 +78,8 @@ struct SQLIdentityTests {
         let server = try await store.start()
         let options = store(
             postgreSQL: [
-                "sslmode=disable&connect_timeout=10", "sslmode=prefer&channel_binding=prefer&application_name=shop",
+                "sslmode=disable&connect_timeout=10&pool_max_conns=5",
+                "sslmode=prefer&channel_binding=prefer&application_name=shop",
             ],
             mariaDB: ["ssl-mode=DISABLED&charset=utf8mb4"])
         for options in options {
@@ -142,7 +143,7 @@ struct PostgreSQLIdentityTests {
     @Test("A standby that never had a connection to its primary is barred after its promotion")
     func archive() async throws {
         let primary = try await PostgreSQLServer.start()
-        #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
+        #expect(try await Programs.run([Programs.redlock, "init", "--node", primary.url]).status == .exited(0))
         let standby = try await onOwnThread { try primary.startedStandby(isStreaming: false) }
         try standby.promote()
         #expect(try await Redlock.firstAnswer(of: standby.url).contains(replaced))

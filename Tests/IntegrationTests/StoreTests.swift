@@ -246,6 +246,8 @@ struct SQLNodeTests {
         let redlock = try Redlock.patient([url])
         await (try redlock.acquire("resource", ttl: Self.ttl)).release()
         await redlock.shutdown()
+        #expect(try await Redlock.firstAnswer(of: "\(server.url)?sslmode=require") == "granted")
+        #expect(try await Redlock.firstAnswer(of: "\(server.url)?sslmode=require&ca=/nowhere") != "granted")
         let other = try Redlock.patient([url.replacing("127.0.0.1", with: "localhost")])
         let error = await #expect(throws: RedlockError.self) { try await other.acquire("resource", ttl: Self.ttl) }
         #expect(error?.votes.first?.detail.contains("certificate") == true, "\(error?.description ?? "")")

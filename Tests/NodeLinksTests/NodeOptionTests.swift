@@ -27,6 +27,7 @@ struct NodeOptionTests {
             ? [
                 ("postgres://a,b/locks", "name one host"),
                 ("postgres://h/locks?sslmode=maybe", "verify-ca or verify-full"),
+                ("postgres://h/locks?sslmode=prefer&ca=a", "require or stricter"),
             ] : [])
 
     @Test("A URL that cannot be used says what is wrong", arguments: invalid)

@@ -23,7 +23,8 @@ package struct NodeRecord: Hashable, Sendable, CustomStringConvertible {
         "\(incarnation) \(String(id, radix: 16)) \(grantsFrom.millisecondsRoundedUp) \(maximumTTL.millisecondsRoundedUp)"
     }
 
-    /// Reads the ``description``; nil for any other text.
+    /// Reads the ``description``; nil for any other text. So any other text begins a quarantine: operators write `restored`, and
+    /// clients `deposed`.
     package init?(_ text: String) {
         let words = text.split(separator: " ")
         guard words.count == 4, let id = UInt64(words[1], radix: 16), let end = Int64(words[2]),

@@ -34,13 +34,9 @@ struct NodeMemory: Sendable {
     /// Takes the answer to a handshake or a probe. Returns what the node's record should be, if it is something else. A new record
     /// has no ID yet.
     mutating func observe(_ facts: NodeFacts, isHandshake: Bool, at moment: borrowing Moment) -> NodeRecord? {
-        // A new connection may lead anywhere, so there the server has to show that it is the same.
-        let isProven =
-            !isHandshake || (facts.incarnation != nil && seen?.incarnation != nil)
-            || (facts.clock != nil && seen?.ownRecord != nil)
-        let isNew = !isProven || !isUnchanged(facts, moment.policy)
-        defer { seen = facts }
+        let isNew = !isUnchanged(facts, moment.policy) || (isHandshake && !canShowChange(facts))
         if isNew, seen != nil { lossNoticedAt = moment.now }
+        let before = exchange(&seen, with: facts)
         guard moment.parameters.quarantines else { return nil }
 
         if let any = facts.record.flatMap({ NodeRecord($0) }), moment.rules.defect != .recordedTTLIgnored {
@@ -52,28 +48,32 @@ struct NodeMemory: Sendable {
             maximumTTL: maximumTTL, partsPerMillion: moment.parameters.driftPartsPerMillion)
         let record = moment.rules.defect == .recordNotShared ? nil : facts.ownRecord
         let recordedEnd = record.map { now + ($0.grantsFrom - (facts.clock ?? .zero)) }
-        if isNew { noteLoss(facts, recordedEnd: recordedEnd, length: length, at: moment) }
+        if isNew { noteLoss(facts, after: before, recordedEnd: recordedEnd, length: length, at: moment) }
         // No quarantine is longer than a new one, even if the node's clock was set back or the maximum TTL was lowered.
         ownEnd = min(ownEnd, now + length)
         let end = min(max(ownEnd, recordedEnd ?? ownEnd, quarantine?.until ?? ownEnd), now + length)
         if end > now { quarantine = Self.quarantine(of: facts, until: end, length: length, at: moment) }
 
-        guard let clock = facts.clock else { return nil }
-        if let recordedEnd, record?.maximumTTL == maximumTTL, (ownEnd...now + length).contains(max(recordedEnd, now)) {
-            return nil
-        }
+        let isEndRight = recordedEnd.map { ownEnd <= max($0, now) && $0 <= now + length } ?? false
+        guard let clock = facts.clock, !isEndRight || record?.maximumTTL != maximumTTL else { return nil }
         var new = record ?? NodeRecord(incarnation: facts.incarnation, id: 0)
         (new.grantsFrom, new.maximumTTL) = (max(clock + (end - now), .zero), maximumTTL)
         return new
     }
 
+    /// Whether another server would have looked different. A new connection may lead anywhere, so there that is required.
+    private func canShowChange(_ facts: NodeFacts) -> Bool {
+        (facts.incarnation != nil && seen?.incarnation != nil) || (facts.clock != nil && seen?.ownRecord != nil)
+    }
+
     /// Decides from when the quarantine counts, for data that this client has not seen before.
     private mutating func noteLoss(
-        _ facts: NodeFacts, recordedEnd: Instant?, length: Nanoseconds, at moment: borrowing Moment
+        _ facts: NodeFacts, after before: NodeFacts?, recordedEnd: Instant?, length: Nanoseconds,
+        at moment: borrowing Moment
     ) {
         // The start of the server explains neither a record that has vanished from it, nor one that somebody has overwritten.
         let isOverwritten = facts.record.map { NodeRecord($0) == nil } ?? false
-        let isRestart = facts.incarnation != seen?.incarnation && !isOverwritten
+        let isRestart = facts.incarnation != before?.incarnation && !isOverwritten
         let end = recordedEnd ?? (isRestart ? Self.latestStart(of: facts, at: moment) : moment.now) + length
         // If this client has used other data since then, the address has moved, or the server's clock is wrong.
         if end < confirmedAt + length, moment.rules.defect != .serversForgotten {

@@ -225,7 +225,7 @@ enum Snippets {
 
     static func times(_ nodes: [String]) async throws {
         var configuration = Redlock.Configuration()
-        configuration.nodeTimeout = .milliseconds(250)  // nodes in three regions, 80 ms apart
+        configuration.nodeTimeout = .milliseconds(750)  // nodes on three continents, 150 ms apart
         configuration.lossMargin = .seconds(3)
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         try await redlock.withLock("report", ttl: .seconds(15), waitingUpTo: .seconds(60)) { _ in
