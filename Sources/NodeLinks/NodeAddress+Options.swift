@@ -23,7 +23,7 @@ extension NodeAddress {
     ]
 
     /// - Parameter options: Without the `?`.
-    mutating func takeOptions(_ options: Substring, url: String) throws(ParseError) {
+    mutating func readOptions(_ options: Substring, url: String) throws(ParseError) {
         var forTLS: [Substring] = []
         var mode: String?
         for option in options.split(separator: "&") {

@@ -141,7 +141,7 @@ extension NodeAddress {
             }
             address.databaseName = path
         }
-        try address.takeOptions(location[mark...].dropFirst(), url: url)
+        try address.readOptions(location[mark...].dropFirst(), url: url)
         guard store != .mariaDB || address.tls?.serverName == nil else {
             throw error(url, "mysql:// has no option name: the certificate must be for the host of the URL")
         }

@@ -56,7 +56,7 @@ enum InitCommand {
         return true
     }
 
-    /// Gives each Redis node a record without a quarantine; other stores need none. An empty node beside a used one has lost its
+    /// Gives each Redis node a record without a quarantine. An empty node beside a used one has lost its
     /// locks, so every node must answer, and none may be in use.
     private static func declareEmpty(_ addresses: [NodeAddress], keyPrefix: [UInt8]) -> Bool {
         guard addresses.contains(where: { $0.store == .redis }) else { return true }

@@ -29,7 +29,7 @@ package struct Parameters: Sendable {
     package var quarantines = false
     /// The nodes whose votes need a recent ``Confirmation``.
     package var confirmed = NodeSet()
-    /// The longest TTL that this client expects of any client of these nodes.
+    /// The maximum TTL that this client expects of any client of these nodes.
     package var maximumTTL = Nanoseconds.seconds(60)
     /// Whether to watch the nodes' wall clocks.
     package var watchesClocks = false

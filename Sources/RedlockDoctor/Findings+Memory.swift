@@ -36,7 +36,7 @@ extension NodeFindings {
                         : "{it|they} may have lost locks in a failover, a restart or a restore",
                     risk: isStarted || server.hasRecord
                         ? "{It grants|They grant} no new lock for another \(left). Holders keep their locks."
-                        : "{It grants|They grant} no new lock until \(left) after the first client has connected. The doctor is none.",
+                        : "{It grants|They grant} no new lock until \(left) after the first client has connected. The doctor does not count.",
                     change: !isStarted && !server.hasRecord
                         ? "Begin the wait: redlock run -n first -- true"
                         : server.recordedTTL == nil

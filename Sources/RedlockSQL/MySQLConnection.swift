@@ -28,7 +28,7 @@ internal import NodeLinks
     }
 
     private let address: NodeAddress
-    private let dialler: Dialler<MySQLHandle>
+    private let connector: SQLConnector<MySQLHandle>
     private let loop: EventLoop
     private let handler: (SQLEvent) -> Void
     private var phase = Phase.dialling
@@ -49,11 +49,11 @@ internal import NodeLinks
     var canListen: Bool { false }
 
     init(
-        to address: NodeAddress, by dialler: Dialler<MySQLHandle>, loop: EventLoop,
+        to address: NodeAddress, by connector: SQLConnector<MySQLHandle>, loop: EventLoop,
         handler: @escaping (SQLEvent) -> Void
     ) {
         self.address = address
-        self.dialler = dialler
+        self.connector = connector
         self.loop = loop
         self.handler = handler
     }
@@ -64,7 +64,7 @@ internal import NodeLinks
 
     func close(discardUnsent: Bool) {
         switch phase {
-        case .dialling: dialler.cancel()
+        case .dialling: connector.cancel()
         case .closed: return
         case .preparing, .idle, .running, .undoing: break
         }
@@ -88,7 +88,7 @@ internal import NodeLinks
 
 extension MySQLConnection {
     func open() {
-        dialler.dial(address) { [self] outcome in
+        connector.dial(address) { [self] outcome in
             guard case .dialling = phase else { return }
             switch outcome {
             case .success(let handle): prepare(handle)

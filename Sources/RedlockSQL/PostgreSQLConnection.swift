@@ -18,7 +18,7 @@ internal import NodeLinks
     private let address: NodeAddress
     private let statements: PostgreSQLStatements
     private let loop: EventLoop
-    private let dialler: Dialler<PostgreSQLHandle>
+    private let connector: SQLConnector<PostgreSQLHandle>
     private let handler: (SQLEvent) -> Void
     private var phase = Phase.dialling
     private var handle: PostgreSQLHandle?
@@ -51,12 +51,12 @@ internal import NodeLinks
     }
 
     init(
-        to address: NodeAddress, by dialler: Dialler<PostgreSQLHandle>, loop: EventLoop,
+        to address: NodeAddress, by connector: SQLConnector<PostgreSQLHandle>, loop: EventLoop,
         handler: @escaping (SQLEvent) -> Void
     ) {
         statements = PostgreSQLStatements(schema: address.schema)
         self.loop = loop
-        (self.address, self.dialler) = (address, dialler)
+        (self.address, self.connector) = (address, connector)
         self.handler = handler
     }
 
@@ -65,7 +65,7 @@ internal import NodeLinks
     }
 
     func close(discardUnsent: Bool) {
-        if case .dialling = phase { dialler.cancel() }
+        if case .dialling = phase { connector.cancel() }
         phase = .closed
         socket?.close(discardUnsent: discardUnsent)
         socket = nil
@@ -83,7 +83,7 @@ internal import NodeLinks
 
 extension PostgreSQLConnection {
     func open() {
-        dialler.dial(address) { [self] outcome in
+        connector.dial(address) { [self] outcome in
             switch outcome {
             case .success(let handle): discover(handle)
             case .failure(let failure): end(failure.reason, failure.kind)

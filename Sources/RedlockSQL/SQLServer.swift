@@ -14,10 +14,10 @@ struct SQLServer {
     var address: NodeAddress
     // For connections of one kind: there is one at a time.
     #if PostgreSQL
-    private let postgreSQL: Dialler<PostgreSQLHandle>
+    private let postgreSQL: SQLConnector<PostgreSQLHandle>
     #endif
     #if MySQL
-    private let mySQL: Dialler<MySQLHandle>
+    private let mySQL: SQLConnector<MySQLHandle>
     #endif
 
     /// - Parameter name: The name of its connections; nil for that of the program.
@@ -25,10 +25,10 @@ struct SQLServer {
         self.address = address
         let name = name ?? "redlock"
         #if PostgreSQL
-        postgreSQL = Dialler(loop: loop) { address throws(DialFailure) in try .connect(to: address, name: name) }
+        postgreSQL = SQLConnector(loop: loop) { address throws(DialFailure) in try .connect(to: address, name: name) }
         #endif
         #if MySQL
-        mySQL = Dialler(loop: loop) { address throws(DialFailure) in try .connect(to: address, name: name) }
+        mySQL = SQLConnector(loop: loop) { address throws(DialFailure) in try .connect(to: address, name: name) }
         #endif
     }
 

@@ -10,7 +10,7 @@ struct DialFailure: Error, Hashable {
 }
 
 /// Connects to one server on another thread: the client libraries block while they look up names and read files.
-struct Dialler<Handle> {
+struct SQLConnector<Handle> {
     typealias Outcome = Result<Handle, DialFailure>
 
     /// A dial to a server that is gone lasts for ``SQLTable/patience``. Later dials must not wait for it: the address may have moved.
