@@ -7,6 +7,11 @@
 #   docker compose pause node3      a node that hangs; unpause node3  lets it go on
 #   docker compose down --volumes   stops them and deletes their data
 #
+# Two profiles add a node that consists of several servers. `docker compose kill` fails it over in about 5 s.
+#
+#   docker compose --profile sentinel up -d    redis+sentinel://127.0.0.1:7311,127.0.0.1:7312,127.0.0.1:7313/main
+#   docker compose --profile cluster up -d     redis://127.0.0.1:7201, a member of three shards with a replica each
+#
 # There is no password: whoever can reach the ports can take the locks. Use this for development and tests.
 #
 # REDLOCK_IMAGE names another image; it needs redis-server, redis-cli and a shell.
@@ -35,6 +40,39 @@ x-node: &node
     timeout: 2s
     retries: 10
 
+# Servers announce their addresses to clients. So those of a profile share the network of one container, in which 127.0.0.1 and a
+# port mean the same as on this machine.
+x-network: &network
+  image: ${REDLOCK_IMAGE:-redis:7.2-alpine}
+  command: ["sh", "-c", "trap exit TERM; while :; do sleep 1; done"]
+
+x-replicated: &replicated
+  image: ${REDLOCK_IMAGE:-redis:7.2-alpine}
+  profiles: [sentinel]
+  network_mode: service:sentinel-network
+
+x-sentinel: &sentinel
+  <<: *replicated
+  command:
+    - sh
+    - -c
+    - |
+      test -e /tmp/sentinel.conf || {
+        echo "sentinel monitor main 127.0.0.1 7301 2"
+        echo "sentinel down-after-milliseconds main 2000"
+        echo "sentinel failover-timeout main 5000"
+      } >/tmp/sentinel.conf
+      exec redis-server /tmp/sentinel.conf --sentinel --port $$PORT --protected-mode no
+
+x-member: &member
+  image: ${REDLOCK_IMAGE:-redis:7.2-alpine}
+  profiles: [cluster]
+  network_mode: service:cluster-network
+  command:
+    - sh
+    - -c
+    - exec redis-server --port $$PORT --dir /tmp --protected-mode no --cluster-enabled yes --cluster-node-timeout 2000
+
 services:
   node1:
     <<: *node
@@ -56,6 +94,38 @@ services:
     <<: *node
     ports: ["127.0.0.1:7105:6379"]
     volumes: ["node5:/data"]
+
+  sentinel-network:
+    <<: *network
+    profiles: [sentinel]
+    ports: ["127.0.0.1:7301-7302:7301-7302", "127.0.0.1:7311-7313:7311-7313"]
+  server1: {<<: *replicated, command: redis-server --port 7301 --dir /tmp --protected-mode no}
+  server2: {<<: *replicated, command: redis-server --port 7302 --dir /tmp --protected-mode no --replicaof 127.0.0.1 7301}
+  sentinel1: {<<: *sentinel, environment: [PORT=7311]}
+  sentinel2: {<<: *sentinel, environment: [PORT=7312]}
+  sentinel3: {<<: *sentinel, environment: [PORT=7313]}
+
+  cluster-network:
+    <<: *network
+    profiles: [cluster]
+    ports: ["127.0.0.1:7201-7206:7201-7206"]
+  member1: {<<: *member, environment: [PORT=7201]}
+  member2: {<<: *member, environment: [PORT=7202]}
+  member3: {<<: *member, environment: [PORT=7203]}
+  member4: {<<: *member, environment: [PORT=7204]}
+  member5: {<<: *member, environment: [PORT=7205]}
+  member6: {<<: *member, environment: [PORT=7206]}
+  cluster-setup:
+    <<: *member
+    command:
+      - sh
+      - -c
+      - |
+        for port in 7201 7202 7203 7204 7205 7206; do
+          until redis-cli -p $$port ping; do sleep 1; done
+          members="$$members 127.0.0.1:$$port"
+        done
+        redis-cli --cluster create $$members --cluster-replicas 1 --cluster-yes
 
 volumes:
   node1:

@@ -22,7 +22,7 @@ struct CommandSniffer {
     }
 
     private func command(from start: Int) -> (words: [[UInt8]], end: Int)? {
-        guard let (count, first) = number(after: UInt8(ascii: "*"), from: start), (0...80).contains(count) else {
+        guard let (count, first) = number(after: UInt8(ascii: "*"), from: start), (0...160).contains(count) else {
             return nil
         }
         var place = first
@@ -68,11 +68,12 @@ enum LockToken {
     /// Splits a script for many keys, which has all tokens in one word, into a command for each key.
     static func commands(in words: [[UInt8]]) -> [[[UInt8]]] {
         guard words.count > 4, let count = Int(String(decoding: words[2], as: UTF8.self)),
-            (2..<words.count - 3).contains(count), case let tokens = words[3 + count], tokens.count == count * length,
-            !tokens.contains(0x20)
+            (2..<words.count - 3).contains(count), case let tokens = words[3 + count],
+            case let names = tokens.count / length,
+            names >= 2, [names, 2 * names].contains(count), !tokens.contains(0x20)
         else { return [words] }
         let argument = words[(4 + count)...].prefix(1).filter { !$0.isEmpty }
-        return (0..<count).map { [words[0], words[3 + $0], Array(tokens[($0 * length)...].prefix(length))] + argument }
+        return (0..<names).map { [words[0], words[3 + $0], Array(tokens[($0 * length)...].prefix(length))] + argument }
     }
 
     struct Sight: Hashable, Sendable {

@@ -281,10 +281,12 @@ final class LiveNode: @unchecked Sendable {
     /// - Parameter age: In nanoseconds.
     func forgetNumbers(olderThan age: Int64) {
         // The cutoff is beyond every time, so only the node's own clock decides.
-        current.command(
-            "EVAL", Script.forgetNumbers, "1", Command.floorKey, String(Limits.fencingProposal), String(age / 1_000),
-            "0",
-            "10000", "", "0")
+        guard case .array(let found)? = current.command("KEYS", "*\(Command.numberSuffix)") else { return }
+        for case .string(let key) in found {
+            current.command(
+                "EVAL", Script.forgetNumbers, "2", Command.floorKey, key, String(Limits.fencingProposal),
+                String(age / 1_000), "0")
+        }
     }
 
     /// Makes the server so short of memory, for a moment, that it evicts all the keys that it can.

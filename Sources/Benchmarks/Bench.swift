@@ -112,7 +112,10 @@ struct Bench: Sendable {
                         nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time
                     )
                     .run()
-                case .fencing, .memory, .leases, .overload:
+                case .shards where round == 1:
+                    progress("shards: a cluster beside a single server")
+                    report.shards = try await ShardUse(time: options.time).run()
+                case .fencing, .memory, .leases, .overload, .shards:
                     // These figures vary less than times, and take long.
                     break
                 }

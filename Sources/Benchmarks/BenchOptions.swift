@@ -29,6 +29,8 @@ struct BenchOptions: Sendable {
         case burst
         /// Requests at up to four times the rate that is served: how many are granted, and how soon the others are refused.
         case overload
+        /// A cluster of three shards with twelve partitions, beside a single server.
+        case shards
         /// The lock on each node alone. It is the only case for nodes of other stores than Redis.
         case single
 
@@ -37,7 +39,7 @@ struct BenchOptions: Sendable {
         var needsOwnNodes: Bool {
             switch self {
             case .healthy, .contended, .inMemory, .memory, .leases, .burst, .overload, .single: false
-            case .refused, .hung, .twoHung, .delay: true
+            case .refused, .hung, .twoHung, .delay, .shards: true
             // Nodes keep fencing numbers for weeks.
             case .fencing: true
             // Locks with a minimum hold, and markers of work that is done, stay for a second.

@@ -23,6 +23,14 @@ extension BenchReport {
         if !contended.isEmpty { lines += [""] + contendedLines }
         if !kinds.isEmpty { lines += [""] + kindLines }
         if !holders.isEmpty { lines += [""] + holderLines }
+        if let shards {
+            lines += [
+                "",
+                "cluster, \(ShardUse.partitions) partitions: the shards get \(shards.shares.map { "\(Int($0 * 100)) %" }.joined(separator: ", ")) of the commands; "
+                    + "one caller's cycle is \(Self.text(shards.cycle)) µs, and \(Self.text(shards.cycleOnSingleServer)) µs on a single server; "
+                    + "the servers spend \(Self.text(shards.serverCPU)) µs of CPU on a cycle, and \(Int(shards.serverBytesPerLease)) bytes on a lease",
+            ]
+        }
         if let fencing {
             lines += [
                 "",
@@ -208,6 +216,16 @@ extension BenchReport {
         object.add("contended", contended.map(\.json))
         if !kinds.isEmpty { object.add("kinds", kinds.map(\.json)) }
         if !holders.isEmpty { object.add("holders", holders.map(\.json)) }
+        if let shards {
+            var figures = JSONObject()
+            figures.add("least_share", shards.shares.min() ?? 0)
+            figures.add("largest_share", shards.shares.max() ?? 0)
+            figures.add("cycle_p50_us", shards.cycle)
+            figures.add("cycle_single_p50_us", shards.cycleOnSingleServer)
+            figures.add("server_cpu_us", shards.serverCPU)
+            figures.add("server_bytes_per_lease", shards.serverBytesPerLease)
+            object.add("shards", figures)
+        }
         if let fencing {
             var figures = JSONObject()
             figures.add("grants_alone", fencing.alone.grants)

@@ -68,6 +68,7 @@ struct BenchReport: Sendable {
     var kinds: [Kind] = []
     var holders: [HolderCrowd.Row] = []
     var fencing: FencingFigures?
+    var shards: ShardUse.Result?
     var memory: MemoryFigures?
     var leases: Crowd.Leases?
     var overload: [Overload.Step] = []

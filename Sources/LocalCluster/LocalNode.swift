@@ -80,8 +80,11 @@ package final class LocalNode: Sendable {
 
     /// Starts the process. The server may not answer yet.
     private func launch(port: UInt16) throws(ChildProcess.SpawnError) {
+        // A Sentinel needs a file to which it writes what it learns.
+        let sentinelFile = options.contains("--sentinel") ? ["\(folder)/sentinel.conf"] : []
+        for path in sentinelFile { close(unsafe open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0o600)) }
         let command =
-            launcher + ["redis-server", "--port", "\(port)", "--bind", "127.0.0.1", "--dir", folder]
+            launcher + ["redis-server"] + sentinelFile + ["--port", "\(port)", "--bind", "127.0.0.1", "--dir", folder]
             + ["--daemonize", "no", "--logfile", "\(folder)/log"] + durability.withLock { $0 } + options
         let child = try ChildProcess(command)
         undertaker.started(child)
@@ -145,6 +148,11 @@ package final class LocalNode: Sendable {
         try? BlockingClient(port: port).command(words)
     }
 
+    /// The reply to a command as text; empty for a reply of another type.
+    package func text(_ words: String...) -> String {
+        if case .string(let text)? = command(words) { text } else { "" }
+    }
+
     /// Does what `redlock init` does, so that clients do not wait for the quarantine of this server's start.
     package func declareEmpty(keyPrefix: String = "") {
         guard case .string(let info)? = command("INFO", "server"), let process = InfoText(info)["run_id"] else {
@@ -163,4 +171,13 @@ extension LocalNode.Persistence {
         case .snapshot(let seconds): ["--save", "\(seconds) 1", "--appendonly", "no"]
         }
     }
+}
+
+/// Blocks until servers have reached a state, for two minutes at most.
+func waitUntil(_ state: String, _ isReached: () -> Bool) throws {
+    for _ in 0..<6_000 {
+        if isReached() { return }
+        usleep(20_000)
+    }
+    throw LocalNode.StartError(description: "the servers have not reached this state: \(state)")
 }

@@ -21,8 +21,12 @@ package final class BlockingLink: @unchecked Sendable {
                 if let deadline = links.deadline { loop.wake(at: deadline) }
             })
         loop.perform {
-            let open = isListener ? self.links.listen : self.links.connect
-            open(0) { event in self.events.update { $0.append(event) } }
+            let keep: (LinkEvent) -> Void = { event in self.events.update { $0.append(event) } }
+            // As for a client, the link for subscriptions follows the one for commands.
+            self.links.connect(0) { event in
+                guard isListener, case .connected = event else { return keep(event) }
+                self.links.listen(0, keep)
+            }
         }
     }
 
@@ -34,6 +38,13 @@ package final class BlockingLink: @unchecked Sendable {
     /// Sends the commands in one turn.
     package func send(_ commands: [Command]) {
         loop.perform { for command in commands { self.links.send(command, to: NodeSet(0)) } }
+    }
+
+    /// Reads the links in a turn of their loop. Do not call it after ``end()``.
+    package func inspect<Value: Sendable>(_ body: @escaping @Sendable (any NodeLinks) -> Value?) -> Value? {
+        let result = Monitor<Value??>(nil)
+        loop.perform { result.update { $0 = body(self.links) } }
+        return result.wait(atMost: Nanoseconds.seconds(10).count) { $0 } ?? nil
     }
 
     package func subscribe(to key: [UInt8]) { loop.perform { self.links.subscribe(true, to: key, at: 0) } }

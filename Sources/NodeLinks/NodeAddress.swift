@@ -2,7 +2,7 @@ internal import Platform
 internal import PrintableText
 
 /// Address and credentials of a node, from a URL: `redis://[[user]:password@]host[:port][/database]`, the same with
-/// `rediss://` and options for TLS, `unix://[[user]:password@]/path[?db=database]`, or the URL of another ``Store``.
+/// `rediss://` and options for TLS, `unix://[[user]:password@]/path[?db=database]`, or the URL of a ``Topology`` or of another ``Store``.
 /// Each may have the option `password-file` in place of a password.
 package struct NodeAddress: Hashable, Sendable {
     package enum Endpoint: Hashable, Sendable {
@@ -11,8 +11,9 @@ package struct NodeAddress: Hashable, Sendable {
     }
 
     package var endpoint: Endpoint
-    /// More members of the same etcd cluster.
+    /// More members of the same cluster, or more Sentinels.
     package var otherMembers: [Endpoint] = []
+    package var topology = Topology.single
     package var user: String?
     package var password: String?
     /// The file that has the password. Parsing does not read it.
@@ -35,7 +36,10 @@ package struct NodeAddress: Hashable, Sendable {
 
 extension NodeAddress: CustomStringConvertible {
     /// The endpoint, safe to print: without user and password.
-    package var description: String { members.map(\.description).joined(separator: ",") }
+    package var description: String {
+        let hosts = members.map(\.description).joined(separator: ",")
+        return if case .sentinel(let name, _) = topology { "\(hosts)/\(name.printable)" } else { hosts }
+    }
 
     package var members: [Endpoint] { [endpoint] + otherMembers }
 }
@@ -81,11 +85,16 @@ extension NodeAddress {
         case "unix", "redis+unix": self = try Self.parseUnix(rest, url: url)
         case "rediss", "valkeys": self = try Self.parseTLS(rest, url: url)
         default:
-            guard let store = Store(scheme: scheme) else {
+            if let address = try Self.parseTopology(rest, scheme: scheme, url: url) {
+                self = address
+            } else if let store = Store(scheme: scheme) {
+                self = try Self.parse(rest, of: store, url: url)
+            } else {
                 throw Self.error(
-                    url, "unknown scheme; write redis://, rediss://, unix://, postgres://, mysql:// or etcd://")
+                    url,
+                    "unknown scheme; write redis://, rediss://, redis+sentinel://, redis+cluster://, unix://, postgres://, mysql:// or etcd://"
+                )
             }
-            self = try Self.parse(rest, of: store, url: url)
         }
         guard let secret else { return }
         guard store != .etcd || secret.user != nil else {
@@ -228,7 +237,7 @@ extension NodeAddress {
         return NodeAddress(endpoint: .unix(path: decoded), user: user, password: password, database: database)
     }
 
-    private static func parseDatabase(_ text: Substring, url: String) throws(ParseError) -> Int {
+    static func parseDatabase(_ text: Substring, url: String) throws(ParseError) -> Int {
         guard let number = Int(text), number >= 0, number <= 65_535, !text.hasPrefix("+") else {
             // The text may be the end of a password. Quote it only if the URL shows it too.
             let shown = text.printable

@@ -55,7 +55,7 @@ package struct NodeLists: Sendable {
     private mutating func place(
         of address: NodeAddress, notIn list: NodeSet
     ) throws(NodeAddress.ParseError) -> Int {
-        guard let known = addresses.firstIndex(where: { $0.endpoint == address.endpoint }) else {
+        guard let known = addresses.firstIndex(where: address.isSameNode) else {
             guard addresses.count < Limits.nodes else {
                 throw NodeAddress.ParseError(
                     description:
@@ -76,5 +76,12 @@ package struct NodeLists: Sendable {
                 description: "the node \(address) is in both lists with different URLs; write the same URL in both")
         }
         return known
+    }
+}
+
+extension NodeAddress {
+    /// The same Sentinels may watch several primaries.
+    fileprivate func isSameNode(as other: NodeAddress) -> Bool {
+        if case .sentinel = topology { description == other.description } else { endpoint == other.endpoint }
     }
 }

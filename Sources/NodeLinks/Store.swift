@@ -91,7 +91,7 @@ package enum Store: Hashable, Sendable, CaseIterable {
 // MARK: - URLs
 
 extension NodeAddress {
-    /// The most members of an etcd cluster in one URL, and the most addresses that are tried for each.
+    /// The most members in one URL, and the most addresses that are tried for each.
     package static let mostMembers = 9
 
     /// The node and the database that holds its keys, fit to be printed.
@@ -110,18 +110,10 @@ extension NodeAddress {
         let (credentials, location) = splitAtLastAt(rest)
         let mark = location.firstIndex(of: "?") ?? location.endIndex
         let slash = location[..<mark].firstIndex(of: "/") ?? mark
-        var members: [Endpoint] = []
-        for authority in location[..<slash].split(separator: ",", omittingEmptySubsequences: false) {
-            let (host, port) = try parseAuthority(authority, defaultPort: store.defaultPort, url: url)
-            members.append(.tcp(host: SocketAddress.canonical(host.lowercased()), port: port))
-        }
-        guard members.count == 1 || store == .etcd else {
+        var address = try NodeAddress(members: location[..<slash], defaultPort: store.defaultPort, url: url)
+        guard address.otherMembers.isEmpty || store == .etcd else {
             throw error(url, "name one host, the primary; each node has a URL of its own")
         }
-        guard members.count <= mostMembers else { throw error(url, "name at most \(mostMembers) members") }
-        // Sorted, so that the node has one name in tickets and lists.
-        members.sort { $0.description < $1.description }
-        var address = NodeAddress(endpoint: members[0], otherMembers: Array(members.dropFirst()))
         address.store = store
         if let credentials, !credentials.contains(":") {
             // The client libraries know other ways to sign in: certificates, a file with passwords.

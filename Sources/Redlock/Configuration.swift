@@ -1,5 +1,6 @@
 package import NodeLinks
 package import RedlockCore
+internal import RedlockRedis
 
 extension Redlock {
     /// The settings of a ``Redlock``. The defaults suit nodes up to 150 ms away, and work that takes seconds.
@@ -109,6 +110,19 @@ extension Redlock {
 
         /// The bytes of ``keyPrefix``: any bytes are allowed, as in a ``Resource``. Default empty. 0 to 1,023 bytes.
         public var keyPrefixBytes: [UInt8] = []
+
+        /// Into how many parts the names of locks are divided on a Redis Cluster. Default 1: all locks are on one shard. 1 to 256.
+        ///
+        /// Each partition has a hash slot of its own, and the slots are spread evenly, so a multiple of the number of shards
+        /// divides the load. A failover delays only the partitions of its shard. A partition costs a thread, and a connection to
+        /// each node once it is used.
+        ///
+        /// A cluster refuses clients whose number differs from that of its first client. Resources that are locked together need
+        /// the same hash tag, as `{order:7}:items` and `{order:7}:total` have. The ``keyPrefix`` must have none.
+        public var partitions = 1
+
+        /// Whether the client only looks at locks, so that connecting must store nothing.
+        package var isReadOnly = false
 
         /// Whether every exclusive lease gets a ``Lease/fencingToken``, a number that is higher than those of all earlier leases
         /// of the resource. Default false.
@@ -250,6 +264,7 @@ extension Redlock.Configuration {
             throw RedlockError(.invalidArgument, "maximumHold is \(maximumHold); it must be at least 10 ms, or nil")
         }
         try holder.check()
+        try checkPartitions()
         guard keyPrefixBytes.count < Limits.resourceBytes else {
             throw RedlockError(
                 .invalidArgument,
@@ -269,9 +284,11 @@ extension Redlock.Configuration {
             throw RedlockError(
                 .invalidArgument, "the resource name is empty; it must have 1 to \(Limits.resourceBytes) bytes")
         }
-        guard !resource.bytes.elementsEqual(NodeRecord.name.utf8) else {
+        guard !resource.bytes.elementsEqual(NodeRecord.name.utf8),
+            !resource.bytes.elementsEqual(Partition.countKey.utf8)
+        else {
             throw RedlockError(
-                .invalidArgument, "\(NodeRecord.name) is the key of the nodes' own record; use another name")
+                .invalidArgument, "\(resource) is the key of the nodes' own record; use another name")
         }
         // Avoid a copy if there is no prefix.
         let key = keyPrefixBytes.isEmpty ? resource.bytes : keyPrefixBytes + resource.bytes

@@ -112,7 +112,9 @@ extension Driver {
             event = about(.nodeQuarantineEnded, node: node)
         case .sameServer(let node, let first):
             event = about(.sameServer, node: node)
-            event?.reason = "it is the same server as \(nodes[first]), so its vote does not count"
+            event?.reason =
+                "it is the same server as \(nodes[first]), so its vote does not count; "
+                + "the members of a cluster, and Sentinels, go into one URL (redis+cluster://a,b,c)"
         case .unverified(let node, let reason):
             event = about(.nodeUnverified, node: node)
             event?.reason = reason

@@ -35,6 +35,13 @@ final class Driver: @unchecked Sendable {
         var isAcquire: Bool { if case .acquire = self { true } else { false } }
         var isRelease: Bool { if case .release = self { true } else { false } }
 
+        var needsNodes: Bool {
+            switch self {
+            case .acquire, .adopt, .survey, .health: true
+            default: false
+            }
+        }
+
         /// Whether the message reads or changes the engine by itself, so that the engine must first handle the inputs
         /// of all earlier messages.
         var needsEngineUpToDate: Bool {
@@ -79,6 +86,7 @@ final class Driver: @unchecked Sendable {
     private let broadcasts = DispatchGroup()
     /// The number of entries in `broadcasts` that have not left.
     private var openVotes = 0
+    private var isStarted = false
     private var isClosed = false
     private var isRetired = false
     private var pauses = Pauses()
@@ -103,15 +111,21 @@ final class Driver: @unchecked Sendable {
     }
 
     /// Starts the loop and dials the nodes. The loop keeps the driver alive until it is shut down.
-    func start() throws(EventLoop.SystemError) {
+    ///
+    /// - Parameter connectingOnDemand: Whether to dial only when a message needs the nodes.
+    func start(connectingOnDemand: Bool = false) throws(EventLoop.SystemError) {
         try loop.start(
             onTimer: { self.timerFired(heardUntil: Instant(nanoseconds: self.loop.servedAt)) },
             onTurn: { self.takeTurn() })
         observers.attach(self)
         loop.perform {
             self.core.engine.reports = !self.observers.isEmpty
-            self.handle(.start)
+            if !connectingOnDemand { self.connect() }
         }
+    }
+
+    private func connect() {
+        if !exchange(&isStarted, with: true) { handle(.start) }
     }
 
     /// Posts a message, from any thread. Messages that gather while another thread works are handled in one turn,
@@ -152,6 +166,7 @@ extension Driver {
 
     private func add(_ messages: [Message]) {
         for message in messages {
+            if !isStarted, message.needsNodes { connect() }
             if message.needsEngineUpToDate { handleAdded() }
             if let input = input(for: message) { core.add(input) }
         }

@@ -22,22 +22,30 @@ extension Redlock {
     }
 
     /// The state of this instance now. It sends no command, and needs no observer.
+    ///
+    /// With ``Configuration/partitions``, the votes are those of the worst partition, and the first call connects all of them.
     public var health: Health {
         get async {
-            let answering = Answering<RedlockCore.Health>()
-            let health = await answering.wait { driver.post(.health(answering)) }
+            let all = await healthOfPartitions()
+            func sum(_ count: (RedlockCore.Health) -> Int) -> Int { all.map(count).reduce(0, +) }
             return Health(
-                nodes: nodes.count, voting: health.voting.count, quorum: quorum, spare: health.spare,
-                hasQuorum: health.hasQuorum, leases: health.leases, waiting: health.waiting,
-                owedReleases: health.owedReleases)
+                nodes: nodes.count, voting: all.map(\.voting.count).min() ?? 0, quorum: quorum,
+                spare: all.map(\.spare).min() ?? 0, hasQuorum: all.allSatisfy(\.hasQuorum), leases: sum(\.leases),
+                waiting: sum(\.waiting), owedReleases: sum(\.owedReleases))
         }
     }
 
     /// The commands of locks that this instance has sent, to all nodes together.
     package var commandsSent: Int {
-        get async {
+        get async { await healthOfPartitions().map(\.commands).reduce(0, +) }
+    }
+
+    private func healthOfPartitions() async -> [RedlockCore.Health] {
+        var all: [RedlockCore.Health] = []
+        for driver in drivers {
             let answering = Answering<RedlockCore.Health>()
-            return await answering.wait { driver.post(.health(answering)) }.commands
+            all.append(await answering.wait { driver.post(.health(answering)) })
         }
+        return all
     }
 }

@@ -59,6 +59,7 @@ extension Redlock {
             throw RedlockError(
                 .invalidArgument, "the pause is \(pause); it must be from zero to 366 days", resource: resource)
         }
+        let driver = driver(for: configuration.keyPrefixBytes + resource.bytes)
         driver.candidates.withLock { $0 += 1 }
         defer { driver.candidates.withLock { $0 -= 1 } }
         let kind = LockKind.leader(priority: priority)
@@ -112,6 +113,7 @@ extension Redlock {
     private func elect(_ resource: Resource, _ kind: LockKind, _ ttl: Duration, after delay: Duration) async throws
         -> Lease
     {
+        let driver = driver(for: configuration.keyPrefixBytes + resource.bytes)
         if delay > .zero { await Pause(until: driver.clock.now() + Nanoseconds(delay)).wait(on: driver) }
         var wait = Wait(deadline: .distantFuture, attemptsLeft: nil)
         do throws(RedlockError) {

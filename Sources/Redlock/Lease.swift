@@ -17,6 +17,7 @@ public final class Lease: Sendable {
     public var fencingToken: Int64? { number > 0 ? number : nil }
 
     let redlock: Redlock
+    let driver: Driver
     let ttl: Nanoseconds
     let state: LeaseState
     /// The fencing token; zero for none.
@@ -24,10 +25,10 @@ public final class Lease: Sendable {
     let lock: LockID
     let mode: Mode
 
-    init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock) {
+    init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver) {
         (state, number, lock, mode) = (granted.state, granted.fencingToken, granted.lock, granted.mode)
         self.resource = resource
-        self.redlock = redlock
+        (self.redlock, self.driver) = (redlock, driver)
         self.ttl = ttl
     }
 
@@ -37,7 +38,7 @@ public final class Lease: Sendable {
     static func id(of token: Token) -> String { String(token.description.prefix(LockStatus.Owner.shownDigits)) }
 
     deinit {
-        if !state.releaseBegun { redlock.driver.post(.release(lock), here: false) }
+        if !state.releaseBegun { driver.post(.release(lock), here: false) }
     }
 }
 
@@ -46,14 +47,14 @@ public final class Lease: Sendable {
 extension Lease {
     /// The end of validity. Until then, no other client that follows the rules holds the lock. Extensions move it.
     public var validUntil: ContinuousClock.Instant {
-        redlock.driver.clock.time(of: state.validUntil)
+        driver.clock.time(of: state.validUntil)
     }
 
     /// The rest of the validity. It is zero if the validity is over or the lease was released. It is also zero while
     /// the lease is checked because the wall clock of this machine gained on its boot clock. A loss does not change it: if
     /// the nodes have lost the keys, another client may hold the lock in this time.
     public var remaining: Duration {
-        let now = redlock.driver.clock.now()
+        let now = driver.clock.now()
         return Duration(state.withLock { $0.releaseBegun || $0.isDoubted ? .zero : max($0.validUntil - now, .zero) })
     }
 
@@ -67,7 +68,7 @@ extension Lease {
     /// for any length of time. So compare ``remaining`` with the time that your next step takes, and let the resource
     /// check if it can.
     public var isValid: Bool {
-        let now = redlock.driver.clock.now()
+        let now = driver.clock.now()
         return state.withLock { now < $0.validUntil && $0.loss == nil && !$0.releaseBegun && !$0.isDoubted }
     }
 
@@ -98,7 +99,7 @@ extension Lease {
         if let loss { return loss }
         guard isOver else { return nil }
         // The coordinator may have extended the lease without having noted it here yet.
-        await Suspension.wait { redlock.driver.post(.afterEarlier($0)) }
+        await Suspension.wait { driver.post(.afterEarlier($0)) }
         guard isOver else { return loss }
         let answering = Answering<RedlockError?>()
         return await answering.wait { state.onLoss { answering.answer($0) } }
@@ -118,7 +119,7 @@ extension Lease {
         await Suspension.wait { if !state.awaitCheck($0) { $0.resumeHere() } }
     }
 
-    private var isOver: Bool { redlock.driver.clock.now() >= state.validUntil }
+    private var isOver: Bool { driver.clock.now() >= state.validUntil }
 
     /// Waits until the lease is lost, and returns the reason. Returns nil if the lease is released, or the waiting
     /// task is cancelled, before that.
@@ -143,7 +144,7 @@ extension Lease {
     /// - Returns: The ID of the loss handler.
     @discardableResult
     func cancelAtLoss(_ body: Task<some Sendable, some Error>, orRelease: Bool = false) -> UInt64 {
-        state.onLoss { [state, isManual = redlock.driver.clock.isManual] loss in
+        state.onLoss { [state, isManual = driver.clock.isManual] loss in
             guard loss != nil || orRelease else { return }
             // A caller that begins the release cancels the body itself, before the lock is free.
             let isFromCoordinator = loss != nil || state.withLock { $0.isReleased }
@@ -182,9 +183,9 @@ extension Lease {
         }
         let answering = Answering<Result<Instant, RedlockError>>()
         let outcome = await answering.wait {
-            redlock.driver.post(.extend(lock, resource, ttl, answering))
+            driver.post(.extend(lock, resource, ttl, answering))
         }
-        return redlock.driver.clock.time(of: try outcome.get())
+        return driver.clock.time(of: try outcome.get())
     }
 
     /// Releases the lock on all nodes. Returns when a quorum confirmed the release, or when the node timeout has
@@ -197,11 +198,11 @@ extension Lease {
     func release(by message: Driver.Message) async {
         await Suspension.wait { caller in
             switch state.beginRelease(of: caller) {
-            case .begun: redlock.driver.post(message)
+            case .begun: driver.post(message)
             case .underWay: break
             case .over: caller.resumeHere()
             }
         }
-        redlock.driver.callerContinues()
+        driver.callerContinues()
     }
 }

@@ -125,7 +125,7 @@ extension Lease {
     /// Ends a lease here that was granted just now, and leaves the lock held.
     package func detachWithoutExtension() async throws(RedlockError) -> LeaseTicket {
         let answering = Answering<Bool>()
-        guard await answering.wait({ redlock.driver.post(.detach(lock, answering)) }) else {
+        guard await answering.wait({ driver.post(.detach(lock, answering)) }) else {
             throw loss ?? RedlockError(.released, "the lease was released", resource: resource)
         }
         return LeaseTicket(self)
@@ -149,7 +149,7 @@ extension Redlock {
         let key = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
         try configuration.checkTTL(ticket.ttl, ticket.resource)
-        let request = LockRequest()
+        let (request, driver) = (LockRequest(), driver(for: key))
         var details = plainRequest
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ticket.ttl), driver.clock.now())
         (details.maximumAttempts, details.extendsItself) = (1, extendingItself)
@@ -158,7 +158,7 @@ extension Redlock {
         // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.
         await Suspension.wait { request.suspend($0) }
         do throws(RedlockError) {
-            return try request.takeLease(of: ticket.resource, ttl: details.ttl, from: self).lease
+            return try request.takeLease(of: ticket.resource, ttl: details.ttl, from: self, driver).lease
         } catch {
             guard error.code == .heldByAnother else { throw error }
             guard await isOver(ticket, key) else {
@@ -186,7 +186,8 @@ extension Redlock {
         let origin = ticket.origin ?? TicketOrigin(self)
         let key = origin.keyPrefix + ticket.resource.bytes
         let looks = await look(at: [key])[0]
-        let votes = zip(await survey(.release(key: key, ticket.token)), looks).map { answers, look -> Vote in
+        let votes = zip(await driver(for: key).survey(.release(key: key, ticket.token)), looks).map {
+            answers, look -> Vote in
             if let answer = answers.all.first { return answer.vote }
             // The look knows why there is no connection.
             if case .failure(let failure) = look { return .failed(failure) }

@@ -53,11 +53,11 @@ extension LockRequest {
     /// Returns the lease of a finished request, and the number of attempts that it took. Call it exactly once, because only a
     /// lease releases its lock.
     func takeLease(
-        of resource: Resource, ttl: Nanoseconds, from redlock: Redlock
+        of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver
     ) throws(RedlockError) -> (lease: Lease, attempts: Int) {
-        redlock.driver.callerContinues()
+        driver.callerContinues()
         let granted = try state.withLock { $0.outcome.take() }.get()
-        return (Lease(granted, of: resource, ttl: ttl, from: redlock), Int(granted.attempts))
+        return (Lease(granted, of: resource, ttl: ttl, from: redlock, driver), Int(granted.attempts))
     }
 }
 

@@ -49,7 +49,7 @@ extension Redlock {
                 "a quorum of the present nodes and one of the next need not share a node, so two clients could hold a "
                     + "lock at once; go through a step with both lists: pass the present one as `keeping:`")
         }
-        if let previous {
+        for previous in previous {
             // One message checks and retires, so that no request comes in between.
             let busy = Answering<Int>()
             let count = await busy.wait { previous.post(.retire(busy)) }
@@ -81,7 +81,7 @@ extension Redlock {
         let before = await states()
         let commands = before.compactMap(\.command)
         guard !commands.isEmpty else { return before.map { ($0, $0) } }
-        _ = await survey(.send(commands))
+        _ = await send(commands)
         return zip(before, await states()).map { ($0, $1) }
     }
 

@@ -8,7 +8,8 @@ extension Redlock {
     /// empty entry is an error, whether it is between two commas, before the first comma or after the last: a missing
     /// node would silently change the quorum. ``init(nodes:replacing:configuration:)`` checks the entries themselves.
     ///
-    /// Hosts that follow an `etcd://` URL after commas are more members of that cluster: `etcd://a,b,c` is one node.
+    /// Hosts that follow the URL of a cluster or of Sentinels after commas are more members: `redis+cluster://a,b,c`,
+    /// `redis+sentinel://a,b,c/main` and `etcd://a,b,c` are one node each.
     ///
     /// While the list of nodes changes, `|` stands between the old list and the new one: `a,b,c | a,b,d`. In the
     /// result, it is an entry of its own, which ``init(nodes:replacing:configuration:)`` understands. So operators can change the list
@@ -75,7 +76,7 @@ private enum NodeList {
     }
 
     static func isMember(_ entry: String, of url: String) -> Bool {
-        url.lowercased().hasPrefix("etcd://") && !url.contains("?") && !entry.contains("://") && !entry.contains("@")
+        NodeAddress.hasMembers(url) && !url.contains("?") && !entry.contains("://") && !entry.contains("@")
     }
 
     static func withoutSpaces(_ line: Substring.UTF8View) -> Substring.UTF8View {

@@ -80,7 +80,7 @@ extension Lease {
     package func beginWork(_ kind: LockKind) {
         guard kind.hasMinimumHold else { return }
         state.withLock { $0.hasMinimumHold = true }
-        redlock.driver.post(.beginWork(lock))
+        driver.post(.beginWork(lock))
     }
 
     /// Releases the lock after its work.

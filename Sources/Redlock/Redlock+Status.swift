@@ -49,15 +49,39 @@ extension Redlock {
 
     /// What each node says about each key, or why it says nothing. It also waits for connections that are being made.
     func look(at keys: [[UInt8]]) async -> [[Result<KeyReport, Vote.Failure>]] {
-        guard !keys.isEmpty else { return [] }
-        let answers = await survey(.look(keys))
-        let now = driver.clock.now()
-        return keys.indices.map { index in answers.map { $0.report(onKey: index, at: now) } }
+        let groups = Dictionary(grouping: keys.indices) { partition(of: keys[$0]) }
+        // All partitions are asked before the first answer is awaited.
+        let surveys = groups.map { partition, indices in
+            let answering = Answering<[Survey.Answers]>()
+            drivers[partition].post(.survey(.look(indices.map { keys[$0] }), answering))
+            return (indices, answering)
+        }
+        var reports: [[Result<KeyReport, Vote.Failure>]] = keys.map { _ in [] }
+        for (indices, answering) in surveys {
+            let answers = await answering.wait {}
+            let now = driver.clock.now()
+            for (position, index) in indices.enumerated() {
+                reports[index] = answers.map { $0.report(onKey: position, at: now) }
+            }
+        }
+        return reports
     }
 
+    /// Sends commands for one name each to all nodes. Returns the nodes that granted one.
+    func send(_ commands: [Command]) async -> NodeSet {
+        var granting = NodeSet()
+        for (partition, commands) in Dictionary(grouping: commands, by: { partition(of: $0.key) }) {
+            for (node, answers) in await drivers[partition].survey(.send(commands)).enumerated()
+            where answers.all.contains(where: { $0.vote == .granted }) { granting.insert(node) }
+        }
+        return granting
+    }
+}
+
+extension Driver {
     func survey(_ survey: Survey) async -> [Survey.Answers] {
         let answering = Answering<[Survey.Answers]>()
-        return await answering.wait { driver.post(.survey(survey, answering)) }
+        return await answering.wait { post(.survey(survey, answering)) }
     }
 }
 
@@ -130,7 +154,6 @@ extension Redlock {
             }
             commands += found?.commands ?? []
         }
-        guard !commands.isEmpty else { return 0 }
-        return await survey(.send(commands)).count { $0.all.contains { $0.vote == .granted } }
+        return await send(commands).count
     }
 }

@@ -19,8 +19,8 @@ internal import RedlockRedis
 /// await redlock.shutdown()
 /// ```
 ///
-/// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent: no
-/// replicas of each other, no cluster. With one node, it is the plain lock on a single server.
+/// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent of
+/// each other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, it is the plain lock on a single server.
 public final class Redlock: Sendable {
     /// The settings that the instance was created with.
     public let configuration: Configuration
@@ -39,9 +39,10 @@ public final class Redlock: Sendable {
     private let stores: [Capabilities]?
     /// What all requests begin with, so that they share its options.
     let plainRequest: AcquireRequest
-    let driver: Driver
-    /// The driver of the instance that this one follows after a change of the nodes.
-    let previous: Driver?
+    /// One for each partition.
+    let drivers: [Driver]
+    /// The drivers of the instance that this one follows after a change of the nodes.
+    let previous: [Driver]
     let lineage: Lineage
 
     /// Checks the arguments and starts to connect.
@@ -54,7 +55,8 @@ public final class Redlock: Sendable {
     ///     `unix://[[user]:password@]/path[?db=database]`. With the package trait `PostgreSQL`, nodes may
     ///     also be `postgres://[user[:password]@]host[:port]/database`, with the trait `MySQL` the same with `mysql://`, and
     ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. One lock may have nodes of all stores.
-    ///     `valkey://` and `valkeys://` mean the same as `redis://` and `rediss://`.
+    ///     Sentinels are `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`. A cluster is the
+    ///     URL of any member, or `redis+cluster://a,b,c`. `valkey://` and `valkeys://` mean the same as `redis://` and `rediss://`.
     ///   - old: The list that `nodes` replaces, while clients change from one to the other. Then every lock needs more
     ///     than half of the nodes of each list, and both have at most 15 nodes together. Default nil: the list does not
     ///     change. The project's docs/operations.md has the steps. A result of ``nodes(inList:named:)`` that has both
@@ -90,7 +92,7 @@ public final class Redlock: Sendable {
             nodes: addresses.map(\.description), databases: addresses.map(\.databaseDescription), lists: given.lists,
             stores: addresses.map(\.store.capabilities),
             configuration: configuration, defect: defect, after: previous
-        ) { StoreLinks.make(to: addresses, loop: $0, configuration) }
+        ) { StoreLinks.make(to: addresses, loop: $0, configuration, Partition($1, of: configuration.partitions)) }
     }
 
     /// Creates an instance on the nodes of any store.
@@ -107,14 +109,14 @@ public final class Redlock: Sendable {
         nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities] = [],
         configuration: Configuration,
         defect: Defect? = nil, after previous: Redlock? = nil, time: TimeSource = .machine,
-        links: (EventLoop) -> ClientLinks
+        links: (EventLoop, _ partition: Int) -> ClientLinks
     ) throws(RedlockError) {
         var parameters = try configuration.parameters(nodes: nodes.count)
         parameters.lists = lists
         parameters.adapt(to: stores)
         self.lists = lists
         self.stores = stores.allSatisfy { $0 == .redis } ? nil : stores
-        self.previous = previous?.driver
+        self.previous = previous?.drivers ?? []
         lineage = previous?.lineage ?? Lineage()
         quorum = parameters.quorum
         self.configuration = configuration
@@ -123,21 +125,28 @@ public final class Redlock: Sendable {
         plainRequest = AcquireRequest(
             key: [], ttl: .zero, deadline: .distantFuture, maximumAttempts: configuration.maximumAttempts,
             maximumHold: configuration.maximumHold.map { Nanoseconds($0) })
+        let observers = previous?.driver.observers ?? Observers(configuration.observers)
+        let isPartitioned = configuration.partitions > 1
+        var drivers: [Driver] = []
         do throws(EventLoop.SystemError) {
-            let loop = try EventLoop(time: time)
-            let links = links(loop)
-            if links.confirmations == nil { parameters.confirmed = NodeSet() }
-            driver = Driver(
-                links, nodes: nodes, loop: loop, parameters, defect: defect,
-                observers: previous?.driver.observers ?? Observers(configuration.observers))
-            try driver.start()
+            for partition in 0..<configuration.partitions {
+                let loop = try EventLoop(time: time)
+                let links = links(loop, partition)
+                if links.confirmations == nil { parameters.confirmed = NodeSet() }
+                let names = isPartitioned ? nodes.map { "\($0)#\(partition)" } : nodes
+                let driver = Driver(links, nodes: names, loop: loop, parameters, defect: defect, observers: observers)
+                try driver.start(connectingOnDemand: isPartitioned)
+                drivers.append(driver)
+            }
         } catch {
+            for driver in drivers { driver.post(.shutdown(nil), here: false) }
             throw RedlockError(.system, error.description)
         }
+        self.drivers = drivers
     }
 
     deinit {
-        driver.post(.shutdown(nil), here: false)
+        for driver in drivers { driver.post(.shutdown(nil), here: false) }
     }
 
     /// An executor that runs tasks on the coordinator's own thread, for tasks that lock often and do little else.
@@ -307,13 +316,13 @@ extension Redlock {
     package func acquire(
         _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, _ wait: inout Wait, extendingItself: Bool
     ) async throws(RedlockError) -> Lease {
-        let request = try post(resource, kind, ttl: ttl, wait, extendingItself: extendingItself)
+        let (request, driver) = try post(resource, kind, ttl: ttl, wait, extendingItself: extendingItself)
         await withTaskCancellationHandler {
             await Suspension.wait { request.suspend($0) }
         } onCancel: {
             request.cancel(at: driver)
         }
-        return try lease(request, of: resource, ttl: ttl, &wait)
+        return try lease(request, from: driver, of: resource, ttl: ttl, &wait)
     }
 
     /// Releases a lease that was over, or lost, before its holder began.
@@ -332,12 +341,12 @@ extension Redlock {
 
     /// Checks the arguments and posts the request. The answer may come before the function returns.
     ///
-    /// It is not inlined, and neither is ``lease(_:of:ttl:_:)``. Otherwise its local variables would take space in the frame
+    /// It is not inlined, and neither is ``lease(_:from:of:ttl:_:)``. Otherwise its local variables would take space in the frame
     /// of each waiting task.
     @inline(never)
     private func post(
         _ resource: Resource, _ kind: LockKind, ttl: Duration, _ wait: Wait, extendingItself: Bool
-    ) throws(RedlockError) -> LockRequest {
+    ) throws(RedlockError) -> (LockRequest, Driver) {
         let isSeveral = resource.isSeveral
         let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
         try configuration.checkTTL(ttl, resource)
@@ -353,16 +362,16 @@ extension Redlock {
         }
         try checkNotHeldHere(resource)
         guard !Task.isCancelled else { throw cancelled(resource) }
-        let request = LockRequest()
+        let (request, driver) = (LockRequest(), try driver(for: details, of: resource))
         driver.post(.acquire(request, resource, details))
-        return request
+        return (request, driver)
     }
 
     @inline(never)
     private func lease(
-        _ request: LockRequest, of resource: Resource, ttl: Duration, _ wait: inout Wait
+        _ request: LockRequest, from driver: Driver, of resource: Resource, ttl: Duration, _ wait: inout Wait
     ) throws(RedlockError) -> Lease {
-        let (lease, attempts) = try request.takeLease(of: resource, ttl: Nanoseconds(ttl), from: self)
+        let (lease, attempts) = try request.takeLease(of: resource, ttl: Nanoseconds(ttl), from: self, driver)
         wait.attemptsLeft? -= attempts
         // The lock was granted, but the task was cancelled before it continued. The lease is released because nothing
         // refers to it.
@@ -385,6 +394,7 @@ extension Redlock {
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.
     public func shutdown() async {
-        await Suspension.wait { driver.post(.shutdown($0)) }
+        for driver in drivers.dropFirst() { driver.post(.shutdown(nil)) }
+        for driver in drivers { await Suspension.wait { driver.post(.shutdown($0)) } }
     }
 }

@@ -1,6 +1,6 @@
 package import NodeLinks
 package import RedlockCore
-internal import RedlockRedis
+package import RedlockRedis
 
 #if PostgreSQL || MySQL
 internal import RedlockSQL
@@ -27,16 +27,20 @@ package enum StoreLinks {
     }
 
     /// The links of a client, whose credentials may change, and a second set for ``Directive/beginConfirmation(node:_:)``.
-    static func make(to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration)
-        -> ClientLinks
-    {
-        func links() -> any NodeLinks {
+    static func make(
+        to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration, _ partition: Partition
+    ) -> ClientLinks {
+        let topologies = addresses.map { _ in Topology(loop: loop) }
+        func links(for purpose: RedisLinks.Purpose) -> any NodeLinks {
             make(
                 to: addresses, loop: loop, identity: configuration.holder.identity,
-                keyPrefix: configuration.keyPrefixBytes,
-                nodeTimeout: Nanoseconds(configuration.nodeTimeout))
+                keys: KeySpace(prefix: configuration.keyPrefixBytes, partition: partition), topologies: topologies,
+                nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: purpose)
         }
-        let (commands, confirmations, sources) = (links(), links(), addresses.map(configuration.source))
+        let (commands, confirmations) = (
+            links(for: configuration.isReadOnly ? .reading : .locks), links(for: .confirmations)
+        )
+        let sources = addresses.map(configuration.source)
         guard sources.contains(where: { $0 != nil }) else { return (commands, confirmations) }
         return (RenewingLinks(commands, followers: confirmations, sources: sources, loop: loop), confirmations)
     }
@@ -45,8 +49,9 @@ package enum StoreLinks {
     ///   - nodeTimeout: For stores that choose among the members of a node; nil to stay with one.
     ///   - isOnlooker: Whether the doctor asks.
     package static func make(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keyPrefix: [UInt8] = [],
-        nodeTimeout: Nanoseconds? = nil, isOnlooker: Bool = false
+        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keys: KeySpace = KeySpace(),
+        topologies: [Topology]? = nil, nodeTimeout: Nanoseconds? = nil, for purpose: RedisLinks.Purpose = .locks,
+        isOnlooker: Bool = false
     ) -> any NodeLinks {
         func links(of store: Store) -> any NodeLinks {
             switch store {
@@ -60,7 +65,9 @@ package enum StoreLinks {
                     to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout, isOnlooker: isOnlooker)
             #endif
             // The URL of a store that is not built in is refused.
-            default: return RedisLinks(to: addresses, loop: loop, identity: identity, keyPrefix: keyPrefix)
+            default:
+                let topologies = topologies ?? addresses.map { _ in Topology(loop: loop) }
+                return RedisLinks(to: addresses, topologies, identity: identity, keys: keys, for: purpose)
             }
         }
         #if PostgreSQL || MySQL || Etcd

@@ -8,7 +8,7 @@ package enum BenchLauncher {
 
     package static let cases = [
         "healthy", "refused", "hung", "two-hung", "delay", "contended", "fencing", "in-memory", "modes", "memory",
-        "leases", "burst", "overload", "single",
+        "leases", "burst", "overload", "shards", "single",
     ]
 
     private static let options: [Option] =

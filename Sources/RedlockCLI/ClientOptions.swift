@@ -17,6 +17,7 @@ enum ClientOptions {
         }
         configuration.tls = try Nodes.tls(arguments)
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
+        configuration.partitions = try Nodes.keySpaces(arguments).count
         configuration.quarantine = try quarantine(arguments)
         configuration.holder = try holder(arguments)
         return configuration

@@ -3,6 +3,7 @@ import NodeLinks
 import Redlock
 import RedlockCore
 import RedlockDoctor
+import RedlockRedis
 
 /// The arguments of `redlock doctor`.
 struct DoctorArguments: Sendable {
@@ -58,9 +59,13 @@ struct DoctorArguments: Sendable {
         asJSON = arguments.has("json")
         let urls = try Nodes.urls(arguments)
         let tls = try Nodes.tls(arguments)
+        var keySpaces = try Nodes.keySpaces(arguments)
+        let named = Set(resources.map { Partition(ofKey: $0.bytes, count: keySpaces.count) })
+        guard named.count <= 1 else { throw UsageError("the resources are in several partitions; check one at a time") }
+        if let partition = named.first { keySpaces = [keySpaces[partition.index]] }
         do {
             examination = try Examination(
-                urls, tls: tls.settings, key: key.bytes, keyPrefix: prefix ?? [], resources: resources.map(\.bytes),
+                urls, tls: tls.settings, key: key.bytes, keySpaces: keySpaces, resources: resources.map(\.bytes),
                 timeout: expected.timeout,
                 makeLinks: {
                     StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isOnlooker: true)

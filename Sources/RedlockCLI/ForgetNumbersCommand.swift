@@ -31,7 +31,6 @@ enum ForgetNumbersCommand {
             It first raises each node's floor, which replaces the deleted numbers.
             It is safe while locks are in use. It may be interrupted and repeated.
             On other stores than Redis, --rate has no effect.
-            All clients must support floors: docs/fencing.md, Forgetting numbers.
             exit: 0 done, 69 a node is incomplete, 64 wrong arguments
             example: redlock forget-numbers --older-than 30d --node redis://a
             """,
@@ -44,7 +43,7 @@ enum ForgetNumbersCommand {
         }
         let nanoseconds = Nanoseconds(age)
         var removal = NumberRemoval(cutoff: WallClock.microseconds - nanoseconds.count / 1_000, age: nanoseconds)
-        removal.prefix = arguments.bytes("key-prefix") ?? []
+        removal.keySpaces = try Nodes.keySpaces(arguments)
         removal.isDry = arguments.has("dry-run")
         removal.rate = try arguments.number("rate", rateLimits, otherwise: removal.rate)
         let addresses: [NodeAddress]
@@ -89,7 +88,7 @@ extension NumberRemoval {
                 report.failure = found.failure
             }
             showProgress(
-                EtcdNumbers.forget(upTo: cutoff, age: age, at: address, prefix: prefix, isDry: isDry) {
+                EtcdNumbers.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
                     showProgress($0)
                     progress(report)
                 })
@@ -98,7 +97,7 @@ extension NumberRemoval {
         #endif
         #if PostgreSQL || MySQL
         do throws(SQLTable.Failure) {
-            try SQLNumbers.forget(upTo: cutoff, age: age, at: address, prefix: prefix, isDry: isDry) {
+            try SQLNumbers.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
                 (report.floor, report.numbers, report.deleted) = ($0.floor, $0.numbers, $0.deleted)
                 progress(report)
             }
@@ -114,7 +113,6 @@ extension NumberRemoval.Report {
     fileprivate func summary(isDry: Bool) -> String {
         var text = "\(numbers) numbers, \(deleted) \(isDry ? "would be deleted" : "deleted")"
         if floor > 0 { text += ", floor \(floor)" }
-        if persisted > 0 { text += ", \(persisted) \(isDry ? "would lose" : "lost") their expiry" }
         if implausible > 0 { text += ", \(implausible) above 2^52 (redlock doctor --resource NAME finds bad ones)" }
         if others > 0 { text += ", \(others) keys kept because they hold no number" }
         return text
@@ -129,7 +127,6 @@ extension NumberRemoval.Report {
         object.add("floor", Int(floor))
         object.add("numbers", Int(numbers))
         object.add("deleted", Int(deleted))
-        object.add("persisted", Int(persisted))
         object.add("implausible", Int(implausible))
         object.add("others", Int(others))
         object.add("finished", failure == nil)

@@ -1,6 +1,7 @@
 import CommandSupport
 import NodeLinks
 import RedlockCore
+import RedlockRedis
 
 #if PostgreSQL || MySQL
 import RedlockSQL
@@ -21,11 +22,11 @@ enum InitCommand {
 
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         _ = try arguments.words(atMost: 0)
-        let (addresses, prefix) = (try RecordEditor.addresses(arguments), arguments.bytes("key-prefix") ?? [])
+        let (addresses, keySpaces) = (try RecordEditor.addresses(arguments), try Nodes.keySpaces(arguments))
         let isDry = arguments.has("dry-run")
         let isComplete = await Task.detached {
             let hasTables = addresses.count { makeTable(at: $0, isDry: isDry) } == addresses.count
-            return hasTables && (isDry || declareEmpty(addresses, keyPrefix: prefix))
+            return hasTables && (isDry || declareEmpty(addresses, keySpaces))
         }.value
         return isComplete ? 0 : ExitCode.unavailable
     }
@@ -41,7 +42,7 @@ enum InitCommand {
             let outcome = address.reportingFailure {
                 let outcome = try SQLTable.make(at: address)
                 // A replica that has the table without a record would take it for a new one after its promotion.
-                let node = try RecordEditor(address, keyPrefix: [])
+                let node = try RecordEditor(address, keys: KeySpace(), for: .locks)
                 if node.facts.record == nil { try node.declareEmpty() }
                 return outcome
             }
@@ -58,24 +59,26 @@ enum InitCommand {
 
     /// Gives each Redis node a record without a quarantine. An empty node beside a used one has lost its
     /// locks, so every node must answer, and none may be in use.
-    private static func declareEmpty(_ addresses: [NodeAddress], keyPrefix: [UInt8]) -> Bool {
+    private static func declareEmpty(_ addresses: [NodeAddress], _ keySpaces: [KeySpace]) -> Bool {
         guard addresses.contains(where: { $0.store == .redis }) else { return true }
         let nodes = addresses.compactMap { address in
             address.reportingFailure {
-                let node = try RecordEditor(address, keyPrefix: keyPrefix)
-                guard node.facts.record == nil || node.record?.maximumTTL == .zero else {
+                let editors = try RecordEditor.all(of: address, keySpaces, for: .locks)
+                guard editors.allSatisfy({ $0.facts.record == nil || $0.record?.maximumTTL == .zero }) else {
                     throw RecordEditor.Failure(description: "it is in use; a quarantine ends by itself")
                 }
-                return node
+                return (address: address, editors: editors)
             }
         }
         guard nodes.count == addresses.count else {
             Console.complain("redlock: no node was declared empty")
             return false
         }
-        return nodes.filter { $0.address.store == .redis }.allSatisfy { node in
-            guard node.address.reportingFailure({ try node.declareEmpty() }) != nil else { return false }
-            Console.say("\(node.address): declared empty; it grants at once")
+        return nodes.filter { $0.address.store == .redis }.allSatisfy { address, editors in
+            guard address.reportingFailure({ try editors.forEach { try $0.declareEmpty() } }) != nil else {
+                return false
+            }
+            Console.say("\(address): declared empty; it grants at once")
             return true
         }
     }

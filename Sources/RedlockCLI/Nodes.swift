@@ -1,6 +1,8 @@
 package import CommandSupport
+import NodeLinks
 import Platform
 import Redlock
+import RedlockRedis
 
 /// The nodes of a subcommand, from options or from the environment.
 package enum Nodes {
@@ -13,6 +15,7 @@ package enum Nodes {
         Option("tls-cert", .input("FILE"), "client certificate for rediss:// nodes"),
         Option("tls-key", .input("FILE"), "the key of --tls-cert, without a passphrase"),
         Option("tls-name", .text("HOST"), "name in the nodes' certificates (the URL's host)"),
+        Option("partitions", .text("COUNT"), "hash slots to use on a cluster (REDLOCK_PARTITIONS)").unlisted,
         .missing("nodes", "write --node URL for each node, or --nodes-file FILE"),
     ]
 
@@ -30,6 +33,21 @@ package enum Nodes {
             throw UsageError("give both --tls-cert and --tls-key, or neither")
         }
         return tls
+    }
+
+    /// The keys of each partition, by `--key-prefix` and `--partitions`.
+    static func keySpaces(_ arguments: Arguments) throws(UsageError) -> [KeySpace] {
+        let variable = unsafe getenv("REDLOCK_PARTITIONS").map { unsafe String(cString: $0) }
+        guard let usual = variable?.isEmpty == false ? variable.flatMap({ Int($0) }) : 1 else {
+            throw UsageError("REDLOCK_PARTITIONS is not a whole number")
+        }
+        var configuration = Redlock.Configuration()
+        configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
+        configuration.partitions = try arguments.number("partitions", Partition.counts, otherwise: usual)
+        do { try configuration.checkPartitions() } catch { throw UsageError(error.message) }
+        return Partition.all(configuration.partitions).map {
+            KeySpace(prefix: configuration.keyPrefixBytes, partition: $0)
+        }
     }
 
     static func urls(_ arguments: Arguments) throws(UsageError) -> [String] {
@@ -58,8 +76,8 @@ package enum Nodes {
         return given
     }
 
-    /// Whether the text is a list. A comma may be part of a password or of a path, and it stands between the members of an
-    /// etcd cluster. A line break is part of no URL.
+    /// Whether the text is a list. A comma may be part of a password or of a path, and it stands between the members of a
+    /// cluster. A line break is part of no URL.
     private static func isList(_ text: String) -> Bool {
         // Split bytes, not characters: a carriage return with a newline is one character.
         if text.utf8.split(whereSeparator: { [0x09, 0x0a, 0x0d].contains($0) }).count > 1 { return true }
@@ -67,7 +85,7 @@ package enum Nodes {
         let parts = text.split(separator: ",", omittingEmptySubsequences: false)
         guard parts.count > 1 else { return false }
         let host = text.split(separator: "@", omittingEmptySubsequences: false).last!
-        let mayHaveComma = text.hasPrefix("unix:") || text.lowercased().hasPrefix("etcd:")
+        let mayHaveComma = text.hasPrefix("unix:") || NodeAddress.hasMembers(text)
         return parts.dropFirst().contains { $0.contains("://") } || !mayHaveComma && host.contains(",")
     }
 

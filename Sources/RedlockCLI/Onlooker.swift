@@ -17,12 +17,15 @@ struct Onlooker {
 
     let redlock: Redlock
     let nodes: NodeLists
+    private let keySpaces: [KeySpace]
 
     private init(_ arguments: Arguments) throws {
         var configuration = Redlock.Configuration()
         configuration.nodeTimeout = try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(1)
         configuration.connectTimeout = configuration.nodeTimeout
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
+        keySpaces = try Nodes.keySpaces(arguments)
+        (configuration.partitions, configuration.isReadOnly) = (keySpaces.count, true)
         configuration.tls = try Nodes.tls(arguments)
         // A key that it copies must not name it as the holder.
         configuration.holder = .anonymous
@@ -49,7 +52,7 @@ struct Onlooker {
         -> KeySearch.Report
     {
         var search = KeySearch(
-            keyPrefix: redlock.configuration.keyPrefixBytes, prefix: prefix, limit: limit,
+            keySpaces, prefix: prefix, limit: limit,
             stepTimeout: Nanoseconds(redlock.configuration.nodeTimeout), timeLimit: Nanoseconds(time))
         search.skipsNumbers = skipsNumbers
         return try await search.run(on: nodes.addresses)

@@ -15,7 +15,6 @@ final class RecordEditor {
     /// How long a node may take for each step.
     private static let timeout = Nanoseconds.seconds(10)
 
-    let address: NodeAddress
     let facts: NodeFacts
     private let link: BlockingLink
 
@@ -28,9 +27,9 @@ final class RecordEditor {
     }
 
     /// Connects, and reads the record.
-    init(_ address: NodeAddress, keyPrefix: [UInt8]) throws {
+    init(_ address: NodeAddress, keys: KeySpace, for purpose: RedisLinks.Purpose) throws {
         let link = try BlockingLink {
-            StoreLinks.make(to: [address], loop: $0, identity: .anonymous, keyPrefix: keyPrefix)
+            StoreLinks.make(to: [address], loop: $0, identity: .anonymous, keys: keys, for: purpose)
         }
         do {
             guard case .connected(let greeting) = try Self.next(of: link) else {
@@ -46,10 +45,21 @@ final class RecordEditor {
             link.end()
             throw error
         }
-        (self.address, self.link) = (address, link)
+        self.link = link
     }
 
     deinit { link.end() }
+
+    /// An editor for each record of the node. On a cluster, every partition has one.
+    static func all(of address: NodeAddress, _ keySpaces: [KeySpace], for purpose: RedisLinks.Purpose) throws
+        -> [RecordEditor]
+    {
+        let first = try RecordEditor(address, keys: keySpaces[0], for: purpose)
+        guard first.link.inspect({ ($0 as? RedisLinks)?.location(of: 0)?.keys.isOnCluster }) == true else {
+            return [first]
+        }
+        return [first] + (try keySpaces.dropFirst().map { try RecordEditor(address, keys: $0, for: purpose) })
+    }
 
     /// The record, whichever incarnation it is for.
     var record: NodeRecord? { facts.record.flatMap { NodeRecord($0) } }

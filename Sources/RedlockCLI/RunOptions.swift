@@ -70,7 +70,7 @@ struct RunOptions: Sendable {
 
     /// The end of the help.
     static let notes = """
-        URL: redis[s]://[user:password@]host[:port][/db], unix:///path. TIME: 500ms, 2h
+        URL: redis[s]://[user:password@]host[:port][/db], redis+sentinel://a,b,c/NAME
         exit: COMMAND's code, 128 + n for signal n; 64 wrong arguments, 69 no quorum,
           71 system error, 75 lock held, 76 lost, 77 done, 126 or 127 not started
         all options: redlock manual run | man -l -

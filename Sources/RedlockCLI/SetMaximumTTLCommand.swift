@@ -2,6 +2,7 @@ import CommandSupport
 import NodeLinks
 import Redlock
 import RedlockCore
+import RedlockRedis
 
 /// `redlock set-max-ttl`: changes the maximum TTL in the nodes' records. Clients raise it by themselves, and never lower it.
 enum SetMaximumTTLCommand {
@@ -17,21 +18,26 @@ enum SetMaximumTTLCommand {
 
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         _ = try arguments.words(atMost: 0)
-        let (addresses, prefix) = (try RecordEditor.addresses(arguments), arguments.bytes("key-prefix") ?? [])
+        let (addresses, keySpaces) = (try RecordEditor.addresses(arguments), try Nodes.keySpaces(arguments))
         let ttl = try ClientOptions.ttlLimits(arguments).upperBound
         let changed = await Task.detached {
             addresses.count { address in
-                address.reportingFailure { try set(ttl, at: address, keyPrefix: prefix) } != nil
+                address.reportingFailure { try set(ttl, at: address, keySpaces) } != nil
             }
         }.value
         return changed == addresses.count ? 0 : ExitCode.unavailable
     }
 
-    private static func set(_ ttl: Duration, at address: NodeAddress, keyPrefix: [UInt8]) throws {
-        let node = try RecordEditor(address, keyPrefix: keyPrefix)
-        guard var record = node.record else { return Console.say("\(address): it has recorded none") }
-        record.maximumTTL = Nanoseconds(ttl)
-        try node.replace(by: record)
+    private static func set(_ ttl: Duration, at address: NodeAddress, _ keySpaces: [KeySpace]) throws {
+        let editors = try RecordEditor.all(of: address, keySpaces, for: .reading)
+        guard editors.contains(where: { $0.record != nil }) else {
+            return Console.say("\(address): it has recorded none")
+        }
+        for editor in editors {
+            guard var record = editor.record else { continue }
+            record.maximumTTL = Nanoseconds(ttl)
+            try editor.replace(by: record)
+        }
         Console.say("\(address): the maximum TTL is \(ttl.argument)")
     }
 }

@@ -72,13 +72,15 @@ extension Array {
 }
 
 /// A first-in, first-out queue in a ring buffer, with constant cost per element.
-struct Deque<Element> {
+package struct Deque<Element> {
     private var ring: [Element?] = []
     private var head = 0
     private(set) var count = 0
 
     var isEmpty: Bool { count == 0 }
-    var first: Element? { isEmpty ? nil : ring[head] }
+    package var first: Element? { isEmpty ? nil : ring[head] }
+
+    package init() {}
 
     subscript(_ index: Int) -> Element {
         @inline(__always) _read {
@@ -95,13 +97,13 @@ struct Deque<Element> {
     }
 
     @inline(__always)
-    mutating func append(_ element: consuming Element) {
+    package mutating func append(_ element: consuming Element) {
         if count == ring.count { grow() }
         ring[position(count)] = element
         count += 1
     }
 
-    mutating func popFirst() -> Element? { isEmpty ? nil : removeFirst() }
+    package mutating func popFirst() -> Element? { isEmpty ? nil : removeFirst() }
 
     @inline(__always)
     mutating func removeFirst() -> Element {

@@ -36,6 +36,10 @@ package struct Diagnosis: Sendable {
             .filter { !silent.contains($0.node) && counted.insert($0.server).inserted }.map(\.node)
         findings += SetFindings.sameServer(reports)
         for (list, name) in zip(self.lists, lists.isEmpty ? [""] : [" of the old list", " of the new list"]) {
+            // Sentinels and clusters have their own spare servers.
+            if list.count == 1, list.allSatisfy({ votingNodes.contains($0) && reports[$0].server?.topology != nil }) {
+                continue
+            }
             findings += SetFindings.quorum(
                 nodes: list.count, voting: list.intersection(votingNodes).count, quorum: Rules().quorum(of: list.count),
                 of: name)

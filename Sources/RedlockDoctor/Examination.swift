@@ -1,12 +1,11 @@
 package import NodeLinks
 internal import Platform
 package import RedlockCore
-internal import RedlockRedis
+package import RedlockRedis
 
 /// Examines all nodes at the same time, each on a thread of its own. It can be run repeatedly.
 package final class Examination: Sendable {
-    /// Makes the report from the answers, for clients with these parameters.
-    private typealias Outcome = Result<@Sendable (Parameters) -> ServerReport, ProbeFailure>
+    private typealias Outcome = Result<ServerReport, ProbeFailure>
 
     /// The time beyond the deadline that late threads get.
     private static let slackMilliseconds: Int64 = 100
@@ -15,7 +14,7 @@ package final class Examination: Sendable {
     /// See ``Parameters/lists``.
     package let lists: [NodeSet]
     private let key: [UInt8]
-    private let keyPrefix: [UInt8]
+    private let keySpaces: [KeySpace]
     private let resources: [[UInt8]]
     private let timeout: Nanoseconds
     private let makeLinks: LinkMaker
@@ -30,14 +29,14 @@ package final class Examination: Sendable {
     ///   - makeLinks: Makes the links to nodes of other stores than Redis.
     ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
     package init(
-        _ urls: [String], tls: TLSSettings = TLSSettings(), key: [UInt8], keyPrefix: [UInt8] = [],
+        _ urls: [String], tls: TLSSettings = TLSSettings(), key: [UInt8], keySpaces: [KeySpace] = [KeySpace()],
         resources: [[UInt8]] = [],
         timeout: Nanoseconds, makeLinks: @escaping LinkMaker
     ) throws(NodeAddress.ParseError) {
         let nodes = try NodeLists(urls, tls: tls)
         (addresses, lists) = (nodes.addresses, nodes.lists)
         self.key = key
-        self.keyPrefix = keyPrefix
+        self.keySpaces = keySpaces
         self.resources = resources
         self.timeout = timeout
         self.makeLinks = makeLinks
@@ -50,16 +49,16 @@ package final class Examination: Sendable {
 
     /// Examines each node, and returns the reports in the order of the nodes.
     package func run(_ expected: Expectations) async throws(Scarcity) -> [NodeReport] {
+        var parameters = Parameters(nodes: addresses.count)
+        parameters.quarantines = expected.quarantines
+        parameters.maximumTTL = expected.maximumTTL
         let outcomes: Result<[Outcome], ThreadError> = await withCheckedContinuation { continuation in
             do throws(ThreadError) {
-                try startThread { [self] in continuation.resume(returning: runBlocking()) }
+                try startThread { [self, parameters] in continuation.resume(returning: runBlocking(parameters)) }
             } catch {
                 continuation.resume(returning: .failure(error))
             }
         }
-        var parameters = Parameters(nodes: addresses.count)
-        parameters.quarantines = expected.quarantines
-        parameters.maximumTTL = expected.maximumTTL
         let found: [Outcome]
         do throws(ThreadError) {
             found = try outcomes.get()
@@ -71,31 +70,30 @@ package final class Examination: Sendable {
         }
         return zip(addresses, found).map { address, outcome in
             NodeReport(
-                node: address.description, host: address.host, outcome: outcome.map { $0(parameters) })
+                node: address.description, host: address.host, outcome: outcome)
         }
     }
 
-    private func ask(_ address: NodeAddress, until deadline: Int64) -> Outcome {
+    private func ask(_ address: NodeAddress, _ parameters: Parameters, until deadline: Int64) -> Outcome {
         do throws(ProbeFailure) {
             guard address.store == .redis else {
-                let answers = try Probe.ask(address, by: makeLinks, until: deadline)
-                return .success { ServerReport(answers, $0) }
+                return .success(ServerReport(try Probe.ask(address, by: makeLinks, until: deadline), parameters))
             }
-            let answers = try Probe.ask(address, key: key, keyPrefix: keyPrefix, resources: resources, until: deadline)
-            return .success { ServerReport(answers, $0) }
+            return .success(
+                try Probe.ask(node: address, key: key, keySpaces, resources: resources, parameters, until: deadline))
         } catch {
             return .failure(error)
         }
     }
 
-    private func runBlocking() -> Result<[Outcome], ThreadError> {
+    private func runBlocking(_ parameters: Parameters) -> Result<[Outcome], ThreadError> {
         let answers = Monitor([Int: Outcome]())
         let deadline = BootClock.nanoseconds + timeout.count
         let asked = addresses.indices.filter { index in busy.withLock { $0.insert(index).inserted } }
         for index in asked {
             do throws(ThreadError) {
                 try startThread { [self, address = addresses[index]] in
-                    let outcome = ask(address, until: deadline)
+                    let outcome = ask(address, parameters, until: deadline)
                     busy.withLock { _ = $0.remove(index) }
                     answers.update { $0[index] = outcome }
                 }

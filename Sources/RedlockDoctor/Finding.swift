@@ -20,7 +20,8 @@ package struct Finding: Hashable, Sendable {
         // What a TLS connection shows: a certificate that expires soon, and a port without TLS.
         case tlsExpires, plainPort
         // What a node is.
-        case replica, cluster, sentinel, hasReplicas, oldVersion, loading, scriptRuns, notServing, unidentified
+        case replica, topology, noPrimary, slowFailover, partlyDown, proxy, sentinel, hasReplicas, oldVersion, loading,
+            scriptRuns, notServing, unidentified
         // The durability of its data.
         case inQuarantine, maximumTTLDiffers, notDurable
         // Its memory.

@@ -21,7 +21,7 @@ extension NodeFindings {
     /// What clients conclude from the node's record, and what they cannot see.
     package static func quarantine(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
         // For a server that cannot be a node of a lock, another finding gives the reason.
-        guard expected.quarantines, server.isReplica != true, !server.lacksHashSlots, server.mode != .sentinel else {
+        guard expected.quarantines, server.isReplica != true, server.mode != .sentinel else {
             return []
         }
         var findings: [Finding] = []
@@ -117,7 +117,7 @@ extension NodeFindings {
     /// Whether the server accepts keys at all. For replicas and other kinds that refuse, their kind is reported
     /// instead.
     package static func writing(_ server: ServerReport) -> [Finding] {
-        guard let refusal = server.refusal, !server.lacksHashSlots, server.mode != .sentinel,
+        guard let refusal = server.refusal, server.mode != .sentinel,
             server.isReplica != true, server.notReady == nil
         else { return [] }
         let change: Wording =
@@ -126,6 +126,8 @@ extension NodeFindings {
             case "MISCONF":
                 "Check {its log and its disk|their logs and their disks}: a snapshot or the append-only file cannot be "
                     + "written. To switch snapshots off, set `save \"\"`."
+            case "ASK":
+                "Its hash slot is being moved, and holders can still renew. If the move was interrupted: redis-cli --cluster fix"
             case "NOREPLICAS": "Attach a replica, or lower `min-replicas-to-write`."
             default: "Check {its log|their logs}."
             }

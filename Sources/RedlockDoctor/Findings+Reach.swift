@@ -63,6 +63,15 @@ extension NodeFindings {
             return finding(
                 .turnedAway, "{it gives|they give} this client no locks (\(text))",
                 "docs/stores.md has the table, the rights and the settings of each store.")
+        case .noPrimary(let text):
+            return finding(
+                .noPrimary, "{it has|they have} no primary that serves this client (\(text))",
+                "Check the URL, and the servers that are named here. During a failover, wait.")
+        case .limitedProxy:
+            return finding(
+                .proxy,
+                "{it answers PING and closes|they answer PING and close} the connection at INFO, as twemproxy does",
+                "Such a proxy cannot carry the lock. Give the address of a server behind it.")
         case .signIn(let text):
             return finding(
                 .signIn, "{it refuses|they refuse} the credentials (\(text))",

@@ -4,20 +4,18 @@ import RedlockRedis
 extension NodeFindings {
     /// The kind of server. A lock needs a primary.
     package static func role(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
-        let clustered = server.cluster.flatMap { cluster($0) }.map { [$0] } ?? []
         switch server.mode {
         case .sentinel:
             return [
                 Finding(
                     .problem, .sentinel, seen: "{it is a Sentinel, not a server|they are Sentinels, not servers}",
                     risk: "{It stores no keys, so its vote does|They store no keys, so their votes do} not count.",
-                    change: "Give the {address of a Redis server|addresses of Redis servers} instead.",
+                    change:
+                        "Name all Sentinels and the primary in one URL: redis+sentinel://a:26379,b:26379,c:26379/NAME",
                     costsVote: true)
             ]
         case .standalone, .cluster, nil: break
         }
-        // Replicas in a cluster follow it in all that matters here.
-        if server.lacksHashSlots { return clustered }
         if server.isReplica == true {
             return [
                 Finding(
@@ -26,18 +24,18 @@ extension NodeFindings {
                     change: "Give the {address of the primary|addresses of the primaries}.", costsVote: true)
             ]
         }
-        guard let replicas = server.replicas, replicas > 0 else { return clustered }
+        guard let replicas = server.replicas, replicas > 0 else { return [] }
         let seen: Wording = "{it has|they have} \(replicas == 1 ? "a replica" : "\(replicas) replicas")"
         guard expected.quarantines else {
-            return clustered + [
+            return [
                 Finding(
                     .warning, .hasReplicas, seen: seen,
                     risk: "With the quarantine off, a promoted replica grants locks that are still held.",
                     change: "Leave the quarantine on.")
             ]
         }
-        guard !server.needsReplicas else { return clustered }
-        return clustered + [
+        guard !server.needsReplicas, server.topology == nil else { return [] }
+        return [
             Finding(
                 .note, .hasReplicas, seen: seen,
                 risk: "After a failover, clients with a stale DNS entry may go on locking on the old primary.",
@@ -47,37 +45,49 @@ extension NodeFindings {
         ]
     }
 
-    /// Cluster mode. A server that owns all hash slots is as good as one without it.
-    private static func cluster(_ cluster: ServerReport.Cluster) -> Finding? {
-        switch cluster {
-        case .alone: nil
-        case .lacksHashSlots(let slots):
+    /// The servers behind Sentinels or a cluster, and what a failover costs.
+    package static func topology(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+        guard let topology = server.topology else { return [] }
+        let places = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
+        let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
+        let pause = Rules().quarantineLength(maximumTTL: expected.maximumTTL, partsPerMillion: 10_000).secondsText
+        let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
+        var findings = [
             Finding(
-                .problem, .cluster,
-                seen:
-                    "{it is|they are} in cluster mode, and {owns|own} \(slots) of \(ServerReport.Cluster.hashSlots) hash slots",
-                risk: "{It refuses|They refuse} keys of the other hash slots (CLUSTERDOWN).",
-                change:
-                    "Give {it|each} all hash slots: redis-cli CLUSTER ADDSLOTSRANGE 0 16383. Or set `cluster-enabled no`.",
-                costsVote: true)
-        case .shared:
-            Finding(
-                .problem, .cluster, seen: "{it is a node|they are nodes} of a Redis Cluster",
-                risk:
-                    "{It refuses|They refuse} most keys (MOVED), and a promoted replica grants locks that "
-                    + "are still held.",
-                change:
-                    "Use {a separate server|separate servers} with `cluster-enabled no`, or with all hash slots.",
-                costsVote: true)
-        case .unknown(let reason):
-            Finding(
-                .warning, .cluster,
-                seen:
-                    "{it is|they are} in cluster mode, and {does not say whether it owns|do not say whether they own} "
-                    + "all hash slots (\(reason))",
-                risk: "If {it does|they do} not, {it refuses|they refuse} most keys (MOVED).",
-                change: "Grant +cluster|info to {its user|their users} (ACL SETUSER), and look again.")
+                .note, .topology, seen: "{it is|each is} \(kind), with the locks on \(places.joined(separator: ", "))",
+                risk: expected.quarantines
+                    ? "After \(event), holders keep their locks, and new locks wait for \(pause)."
+                    : "With the quarantine off, \(event) can give a lock two holders.",
+                change: expected.quarantines
+                    ? "Nothing. A lower --max-ttl shortens the wait." : "Leave the quarantine on.")
+        ]
+        // A lease is renewed after a third of its TTL, and the failover itself takes a few seconds.
+        if let time = topology.detectionTime, time > expected.maximumTTL / 7 {
+            let setting = topology.shards == nil ? "down-after-milliseconds" : "cluster-node-timeout"
+            findings.append(
+                Finding(
+                    .note, .slowFailover,
+                    seen: "a failover begins only when the primary has been silent for \(time.secondsText)",
+                    risk:
+                        "If the primary crashes, leases end before another server can renew them. Their holders are told.",
+                    change: "To keep locks through a crash, set `\(setting)` to a fifth of the locks' TTL or less."))
         }
+        if topology.silentSentinels > 0 {
+            findings.append(
+                Finding(
+                    .warning, .partlyDown,
+                    seen: "\(topology.silentSentinels) of {its|their} Sentinels cannot be reached by the others",
+                    risk: "Without half of the Sentinels, no lock is granted or renewed.",
+                    change: "Start the missing Sentinels."))
+        }
+        if !topology.missing.isEmpty {
+            findings.append(
+                Finding(
+                    .warning, .partlyDown, seen: "the partitions \(topology.missing) have no primary that answers",
+                    risk: "Their locks are neither granted nor renewed.",
+                    change: "Check their shards: redis-cli --cluster check"))
+        }
+        return findings
     }
 
     package static func version(_ server: ServerReport) -> [Finding] {

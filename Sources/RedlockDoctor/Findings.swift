@@ -12,7 +12,8 @@ package enum NodeFindings {
             findings = store(server, expected)
         case .success(let server):
             findings =
-                role(server, expected) + version(server) + readiness(server) + persistence(server, expected)
+                role(server, expected) + topology(server, expected) + version(server) + readiness(server)
+                + persistence(server, expected)
                 + quarantine(server, expected) + memory(server) + writing(server) + speed(server, expected)
                 + clock(server)
                 + rights(server, expected) + access(server, host: report.host) + certificates(server)

@@ -1,13 +1,14 @@
 package import NodeLinks
 package import Platform
 package import RedlockCore
-internal import RedlockRedis
+package import RedlockRedis
 
 /// Finds the names of locks on all nodes at the same time, by `SCAN`. It changes nothing.
 package struct KeySearch: Sendable {
     /// The approximate number of keys that a node reads in one step. It keeps the node busy for about a millisecond.
     private static let keysPerStep = 1_000
 
+    private let keySpaces: [KeySpace]
     private let keyPrefix: [UInt8]
     private let prefix: [UInt8]
     private let limit: Int
@@ -17,13 +18,14 @@ package struct KeySearch: Sendable {
     package var skipsNumbers = true
 
     /// - Parameters:
-    ///   - keyPrefix: The bytes before a name in its key.
+    ///   - keySpaces: One for each partition.
     ///   - prefix: How the names begin.
     ///   - limit: The most names to return.
     ///   - stepTimeout: How long a node may take to answer.
     ///   - timeLimit: How long the whole search may take.
-    package init(keyPrefix: [UInt8], prefix: [UInt8], limit: Int, stepTimeout: Nanoseconds, timeLimit: Nanoseconds) {
-        self.keyPrefix = keyPrefix
+    package init(_ keySpaces: [KeySpace], prefix: [UInt8], limit: Int, stepTimeout: Nanoseconds, timeLimit: Nanoseconds)
+    {
+        (self.keySpaces, keyPrefix) = (keySpaces, keySpaces[0].prefix)
         self.prefix = keyPrefix + prefix
         self.limit = limit
         self.stepTimeout = stepTimeout
@@ -80,14 +82,27 @@ package struct KeySearch: Sendable {
         var result = NodeResult()
         var stepDeadline: Int64 { BootClock.nanoseconds + stepTimeout.count }
         do throws(ProbeFailure) {
-            var connection = try Probe.connect(address, stepDeadline, expecting: .keys)
-            try Probe.signIn(address, &connection)
-            var cursor: String? = "0"
-            while let place = cursor, BootClock.nanoseconds < deadline {
-                connection.deadline = stepDeadline
-                cursor = add(try Probe.ask([question(place)], &connection)[0], to: &result)
+            let (locations, missing) = try Location.all(of: address, keySpaces, until: stepDeadline)
+            if !missing.isEmpty { result.failure = "the partitions \(missing) have no primary that answers" }
+            for location in locations {
+                var connection = try Probe.connect(location.server, stepDeadline, expecting: .keys)
+                try Probe.signIn(location.server, &connection)
+                let tag = location.keys.tag
+                var scan = KeyScan(prefix: tag + prefix, keysPerStep: Self.keysPerStep)
+                while scan.cursor != nil, BootClock.nanoseconds < deadline {
+                    connection.deadline = stepDeadline
+                    switch scan.read(try Probe.ask([scan.question], &connection)[0]) {
+                    case .success(let keys): add(keys, after: tag, to: &result)
+                    case .failure(let failure): result.failure = failure.reason
+                    }
+                }
+                if scan.cursor != nil { result.failure = "its keys were not all read within \(timeLimit.text)" }
+                // A key that does not exist is redirected while its slot is being moved.
+                let absent = ["GET"].words + [location.keys.record + ":absent".utf8]
+                if location.keys.isOnCluster, try Probe.ask([absent], &connection)[0].showsCluster {
+                    result.failure = "its hash slot is being moved"
+                }
             }
-            if cursor != nil { result.failure = "its keys were not all read within \(timeLimit.text)" }
         } catch {
             var expected = Expectations()
             expected.timeout = stepTimeout
@@ -96,39 +111,21 @@ package struct KeySearch: Sendable {
         return result
     }
 
-    /// Adds a page of names, and returns the cursor of the next one; nil at the end.
-    private func add(_ reply: Reply, to result: inout NodeResult) -> String? {
-        guard case .list(let parts) = reply, parts.count == 2, case .text(let next) = parts[0],
-            case .list(let page) = parts[1]
-        else {
-            result.failure = if case .error(let text) = reply { "SCAN: \(text)" } else { "no answer to SCAN" }
-            return nil
-        }
-        for case .text(let text) in page {
-            let key = text.unicodeScalars.map { UInt8(truncatingIfNeeded: $0.value) }
-            if isLock(key) { result.names.insert([UInt8](key.dropFirst(keyPrefix.count))) }
+    private func add(_ keys: [[UInt8]], after tag: [UInt8], to result: inout NodeResult) {
+        for key in keys where isLock(key, after: tag) {
+            result.names.insert([UInt8](key.dropFirst(tag.count + keyPrefix.count)))
         }
         // All nodes keep the same first names, in whichever order they are found. One more shows the cut.
         if result.names.count > 2 * limit { result.names = Set(Self.sorted(result.names).prefix(limit + 1)) }
-        return next == "0" ? nil : next
     }
 
-    private func isLock(_ key: [UInt8]) -> Bool {
+    private func isLock(_ key: [UInt8], after tag: [UInt8]) -> Bool {
+        func ends(with suffix: String) -> Bool { key.reversed().starts(with: suffix.utf8.reversed()) }
         let isNumber =
-            key.reversed().starts(with: Command.numberSuffix.utf8.reversed()) && key.contains(UInt8(ascii: "}"))
-            || key.elementsEqual(Command.floorKey.utf8)
-        return key.starts(with: prefix) && key.count > keyPrefix.count && key.count <= Limits.resourceBytes
-            && !(isNumber && skipsNumbers) && !key.reversed().starts(with: NodeRecord.name.utf8.reversed())
-            && !Command.SideKey.allCases.contains { key.reversed().starts(with: $0.suffix.utf8.reversed()) }
-    }
-
-    private func question(_ cursor: String) -> [[UInt8]] {
-        // These characters have a meaning in a pattern.
-        let special = [UInt8]("\\*?[]^-".utf8)
-        var pattern: [UInt8] = []
-        for byte in prefix { pattern += special.contains(byte) ? [0x5c, byte] : [byte] }
-        let head = ["SCAN", cursor, "MATCH"].map { [UInt8]($0.utf8) }
-        let tail = ["COUNT", String(Self.keysPerStep)].map { [UInt8]($0.utf8) }
-        return head + [pattern + [0x2a]] + tail
+            ends(with: Command.numberSuffix) && key.contains(UInt8(ascii: "}")) || ends(with: Command.floorKey)
+        let others = [NodeRecord.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
+        let length = key.count - tag.count
+        return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes
+            && !(isNumber && skipsNumbers) && !others.contains(where: ends)
     }
 }

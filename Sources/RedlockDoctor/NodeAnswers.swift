@@ -14,6 +14,10 @@ package enum ProbeFailure: Error, Hashable, Sendable {
     case turnedAway(String)
     /// A node of another store than Redis gives this client no locks. The reason also says what to do.
     case givesNoLocks(String)
+    /// The Sentinels or the members of a cluster lead to no server that gives this client locks, for this reason.
+    case noPrimary(String)
+    /// It answers PING, and closes the connection at INFO.
+    case limitedProxy
     /// The URL is for a plain connection, and the server speaks TLS.
     case speaksTLS
 }
@@ -49,11 +53,9 @@ package struct NodeAnswers: Sendable {
     /// The answers to the trials of ``Right/all``.
     package var rights: [Reply]
     package var clock: [ClockSample]
-    /// The answer to CLUSTER INFO, if the server says that it is in cluster mode.
-    package var cluster: Reply?
     /// The fencing numbers of the named resources, and the floor; empty if no resource was named.
     package var numbers: [Reply] = []
-    /// The answers to GET, PTTL and ``Script/report`` of the key of each named resource.
+    /// The answers to ``Question/key`` for each named resource.
     package var locks: [Reply] = []
     /// Nil for a connection without TLS.
     package var tls: TLSPeer?

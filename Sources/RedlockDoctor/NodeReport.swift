@@ -36,21 +36,6 @@ package struct ServerReport: Sendable {
         case sentinel
     }
 
-    /// What a server in cluster mode says of its cluster.
-    package enum Cluster: Hashable, Sendable {
-        /// It owns all hash slots, and knows no other server except its replicas. For a lock it is a server of its own.
-        case alone
-        /// It is the only one, and owns no more than this many hash slots.
-        case lacksHashSlots(Int64)
-        /// Other servers belong to the cluster.
-        case shared
-        /// It does not say, for this reason.
-        case unknown(String)
-
-        /// The number of hash slots of every cluster.
-        package static let hashSlots: Int64 = 16_384
-    }
-
     package struct Persistence: Hashable, Sendable {
         package var keepsLog: Bool?
         /// `always`, `everysec` or `no`.
@@ -119,8 +104,8 @@ package struct ServerReport: Sendable {
     package var store = Store.redis
     package var version: Version?
     package var mode: Mode?
-    /// Nil if the server is not in cluster mode.
-    package var cluster: Cluster?
+    /// Nil for a single server.
+    package var topology: TopologyReport?
     package var isReplica: Bool?
     package var replicas: Int64?
     /// Whether it refuses writes while it has too few replicas.
@@ -163,14 +148,6 @@ package struct ServerReport: Sendable {
     package var hidden: String?
 
     package init() {}
-
-    /// Whether the server refuses most keys because of its cluster.
-    package var lacksHashSlots: Bool {
-        switch cluster {
-        case .lacksHashSlots, .shared: true
-        case .alone, .unknown, nil: false
-        }
-    }
 
     /// The rights that the user lacks.
     package var missingRights: [(right: Right, verdict: RightVerdict)] {

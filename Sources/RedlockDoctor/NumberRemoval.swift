@@ -1,6 +1,6 @@
 package import NodeLinks
 package import RedlockCore
-internal import RedlockRedis
+package import RedlockRedis
 
 /// Deletes old fencing numbers on one node, step by step, for `redlock forget-numbers`.
 ///
@@ -16,8 +16,8 @@ package struct NumberRemoval: Sendable {
     package var cutoff: Int64
     /// The least distance between the cutoff and the node's own clock.
     package var age: Nanoseconds
-    /// The prefix of the keys.
-    package var prefix: [UInt8] = []
+    /// One for each partition. Only numbers of keys with their prefix are deleted.
+    package var keySpaces = [KeySpace()]
     /// Whether the run changes nothing and only counts.
     package var isDry = false
     /// The largest number of keys that are checked per second.
@@ -34,8 +34,6 @@ package struct NumberRemoval: Sendable {
         package var floor: Int64 = 0
         package var numbers: Int64 = 0
         package var deleted: Int64 = 0
-        /// The number of numbers whose expiry, set by an older version, was removed.
-        package var persisted: Int64 = 0
         /// The number of numbers that no clock can have proposed. They are kept.
         package var implausible: Int64 = 0
         /// The number of keys that end like the key of a fencing number, but hold no number or cannot be read by the
@@ -57,18 +55,24 @@ package struct NumberRemoval: Sendable {
     ) -> Report {
         var report = Report()
         do throws(ProbeFailure) {
-            var connection = try Probe.connect(address, deadline)
-            try Probe.signIn(address, &connection)
-            var cursor = "0"
-            repeat {
-                connection.deadline = deadline
-                cursor = try step(cursor, &connection, &report)
-                progress(report)
-                let isLast = cursor == "0" || report.failure != nil
-                if !isLast, !pause(.seconds(1) * Int64(Self.keysPerStep) / Int64(rate)) {
-                    report.failure = "interrupted"
+            let (locations, missing) = try Location.all(of: address, keySpaces, until: deadline)
+            if !missing.isEmpty { report.failure = "the partitions \(missing) have no primary that answers" }
+            for location in locations where report.failure == nil {
+                var connection = try Probe.connect(location.server, deadline, expecting: .keys)
+                try Probe.signIn(location.server, &connection)
+                var scan = KeyScan(prefix: [], suffix: Command.numberSuffix, keysPerStep: Self.keysPerStep)
+                while scan.cursor != nil, report.failure == nil {
+                    connection.deadline = deadline
+                    switch scan.read(try Probe.ask([scan.question], &connection)[0]) {
+                    case .success(let page): try forget(page, of: location.keys, &connection, &report)
+                    case .failure(let failure): report.failure = failure.reason
+                    }
+                    progress(report)
+                    if scan.cursor != nil, !pause(.seconds(1) * Int64(Self.keysPerStep) / Int64(rate)) {
+                        report.failure = "interrupted"
+                    }
                 }
-            } while cursor != "0" && report.failure == nil
+            }
         } catch {
             report.failure = NodeFindings.unreachable(error, Expectations()).seen
         }
@@ -77,31 +81,34 @@ package struct NumberRemoval: Sendable {
 
     private var deadline: Int64 { BootClock.nanoseconds + Self.stepTimeout.count }
 
-    private func step(
-        _ cursor: String, _ connection: inout BlockingConnection, _ report: inout Report
-    ) throws(ProbeFailure) -> String {
-        let microseconds = String(age.count / 1_000)
-        let head = [
-            "EVAL", Script.forgetNumbers, "1", Command.floorKey, String(cutoff), microseconds, cursor,
-            String(Self.keysPerStep),
-        ]
-        let words = head.map { [UInt8]($0.utf8) } + [prefix, [UInt8]((isDry ? "1" : "0").utf8)]
-        let reply = try Probe.ask([words], &connection)[0]
-        guard case .list(let elements) = reply, elements.count == 7, case .text(let next) = elements[0],
-            case .text(let floorText) = elements[1], let floor = Int64(floorText)
+    /// Whether the key is the counter of a lock with the prefix: see ``Command/numberKey(of:)``.
+    private static func isCounter(_ key: [UInt8], of keys: KeySpace) -> Bool {
+        guard !keys.isOnCluster else { return key.starts(with: keys.tag + keys.prefix) }
+        return key.starts(with: keys.prefix)
+            || key.starts(with: "{".utf8 + keys.prefix)
+                && key.dropLast(Command.numberSuffix.count).last == UInt8(ascii: "}")
+    }
+
+    private func forget(
+        _ page: [[UInt8]], of keys: KeySpace, _ connection: inout BlockingConnection, _ report: inout Report
+    ) throws(ProbeFailure) {
+        let names = [keys.lowWaterMark] + page.filter { Self.isCounter($0, of: keys) }
+        let arguments = [String(cutoff), String(age.count / 1_000), isDry ? "1" : "0"]
+        let reply = try Probe.ask(
+            [["EVAL", Script.forgetNumbers, String(names.count)].words + names + arguments.words], &connection)[0]
+        guard case .list(let elements) = reply, elements.count == 5, case .text(let text) = elements[0],
+            let floor = Int64(text)
         else {
             report.failure = if case .error(let text) = reply { text } else { "no answer to the command" }
-            return cursor
+            return
         }
-        let counts = elements[2...].map {
+        let counts = elements[1...].map {
             if case .integer(let count) = $0 { Int64(UInt16(clamping: count)) } else { Int64(0) }
         }
         report.floor = floor
         report.numbers += counts[0]
         report.deleted += counts[1]
-        report.persisted += counts[2]
-        report.implausible += counts[3]
-        report.others += counts[4]
-        return next
+        report.implausible += counts[2]
+        report.others += counts[3]
     }
 }

@@ -10,17 +10,41 @@ enum Probe {
     /// How long a server may take to show whether it speaks TLS, in nanoseconds.
     private static let detectionLimit: Int64 = 1_000_000_000
 
+    /// Asks the primary of a node. Of several partitions, it returns the answers of one in quarantine, or else of the first.
+    static func ask(
+        node: NodeAddress, key: [UInt8], _ keySpaces: [KeySpace], resources: [[UInt8]], _ parameters: Parameters,
+        until deadline: Int64
+    ) throws(ProbeFailure) -> ServerReport {
+        if node.topology == .single {
+            let answers = try ask(node, key: key, keys: keySpaces[0], resources: resources, until: deadline)
+            guard answers.facts.contains(where: \.showsCluster) else { return ServerReport(answers, parameters) }
+        }
+        let (locations, missing) = try Location.all(of: node, keySpaces, until: deadline)
+        var reports: [ServerReport] = []
+        for location in locations {
+            let tag = location.keys.tag
+            let answers = try ask(
+                location.server, key: tag + key, keys: location.keys, resources: resources.map { tag + $0 },
+                until: deadline)
+            reports.append(ServerReport(answers, parameters))
+        }
+        var report = reports.first { $0.quarantine != nil } ?? reports[0]
+        report.topology = TopologyReport(of: node, locations, until: deadline)
+        report.topology?.missing = missing
+        return report
+    }
+
     /// - Parameters:
     ///   - key: A key that no client uses, for the trials of the rights.
     ///   - resources: Keys of locks that are read, with their fencing numbers.
     ///   - deadline: A time on ``BootClock``. It limits everything except the name lookup.
-    static func ask(
-        _ address: NodeAddress, key: [UInt8], keyPrefix: [UInt8], resources: [[UInt8]] = [], until deadline: Int64
+    private static func ask(
+        _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]] = [], until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
         // A plain Redis server never answers a TLS handshake. So keep some time to try a plain connection.
         let reserve = address.tls == nil ? 0 : min(detectionLimit, (deadline - BootClock.nanoseconds) / 5)
         do throws(ProbeFailure) {
-            return try askAll(address, key: key, keyPrefix: keyPrefix, resources: resources, until: deadline - reserve)
+            return try askAll(address, key: key, keys: keys, resources: resources, until: deadline - reserve)
         } catch {
             if isUnexpectedEnd(error), speaksTLS(address, deadline) { throw .speaksTLS }
             if error == .connection(.answerTimedOut), address.tls != nil, address.speaksPlainRedis(until: deadline) {
@@ -43,11 +67,17 @@ enum Probe {
     }
 
     private static func askAll(
-        _ address: NodeAddress, key: [UInt8], keyPrefix: [UInt8], resources: [[UInt8]], until deadline: Int64
+        _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]], until deadline: Int64
     ) throws(ProbeFailure) -> NodeAnswers {
         var connection = try connect(address, deadline)
         try signIn(address, &connection)
-        let facts = try ask(NodeFactsReader.handshake(recordKey: keyPrefix + NodeRecord.name.utf8), &connection)
+        let facts: [Reply]
+        do {
+            facts = try ask(NodeFactsReader.handshake(recordKey: keys.record), &connection)
+        } catch {
+            if case .connection(.ended) = error { throw .limitedProxy }
+            throw error
+        }
         let info = try ask(NodeAnswers.questions, &connection)
         let answeredAt = now
         var samples: [NodeAnswers.ClockSample] = []
@@ -57,16 +87,10 @@ enum Probe {
             let reply = try ask([["TIME"]], &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         }
-        let keys = resources.map { Command.numberKey(of: $0) } + [[UInt8](Command.floorKey.utf8)]
-        let numbers = resources.isEmpty ? [] : try ask(keys.map { [[UInt8]("GET".utf8), $0] }, &connection)
-        let questions = resources.flatMap { key in
-            [["GET"], ["PTTL"], ["EVAL", Script.report, "1"]].map { $0.map { [UInt8]($0.utf8) } + [key] }
-        }
+        let counters = resources.map { Command.numberKey(of: $0) } + [keys.lowWaterMark]
+        let numbers = resources.isEmpty ? [] : try ask(counters.map { ["GET"].words + [$0] }, &connection)
+        let questions = resources.flatMap(CommandFormatter.questions)
         let locks = questions.isEmpty ? [] : try ask(questions, &connection)
-        var cluster: Reply?
-        if case .text(let server)? = facts.first, InfoText(server).mode == "cluster" {
-            cluster = try ask([["CLUSTER", "INFO"]], &connection)[0]
-        }
         let rights = try ask(Right.all.map { $0.trial(on: key) }, &connection)
         var answers = NodeAnswers(
             answeredAt: answeredAt, facts: facts, info: info, rights: rights, clock: samples,
@@ -74,7 +98,6 @@ enum Probe {
             stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
         answers.numbers = numbers
         answers.locks = locks
-        answers.cluster = cluster
         answers.tls = connection.tls
         if answers.tls != nil { answers.plainPort = try ask([NodeAnswers.plainPortQuestion], &connection)[0] }
         return answers

@@ -23,12 +23,10 @@ extension ServerReport {
         rights = answers.rights.map { RightVerdict($0) }
         refusal = Self.refusal(answers)
         access = Self.access(answers)
-        if mode == .cluster { cluster = Cluster(answers.cluster, replicas: replicas ?? 0) }
         readNumbers(answers.numbers)
-        locks = stride(from: 0, to: answers.locks.count - 2, by: 3).map { index in
-            // Nobody asked for the number and the subscribers.
-            let answer = Answer(
-                [answers.locks[index], answers.locks[index + 1], .null, .null, answers.locks[index + 2]], to: .key)
+        let count = Question.key.replies
+        locks = stride(from: 0, through: answers.locks.count - count, by: count).map { index in
+            let answer = Answer(Array(answers.locks[index..<index + count]), to: .key)
             return if case .key(let report) = answer { report } else { nil }
         }
         security = Security(answers)
@@ -98,29 +96,6 @@ extension ServerReport {
             case .error(let text) = answers.rights[index], RightVerdict(answers.rights[index]) == .granted
         else { return nil }
         return text
-    }
-}
-
-extension ServerReport.Cluster {
-    /// - Parameters:
-    ///   - answer: The answer to CLUSTER INFO; nil if the server was not asked.
-    ///   - replicas: The number of the server's own replicas. They count among the nodes that it knows.
-    init(_ answer: Reply?, replicas: Int64) {
-        guard case .text(let text)? = answer else {
-            let reason = if case .error(let error)? = answer { error } else { "no answer to CLUSTER INFO" }
-            self = .unknown(reason)
-            return
-        }
-        let info = InfoText(text)
-        guard let nodes = info.number("cluster_known_nodes"), let slots = info.number("cluster_slots_assigned") else {
-            self = .unknown("CLUSTER INFO lacks the nodes or the slots")
-            return
-        }
-        if nodes > 1, nodes - 1 > replicas {
-            self = .shared
-        } else {
-            self = slots == Self.hashSlots ? .alone : .lacksHashSlots(slots)
-        }
     }
 }
 

@@ -154,13 +154,12 @@ extension NodeError {
         case "ERR" where text.hasPrefix("ERR unknown"): self.init(.denied, text)
         case "READONLY": self.init(.replica, text)
         case "NOSCRIPT": self.init(.unknownScript, text)
-        case "MOVED", "ASK", "CLUSTERDOWN":
-            self.init(.other, "it is a node of a cluster; a lock needs servers of their own (\(text))")
+        case "ASK", "TRYAGAIN": self.init(.other, "its hash slot is being moved (\(text))")
         case "CROSSSLOT":
             self.init(
                 .other,
-                "in cluster mode, a name with `}` and without a `{tag}` can have no fencing token, and resources that are locked "
-                    + "together need the same `{tag}` (\(text))")
+                "it is a proxy that spreads keys over servers; fencing needs the address of the cluster itself, and resources "
+                    + "that are locked together need the same `{tag}` (\(text))")
         default: self.init(.other, text)
         }
     }

@@ -49,7 +49,8 @@ struct AnswerReader {
     }
 
     /// Reads a reply, and all that have come after it.
-    mutating func read(_ first: Reply, andAllOf reader: ReplyReader, into answers: inout [Answer]) throws(ReplyReader
+    mutating func read(_ first: Reply, andAllOf reader: some ReplySource, into answers: inout [Answer])
+        throws(ReplyReader
         .ProtocolError)
     {
         try read(first, into: &answers)

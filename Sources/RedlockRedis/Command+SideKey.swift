@@ -10,10 +10,10 @@ extension Command {
         /// A hash with the permit and the label of each of these tokens.
         case holders
 
-        /// `{r}:redlock-line` for the resource `r`, in the same hash slot; see ``Command/numberKey(of:)``. The two forms differ in
-        /// their separators, so that the resources `r` and `{r}` share nothing.
+        /// `r{r}:redlock-line` for the resource `r`. It begins with the lock's key, so an ACL pattern for that covers it. The braces put
+        /// it into the same hash slot, for proxies that spread keys. A key with braces of its own gets `/` instead.
         package func beside(_ key: [UInt8]) -> [UInt8] {
-            key.contains(UInt8(ascii: "}")) ? key + "/\(suffix)".utf8 : [UInt8(ascii: "{")] + key + "}:\(suffix)".utf8
+            key + (key.contains(UInt8(ascii: "}")) ? [UInt8]("/".utf8) : "{".utf8 + key + "}:".utf8) + suffix.utf8
         }
 
         package var suffix: String { "redlock-\(rawValue)" }

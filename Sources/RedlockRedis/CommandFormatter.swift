@@ -3,7 +3,7 @@ package import RedlockCore
 
 /// Formats commands for the wire. It reuses its buffers: each event loop has its own formatter.
 package struct CommandFormatter {
-    /// Most layouts that are kept. Releases need six, and each ttl needs four more.
+    /// Most layouts that are kept. Releases need five, and each ttl needs four more.
     static let maximumLayouts = 16
 
     private var text: [UInt8] = []
@@ -18,13 +18,13 @@ package struct CommandFormatter {
     private var oldestLayout = 0
     /// Follows the token in the value of every key that is set: a space and the holder's label, or nothing.
     private let label: [UInt8]
-    private let recordKey: [UInt8]
+    private let keys: KeySpace
 
     /// - Parameters:
     ///   - label: Says on the nodes who holds a lock. Printable ASCII, at most ``Limits/labelBytes``; empty for none.
-    ///   - keyPrefix: Begins the key of the ``NodeRecord``.
-    package init(label: String = "", keyPrefix: [UInt8] = []) {
-        recordKey = keyPrefix + NodeRecord.name.utf8
+    ///   - keys: Names the keys that belong to no lock.
+    package init(label: String = "", keys: KeySpace = KeySpace()) {
+        self.keys = keys
         self.label = label.isEmpty ? [] : [0x20] + label.utf8
     }
 
@@ -61,10 +61,10 @@ package struct CommandFormatter {
         guard !command.usesLine, !command.mode.hasRows, command.mode != .several else { return spellWithLine(command) }
         switch command.operation {
         case .verb(let verb): return spell(verb, of: command)
-        case .ask(let question): return spell(question, command.key)
+        case .ask: return WireCommand(bytes: parts(of: command).flatMap(\.bytes))
         case .replaceRecord(let text, let old):
             let head = ["EVAL", Script.replaceRecord, "1"].map { [UInt8]($0.utf8) }
-            return format(head + [recordKey] + [text, old].compactMap { $0.map { [UInt8]($0.utf8) } })
+            return format(head + [keys.record] + [text, old].compactMap { $0.map { [UInt8]($0.utf8) } })
         case .announce:
             return format([[UInt8]("PUBLISH".utf8), Channel.name(of: command.key), Channel.Message.released.payload])
         }
@@ -114,19 +114,25 @@ package struct CommandFormatter {
         return end()
     }
 
-    private mutating func spell(_ question: Question, _ key: [UInt8]) -> WireCommand {
-        switch question {
-        case .clock: return format(["TIME"])
-        case .identity:
-            return WireCommand(bytes: NodeFactsReader.probe(recordKey: recordKey).flatMap { format($0).bytes })
-        case .key:
-            let commands = [
-                (["GET"], key), (["PTTL"], key), (["GET"], Command.numberKey(of: key)),
-                (["PUBSUB", "NUMSUB"], Channel.name(of: key)), (["EVAL", Script.report, "1"], key),
-            ]
-            return WireCommand(
-                bytes: commands.flatMap { words, key in format(words.map { [UInt8]($0.utf8) } + [key]).bytes })
-        }
+    /// Formats a command of the lock as commands of Redis, each of which gets one reply.
+    mutating func parts(of command: Command) -> [WireCommand] {
+        guard case .ask(let question) = command.operation else { return [format(command)] }
+        let commands =
+            switch question {
+            case .clock: [["TIME"].words]
+            case .identity: NodeFactsReader.probe(recordKey: keys.record)
+            case .key: Self.questions(about: command.key)
+            }
+        return commands.map { format($0) }
+    }
+
+    /// The commands that ask ``Question/key``.
+    package static func questions(about key: [UInt8]) -> [[[UInt8]]] {
+        [
+            ["GET"].words + [key], ["PTTL"].words + [key], ["GET"].words + [Command.numberKey(of: key)],
+            ["PUBSUB", "NUMSUB"].words + [Channel.name(of: key)],
+            ["EVAL", Script.report, "4"].words + [key] + Command.SideKey.allCases.map { $0.beside(key) },
+        ]
     }
 
     /// Formats a command for one of the scripts that begin with ``Script/line``.
@@ -168,8 +174,10 @@ package struct CommandFormatter {
         let (source, digest) =
             command.mode.hasRows ? (Script.rows, Script.rowsDigest) : (Script.locks, Script.locksDigest)
         var keys = command.names
-        if withNumbers { keys += keys.map(Command.numberKey) }
+        if withNumbers { keys += keys.map(Command.numberKey) + [self.keys.lowWaterMark] }
         if command.mode.hasRows { keys += [Command.SideKey.ends, .holders].map { $0.beside(command.key) } }
+        // While its slot is being moved, a cluster refuses a script if one of its keys does not exist.
+        if !command.isExtension { keys += command.names.map(Command.SideKey.line.beside) }
         add(command.spelling == .digest ? "EVALSHA" : "EVAL")
         add(command.spelling == .digest ? digest : source)
         add(String(keys.count))
@@ -211,9 +219,9 @@ package struct CommandFormatter {
     ) {
         add(verb)
         add(script)
-        add(withNumber ? "2" : "1")
+        add(withNumber ? "3" : "1")
         add(key: command.key)
-        if withNumber { add(Command.numberKey(of: command.key)) }
+        for key in withNumber ? [Command.numberKey(of: command.key), keys.lowWaterMark] : [] { add(key) }
         if command.setsKey { addValue(command) } else { add(command.token) }
     }
 

@@ -17,7 +17,7 @@ final class CommandLayout {
     /// The properties that commands with the same layout share.
     struct Form: Equatable {
         private enum Shape {
-            case set, extend, release, releaseToLine, delifeq, delex
+            case set, extend, release, delifeq, delex
         }
 
         private let shape: Shape
@@ -30,7 +30,6 @@ final class CommandLayout {
             switch command.operation {
             case .verb(.take(let time, .plain)): (shape, milliseconds) = (.set, time)
             case .verb(.extend(let time)): (shape, milliseconds) = (.extend, time)
-            case .verb(.release(.nothing)) where command.isBareRelease: (shape, milliseconds) = (.releaseToLine, 0)
             case .verb(.release(.nothing)) where command.line == nil:
                 (shape, milliseconds) = (delete.map { $0 == .delifeq ? .delifeq : .delex } ?? .release, 0)
             case .verb, .announce, .ask, .replaceRecord: return nil

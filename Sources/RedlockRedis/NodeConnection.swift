@@ -1,375 +1,187 @@
 package import NodeLinks
-internal import Platform
 internal import PrintableText
 internal import RedlockCore
 
-/// One connection to a node, from the DNS lookup to the end. Each reconnect makes a new object.
+/// One connection to the server of a node: a handshake, and then commands and their answers. Each reconnect makes a new object.
 ///
-/// Use it only in turns of the event loop; it calls its handler there. hiredis formats commands and parses replies, but
-/// the socket is ours. The hiredis versions that distributions ship cannot set close-on-exec, try a second address or
-/// suppress SIGPIPE.
-package final class NodeConnection {
-    private enum Phase {
-        case resolving
-        case dialling(remaining: ArraySlice<SocketAddress>)
-        case securing
-        /// Waits for the replies to the greeting. `unanswered` has the names of the commands without a reply.
-        /// `complaint` is the first error: it may explain why the node closes the connection.
-        case greeting(unanswered: ArraySlice<String>, facts: [Reply], complaint: String?)
-        case open
-        case closed
+/// Use it only in turns of the event loop; it calls its handler there.
+final class NodeConnection {
+    /// The replies to the handshake so far.
+    private struct Handshake {
+        /// The names of the commands without a reply.
+        var unanswered: ArraySlice<String> = []
+        var facts: [Reply] = []
+        /// The first error. It may explain why the server closes the connection.
+        var complaint: String?
     }
 
-    /// Most reads from one connection in one turn, so that a node that floods us does not delay the others.
-    private static let readsPerTurn = 4
-
-    private let address: NodeAddress
-    private let loop: EventLoop
-    private let resolver: Resolver
-    private let connector: TLSConnector?
-    /// The name of the connection on the node; nil for none.
-    private let name: String?
-    private let recordKey: [UInt8]
-    /// Nil for a connection without TLS, and before the socket is connected.
-    private var security: (any TransportSecurity)?
+    let address: NodeAddress
+    let keys: KeySpace
+    /// Whether the handshake has shown that the server is a member of a cluster.
+    private(set) var isCluster = false
+    private let socket: RedisSocket
+    /// Nil unless the keys have a hash tag.
+    private let redirects: Redirects?
+    private let identity: ClientIdentity
+    private var formatter: CommandFormatter
     private let handler: (LinkEvent) -> Void
     /// Called before the connection opens, and again if the node refuses one of them.
     private let use: (Shortcuts) -> Void
     private let mayRun: Bool
-    private let reader = ReplyReader()
     private var answerReader = AnswerReader()
     /// Whether it is for subscriptions.
     private let isListener: Bool
-    private var phase = Phase.resolving
-    private var descriptor: Int32 = -1
-    private var watch: EventLoop.WatchID?
-    private var output: [UInt8] = []
-    /// Encrypted output, and messages of TLS itself.
-    private var sealed: [UInt8] = []
-    private var waitsToWrite = false
+    /// Nil once the connection takes commands.
+    private var handshake: Handshake? = Handshake()
     /// Always empty. Kept for its capacity.
     private var spare: [Answer] = []
 
     init(
-        to address: NodeAddress, loop: EventLoop, resolver: Resolver, connector: TLSConnector? = nil,
-        name: String? = nil, recordKey: [UInt8], isListener: Bool = false, mayRun: Bool = false,
-        use: @escaping (Shortcuts) -> Void = { _ in },
+        to address: NodeAddress, keys: KeySpace, by connectors: Connectors, identity: ClientIdentity,
+        isListener: Bool = false, mayRun: Bool = false, use: @escaping (Shortcuts) -> Void = { _ in },
         handler: @escaping (LinkEvent) -> Void
     ) {
-        self.address = address
-        self.connector = connector
-        self.name = name
-        self.recordKey = recordKey
-        self.isListener = isListener
-        self.loop = loop
-        self.resolver = resolver
-        self.mayRun = mayRun
-        self.use = use
-        self.handler = handler
+        (self.address, self.keys, self.identity, self.isListener) = (address, keys, identity, isListener)
+        (self.mayRun, self.use, self.handler) = (mayRun, use, handler)
+        formatter = CommandFormatter(label: identity.label, keys: keys)
+        socket = RedisSocket(to: address, by: connectors)
+        redirects = keys.isOnCluster && !isListener ? Redirects(from: socket, at: address, by: connectors) : nil
     }
 
-    deinit {
-        precondition(descriptor < 0, "a connection must be closed before it is released")
-    }
-
-    /// Connects. `attempt` selects the address to begin with, so that an address that never answers does not hide the
-    /// others.
-    package func open(attempt: UInt64) {
-        // These references are strong on purpose. A weak one would need a side table, which makes every later retain
-        // slower. ``close(discardUnsent:)`` breaks both cycles: it cancels the resolver and unwatches the socket.
-        resolver.resolve { [self] outcome in
-            guard case .resolving = phase else { return }
-            switch outcome {
-            case .success(let addresses) where !addresses.isEmpty:
-                let first = Int(attempt % UInt64(addresses.count))
-                dial((addresses[first...] + addresses[..<first])[...])
-            case .success:
-                end("the host has no address")
-            case .failure(let error):
-                end(error.description)
-            }
-        }
+    /// Connects. It sends AUTH, SELECT, PING, the client's name and the questions about the server in one write, so that they cost
+    /// one round trip. PING shows that the server is alive: a stopped process still accepts connections.
+    func open() {
+        // PING comes before the questions: a server that refuses everything says why in its first reply.
+        var commands = address.sessionCommands + [["PING"]]
+        if let name = identity.connectionName { commands.append(["CLIENT", "SETNAME", name]) }
+        askInHandshake(commands.map { $0.map { [UInt8]($0.utf8) } } + NodeFactsReader.handshake(recordKey: keys.record))
+        redirects?.onReplies = { [self] in receive(from: $0) }
+        socket.open(
+            onReplies: { [self] reader throws(ReplyReader.ProtocolError) in
+                if let redirects { try redirects.read(reader) } else { receive(from: reader) }
+            }, onEnd: ended)
     }
 
     /// Closes the connection without an event.
     ///
     /// - Parameter discardUnsent: Whether to drop bytes that have not left this machine, so that they never arrive.
-    package func close(discardUnsent: Bool) {
-        guard descriptor >= 0 else {
-            phase = .closed
-            resolver.cancel()
-            return
-        }
-        // Set this first, so that a failed write below causes no event.
-        phase = .closed
-        if !discardUnsent, let security {
-            security.close()
-            flush()
-        }
-        if discardUnsent {
-            var reset = linger(l_onoff: 1, l_linger: 0)
-            _ = unsafe setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, socklen_t(MemoryLayout<linger>.size))
-        }
-        shut()
+    func close(discardUnsent: Bool) {
+        redirects?.close(discardUnsent: discardUnsent)
+        socket.close(discardUnsent: discardUnsent)
     }
 
-    /// Adds the bytes of commands, which ``flush()`` sends.
+    private var isOpen: Bool { handshake == nil && !socket.isClosed }
+
+    /// Adds the bytes of commands that several nodes share. Not for a cluster, whose keys are its own.
     func take(_ bytes: [UInt8], of operations: [AnswerReader.Expectation]) {
-        guard case .open = phase else { return }
+        guard isOpen else { return }
         answerReader.expect(operations)
-        if output.isEmpty { output = bytes } else { output += bytes }
+        socket.write(bytes)
+    }
+
+    /// Adds a command for a cluster.
+    func take(_ command: Command) {
+        guard isOpen else { return }
+        answerReader.expect([AnswerReader.Expectation(command.operation)])
+        for part in formatter.parts(of: keys.tagged(command)) { write(part, mayFollow: !command.setsKey) }
+    }
+
+    func subscribe(_ isWanted: Bool, to key: [UInt8]) {
+        if isOpen { write(formatter.format(subscription: isWanted, to: keys.tag + key)) }
     }
 
     /// Managed servers end a connection whose token expires. If the server refuses the new one, the connection stays as it is.
-    func signInAgain(as address: NodeAddress) {
-        guard case .open = phase, let words = address.signIn, answerReader.skipNextExpected() else { return }
-        var formatter = CommandFormatter()
-        formatter.format(words).append(to: &output)
+    func signInAgain(with credentials: Secret) {
+        var address = address
+        address.use(credentials)
+        redirects?.address = address
+        guard isOpen, let words = address.signIn, answerReader.skipNextExpected() else { return }
+        write(formatter.format(words))
         flush()
     }
 
-    /// Sends as many of the gathered bytes as the socket accepts. The rest is sent when the socket becomes writable.
-    package func flush() {
-        guard !waitsToWrite, descriptor >= 0 else { return }
-        guard let security else {
-            if let number = send(&output) { sendingFailed(number) }
-            return
-        }
-        do throws(TLSFailure) {
-            if !output.isEmpty {
-                try security.write(output)
-                output = []
-            }
-        } catch {
-            return end(error)
-        }
-        security.takeOutput(into: &sealed)
-        if let number = send(&sealed) { sendingFailed(number) }
-    }
+    func flush() { socket.flush() }
 
-    /// Returns an error number if the connection has failed.
-    private func send(_ bytes: inout [UInt8]) -> Int32? {
-        guard !bytes.isEmpty else { return nil }
-        let sent = unsafe bytes.withUnsafeBytes {
-            unsafe Platform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
-        }
-        if sent == bytes.count {
-            // Release the buffer instead of clearing it: other nodes may share it, and the ``Outbox`` uses it again.
-            bytes = []
-        } else if sent >= 0 || errno == EAGAIN || errno == EINTR {
-            bytes.removeFirst(max(0, sent))
-            waitsToWrite = true
-            if let watch { loop.change(watch, to: .readAndWrite) }
-        } else {
-            return errno
-        }
-        return nil
-    }
-
-    private func sendingFailed(_ number: Int32) {
-        // A server that refuses a client sends the reason before it closes.
-        if case .greeting = phase { read() }
-        end(describeError(number))
+    private func write(_ command: WireCommand, mayFollow: Bool = true) {
+        redirects?.expectReply(to: command, mayFollow: mayFollow)
+        socket.write(command.bytes)
     }
 }
 
-// MARK: - Dialling and greeting
+// MARK: - The handshake
 
 extension NodeConnection {
-    private func dial(_ addresses: ArraySlice<SocketAddress>) {
-        guard let address = addresses.first else { return end("the host has no address") }
-        let remaining = addresses.dropFirst()
-        switch address.connectedSocket() {
-        case .success(let descriptor):
-            self.descriptor = descriptor
-            phase = .dialling(remaining: remaining)
-            do throws(EventLoop.SystemError) {
-                watch = try loop.watch(descriptor, .readAndWrite) { [self] in ready(writable: $0) }
-            } catch {
-                end(error.description)
-            }
-        case .failure(let error):
-            remaining.isEmpty ? end(error.number) : dial(remaining)
-        }
-    }
-
-    private func finishDialling(_ remaining: ArraySlice<SocketAddress>) {
-        var number: Int32 = 0
-        var size = socklen_t(MemoryLayout<Int32>.size)
-        _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &size)
-        guard number == 0 else {
-            guard !remaining.isEmpty else { return end(number) }
-            shut()
-            return dial(remaining)
-        }
-        if let watch { loop.change(watch, to: .read) }
-        guard let connector else { return greet() }
-        do throws(TLSFailure) {
-            security = try connector.connect()
-            phase = .securing
-            try secure()
-        } catch {
-            end(error)
-        }
-    }
-
-    /// Continues the TLS handshake, and greets the node when it is complete.
-    private func secure() throws(TLSFailure) {
-        guard let security else { return }
-        if try security.handshake() {
-            greet()
-        } else {
-            flush()
-        }
-    }
-
-    /// Sends AUTH, SELECT, PING, the client's name and the questions about the server in one write, so that they cost one
-    /// round trip. PING shows that the server is alive: a stopped process still accepts connections.
-    private func greet() {
-        var formatter = CommandFormatter()
-        var commands: [[String]] = []
-        if let words = address.signIn { commands.append(words) }
-        if address.database != 0 { commands.append(["SELECT", String(address.database)]) }
-        // PING comes first of these: a server that refuses everything says why in its first reply.
-        commands.append(["PING"])
-        if let name { commands.append(["CLIENT", "SETNAME", name]) }
-        let words = commands.map { $0.map { [UInt8]($0.utf8) } } + NodeFactsReader.handshake(recordKey: recordKey)
-        for command in words { formatter.format(command).append(to: &output) }
-        phase = .greeting(
-            unanswered: words.map { String(decoding: $0[0], as: UTF8.self) }[...], facts: [], complaint: nil)
+    private func askInHandshake(_ commands: [[[UInt8]]]) {
+        for command in commands { write(formatter.format(command)) }
+        handshake?.unanswered = commands.map { String(decoding: $0[0], as: UTF8.self) }[...]
         flush()
     }
 
-    private func greeted(
-        _ reply: Reply, _ unanswered: ArraySlice<String>, _ facts: [Reply], _ complaint: String?
-    ) {
+    private func readHandshake(_ reply: Reply) {
         guard reply != .tooLong else {
-            return end("protocol error: a reply of more than \(ReplyReader.maximumReplyBytes) bytes", .turnedAway)
+            return socket.end(
+                "protocol error: a reply of more than \(ReplyReader.maximumReplyBytes) bytes", .turnedAway)
         }
-        let command = unanswered.first
-        let mustSucceed = command == "AUTH" || command == "SELECT"
-        var complaint = complaint
-        var isFirst = false
-        if case .error(let text) = reply, let command {
-            if reply.turnsAway { return end(text, .turnedAway) }
-            // Otherwise it would count as a server that denies INFO, and people would read of a quarantine.
-            if text.hasPrefix("NOAUTH"), address.password == nil {
-                return end("it needs a password, and its URL has none (NOAUTH)", .turnedAway)
-            }
-            let words = "\(command): \(withoutPassword(text))"
-            if mustSucceed { return end(words, .turnedAway) }
-            // The name only helps people who read the list of connections. If it is refused, nothing is lost.
-            // An error in reply to PING also shows that the node is alive. If it cannot serve locks, its votes will
-            // show that.
-            if complaint == nil, command != "CLIENT" {
-                complaint = words
-                isFirst = true
-            }
+        guard let command = handshake?.unanswered.popFirst() else { return }
+        if case .error(let text) = reply { readError(text, to: command) }
+        if ["INFO", "TIME", "GET"].contains(command) { handshake?.facts.append(reply) }
+        guard !socket.isClosed, let handshake, handshake.unanswered.isEmpty else { return }
+        // A client that took a member of a cluster for a single server would use other keys than the other clients. HELLO
+        // needs no permission.
+        if command != "HELLO", !keys.isOnCluster, case .error(let text) = handshake.facts[0], text.hasPrefix("NOPERM") {
+            return askInHandshake([["HELLO", "2"].map { [UInt8]($0.utf8) }])
         }
-        let remaining = unanswered.dropFirst()
-        let isFact = !mustSucceed && command != "PING" && command != "CLIENT"
-        let facts = isFact ? facts + [reply] : facts
-        guard remaining.isEmpty else {
-            phase = .greeting(unanswered: remaining, facts: facts, complaint: complaint)
-            if isFirst, let complaint { handler(.complained(complaint)) }
-            return
-        }
+        isCluster = (handshake.facts + [reply]).contains(where: \.showsCluster)
         do throws(NodeFactsReader.NotReady) {
-            let greeting = try NodeFactsReader.greeting(facts)
-            answerReader = AnswerReader(Shortcuts(of: facts[0], mayRun: mayRun))
-            use(answerReader.shortcuts)
-            phase = .open
+            let greeting = try NodeFactsReader.greeting(handshake.facts)
+            if !isCluster, !keys.isOnCluster {
+                answerReader = AnswerReader(Shortcuts(delete: DeleteCommand(handshake.facts[0]), takesRuns: mayRun))
+                use(answerReader.shortcuts)
+            }
+            self.handshake = nil
             handler(.connected(greeting))
         } catch {
-            end(error.reason, .notReady)
+            socket.end(error.reason, .notReady)
         }
     }
 
-    /// An error in reply to AUTH may quote the password.
-    private func withoutPassword(_ text: String) -> String {
-        let isSecret = address.password.map { text.contains($0) || text.contains($0.printable) } ?? false
-        return isSecret ? "refused" : text
+    private func readError(_ text: String, to command: String) {
+        if Reply.error(text).turnsAway { return socket.end(text, .turnedAway) }
+        // Otherwise it would count as a server that denies INFO, and people would read of a quarantine.
+        if text.hasPrefix("NOAUTH"), address.password == nil {
+            return socket.end("it needs a password, and its URL has none (NOAUTH)", .turnedAway)
+        }
+        let words = "\(command): \(address.withoutPasswords(text))"
+        if command == "AUTH" || command == "SELECT" { return socket.end(words, .turnedAway) }
+        // The name only helps people who read the list of connections. If it is refused, nothing is lost.
+        // An error in reply to PING also shows that the node is alive. If it cannot serve locks, its votes will
+        // show that.
+        guard handshake?.complaint == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
+        handshake?.complaint = words
+        handler(.complained(words))
     }
 }
 
-// MARK: - Reading and ending
+// MARK: - Replies
 
 extension NodeConnection {
-    private func ready(writable: Bool) {
-        if case .dialling(let remaining) = phase {
-            if writable { finishDialling(remaining) }
-            return
-        }
-        if writable, waitsToWrite {
-            waitsToWrite = false
-            if let watch { loop.change(watch, to: .read) }
-            flush()
-        }
-        read()
-    }
-
-    private func read() {
-        let buffer = unsafe loop.readBuffer
-        for _ in 0..<Self.readsPerTurn where descriptor >= 0 {
-            let count = unsafe recv(descriptor, buffer.baseAddress, buffer.count, 0)
-            if count > 0 {
-                let bytes = unsafe UnsafeRawBufferPointer(rebasing: buffer[..<count])
-                if security == nil { unsafe parse(bytes) } else { unsafe unseal(bytes) }
-                // A short read has emptied the socket, so another call would find nothing.
-                if count < buffer.count { return }
-            } else if count == 0 {
-                return end("the node closed the connection")
-            } else if errno != EINTR {
-                return errno == EAGAIN ? () : end(describeError(errno))
-            }
-        }
-    }
-
-    /// Decrypts received bytes and parses the plaintext.
-    private func unseal(_ bytes: UnsafeRawBufferPointer) {
-        guard let security else { return }
-        unsafe security.receive(bytes)
-        do throws(TLSFailure) {
-            if case .securing = phase { try secure() }
-            // The bytes may contain records, also right after the end of the handshake.
-            while self.security != nil, try readSealed(security) {}
-        } catch {
-            return end(error)
-        }
-        // TLS may have replies of its own to send, for example to a key update.
-        flush()
-    }
-
-    /// Decrypts and parses one record. Returns false if more bytes are needed.
-    private func readSealed(_ security: any TransportSecurity) throws(TLSFailure) -> Bool {
-        if case .securing = phase { return false }
-        let buffer = unsafe loop.plaintext
-        let count = unsafe try security.read(into: buffer)
-        if count > 0 { unsafe parse(UnsafeRawBufferPointer(rebasing: buffer[..<count])) }
-        return count > 0
-    }
-
-    private func parse(_ bytes: UnsafeRawBufferPointer) {
+    private func receive(from source: some ReplySource) {
         var pushes: [Push] = []
         var answers: [Answer] = []
         swap(&answers, &spare)
         var failure: ReplyReader.ProtocolError?
         do throws(ReplyReader.ProtocolError) {
-            unsafe try reader.feed(bytes)
-            replies: while let reply = try reader.next() {
-                switch phase {
-                case .greeting(let unanswered, let facts, let complaint):
-                    greeted(reply, unanswered, facts, complaint)
-                case .open where isListener:
+            while !socket.isClosed, let reply = try source.next() {
+                if handshake != nil {
+                    readHandshake(reply)
+                } else if isListener {
                     // A refusal would last as long as the connection. The next connection subscribes again.
                     if let text = reply.passingError { throw ReplyReader.ProtocolError(description: text) }
-                    if let push = reply.push { pushes.append(push) }
-                case .open:
+                    if let push = reply.push { pushes.append(keys.untagged(push)) }
+                } else {
                     let shortcuts = answerReader.shortcuts
-                    try answerReader.read(reply, andAllOf: reader, into: &answers)
+                    try answerReader.read(reply, andAllOf: source, into: &answers)
                     if answerReader.shortcuts != shortcuts { use(answerReader.shortcuts) }
-                    break replies
-                case .resolving, .dialling, .securing, .closed: return
                 }
             }
         } catch {
@@ -379,45 +191,36 @@ extension NodeConnection {
         if !answers.isEmpty { handler(.answers(answers)) }
         answers.empty()
         swap(&answers, &spare)
-        if let failure { end("protocol error: \(failure)", .turnedAway) }
+        if let failure { socket.end("protocol error: \(failure)", .turnedAway) }
     }
 
-    private func shut() {
-        if let watch { loop.unwatch(watch) }
-        watch = nil
-        _ = Platform.close(descriptor)
-        descriptor = -1
-        waitsToWrite = false
-        output = []
-        sealed = []
-        security = nil
-    }
-
-    private func end(_ failure: TLSFailure) {
-        if failure.kind == .closed { end(failure.description) } else { end("TLS: \(failure)", .turnedAway) }
-    }
-
-    /// Ends an attempt to connect that failed with this error number.
-    private func end(_ number: Int32) {
-        end(describeError(number), number == ECONNREFUSED ? .refused : .unreachable)
-    }
-
-    private func end(_ reason: String, _ kind: Outage = .unreachable) {
-        if case .closed = phase { return }
-        var (reason, kind) = (reason, kind)
-        if case .greeting(_, _, let complaint?) = phase, kind == .unreachable {
-            // The node replied with an error and closed the connection, so the error is the reason.
-            (reason, kind) = (complaint, .turnedAway)
-        } else if case .greeting = phase, kind == .unreachable, connector == nil, case .tcp = address.endpoint {
-            reason += "; if it expects TLS, write rediss://"
+    private func ended(_ reason: String, _ kind: Outage) {
+        redirects?.close(discardUnsent: true)
+        guard let handshake, socket.wasOpen, kind == .unreachable else {
+            return handler(.closed(reason: reason, kind: kind))
         }
-        if descriptor >= 0 { shut() }
-        phase = .closed
-        handler(.closed(reason: reason, kind: kind))
+        // The node replied with an error and closed the connection, so the error is the reason.
+        if let complaint = handshake.complaint { return handler(.closed(reason: complaint, kind: .turnedAway)) }
+        guard address.tls == nil, case .tcp = address.endpoint else {
+            return handler(.closed(reason: reason, kind: kind))
+        }
+        let hint = "; if it expects TLS, write rediss://; if it is twemproxy, that proxy cannot carry the lock"
+        handler(.closed(reason: reason + hint, kind: kind))
     }
 }
 
 extension NodeAddress {
     /// The command that signs in; nil without a password.
     package var signIn: [String]? { password.map { ["AUTH"] + (user.map { [$0] } ?? []) + [$0] } }
+
+    /// The commands with which every connection begins.
+    var sessionCommands: [[String]] {
+        (signIn.map { [$0] } ?? []) + (database == 0 ? [] : [["SELECT", String(database)]])
+    }
+
+    /// An error in reply to AUTH may quote the password.
+    func withoutPasswords(_ text: String) -> String {
+        let isSecret = password.map { text.contains($0) || text.contains($0.printable) } ?? false
+        return isSecret ? "refused" : text
+    }
 }

@@ -8,17 +8,15 @@ package import RedlockCore
 package enum NodeFactsReader {
     /// The commands of a probe. Redis before 7.0 accepts one section of INFO at a time.
     package static func probe(recordKey: [UInt8]) -> [[[UInt8]]] {
-        [["INFO", "server"], ["INFO", "replication"], ["TIME"]].map(words) + [words(["GET"]) + [recordKey]]
+        [["INFO", "server"], ["INFO", "replication"], ["TIME"]].map(\.words) + [["GET"].words + [recordKey]]
     }
 
     /// The commands of a handshake: those of a probe, and those whose answers matter only when a server is first met.
     package static func handshake(recordKey: [UInt8]) -> [[[UInt8]]] {
-        probe(recordKey: recordKey) + ["memory", "stats", "commandstats"].map { words(["INFO", $0]) }
+        probe(recordKey: recordKey) + ["memory", "stats", "commandstats"].map { ["INFO", $0].words }
     }
 
     package static let probeReplies = 4
-
-    private static func words(_ words: [String]) -> [[UInt8]] { words.map { [UInt8]($0.utf8) } }
 
     /// The server cannot serve yet. Ask it again later.
     package struct NotReady: Error, Hashable {
@@ -39,11 +37,11 @@ package enum NodeFactsReader {
     package static func greeting(_ replies: [Reply]) throws(NotReady) -> Greeting {
         var info = InfoText("")
         for case .text(let text) in replies.prefix(2) + replies.dropFirst(probeReplies) { info.add(text) }
-        guard info.mode != "sentinel" else { return .unfit("it is a Sentinel, not a server of data") }
+        guard info.mode != "sentinel" else { return .unfit("it is a Sentinel; write redis+sentinel://HOST:PORT/NAME") }
         var facts = NodeFacts()
         for (command, reply) in zip(["INFO", "INFO", "TIME", "GET of the record"], replies) {
             guard case .error(let text) = reply else { continue }
-            // A cluster without the record's slot refuses the locks too, and their votes say why.
+            // Other trouble with one command does not keep the server from granting locks.
             if let cause = passing(text), command == "INFO" || cause != .other {
                 throw NotReady(cause: cause, reason: "\(command): \(text)")
             }
@@ -109,7 +107,11 @@ extension NodeFactsReader {
         // The start does not explain a missing record if keys were deleted since.
         let isFlushed =
             facts.clock != nil && ["flushall", "flushdb", "swapdb"].contains { info["cmdstat_\($0)"] != nil }
-        if isNeverPromoted, !isFlushed, let seconds = info["uptime_in_seconds"].flatMap({ UInt32($0) }) {
+        // Nor does it on a member of a cluster if the slot may have come here since: with another server's record, or without one.
+        let isMoved =
+            info.mode == "cluster"
+            && (facts.record == nil ? info["cmdstat_cluster|setslot"] != nil : facts.ownRecord == nil)
+        if isNeverPromoted, !isFlushed, !isMoved, let seconds = info["uptime_in_seconds"].flatMap({ UInt32($0) }) {
             facts.uptime = .seconds(Int64(seconds))
         }
     }
@@ -129,7 +131,7 @@ extension NodeFactsReader {
         return String(text)
     }
 
-    /// Finds a setting in the reply to CONFIG GET, where names and values alternate.
+    /// Finds a setting in the reply to CONFIG GET or HELLO, where names and values alternate.
     package static func setting(_ name: String, _ words: [Reply]) -> String? {
         var index = 0
         while index + 1 < words.count {

@@ -15,9 +15,9 @@ struct Outbox {
         /// The last commands, which are not in ``bytes`` yet.
         var run = Run()
 
-        mutating func append(_ words: WireCommand, _ operation: Command.Operation?) {
+        mutating func append(_ words: WireCommand, _ operation: Command.Operation) {
             words.append(to: &bytes)
-            if let operation { expected.append(AnswerReader.Expectation(operation)) }
+            expected.append(AnswerReader.Expectation(operation))
         }
 
         mutating func endRun(_ formatter: inout CommandFormatter) {
@@ -46,9 +46,9 @@ struct Outbox {
     /// split their stream, and each later command of the turn would be formatted for each of them.
     private var askedForClock = NodeSet()
 
-    /// See ``CommandFormatter/init(label:keyPrefix:)``.
-    init(label: String = "", keyPrefix: [UInt8] = []) {
-        formatter = CommandFormatter(label: label, keyPrefix: keyPrefix)
+    /// See ``CommandFormatter/init(label:keys:)``.
+    init(label: String = "", keys: KeySpace = KeySpace()) {
+        formatter = CommandFormatter(label: label, keys: keys)
     }
 
     var isEmpty: Bool { streams.isEmpty && askedForClock.isEmpty }
@@ -106,11 +106,7 @@ struct Outbox {
         if shortcuts.takesRuns { running.insert(node) } else { running.remove(node) }
     }
 
-    mutating func add(subscription isWanted: Bool, to key: [UInt8], for node: Int) {
-        add(formatter.format(subscription: isWanted, to: key), nil, for: NodeSet(node))
-    }
-
-    private mutating func add(_ words: WireCommand, _ operation: Command.Operation?, for targets: NodeSet) {
+    private mutating func add(_ words: WireCommand, _ operation: Command.Operation, for targets: NodeSet) {
         var others = targets
         for index in streams.indices {
             let nodes = streams[index].nodes

@@ -3,41 +3,50 @@ package import RedlockCore
 
 /// Links to Redis nodes over TCP, TLS or Unix sockets.
 package final class RedisLinks: NodeLinks {
+    package enum Purpose {
+        case locks
+        /// The links are only opened and closed.
+        case confirmations
+        /// Opening a link writes nothing.
+        case reading
+    }
+
     private struct Node {
         var address: NodeAddress
-        let resolver: Resolver
-        let listenerResolver: Resolver
-        let connector: TLSConnector?
-        let listenerConnector: TLSConnector?
-        var connection: NodeConnection?
+        let topology: Topology
+        var link: RedisLink?
         var listener: NodeConnection?
-        var dials: UInt64 = 0
         /// False for good once a connection took no runs. A new connection begins with the releases that are owed, and a run of
         /// them that fails would come after the next acquires.
         var mayRun = true
     }
 
-    private let loop: EventLoop
     private var nodes: [Node]
     private let identity: ClientIdentity
-    private let recordKey: [UInt8]
+    private let keys: KeySpace
+    private let purpose: Purpose
     private var outbox: Outbox
-    private var listenerOutbox = Outbox()
+    /// The nodes that do not share the bytes of the outbox, because their keys have a hash tag.
+    private var clusters = NodeSet()
+    /// The nodes with bytes that were written past the outbox.
+    private var unflushed = NodeSet()
 
+    /// - Parameter topologies: One for each node. Several sets of links may share them.
     package init(
-        to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous, keyPrefix: [UInt8] = []
+        to addresses: [NodeAddress], _ topologies: [Topology], identity: ClientIdentity = .anonymous,
+        keys: KeySpace = KeySpace(), for purpose: Purpose = .locks
     ) {
-        recordKey = keyPrefix + NodeRecord.name.utf8
-        self.loop = loop
-        self.identity = identity
-        outbox = Outbox(label: identity.label, keyPrefix: keyPrefix)
-        nodes = addresses.map {
-            Node(
-                address: $0, resolver: Resolver($0.endpoint, loop: loop),
-                listenerResolver: Resolver($0.endpoint, loop: loop),
-                connector: TLSConnector(for: $0),
-                listenerConnector: TLSConnector(for: $0))
+        (self.identity, self.keys, self.purpose) = (identity, keys, purpose)
+        outbox = Outbox(label: identity.label, keys: keys)
+        nodes = zip(addresses, topologies).map { Node(address: $0, topology: $1) }
+    }
+
+    /// Where the open link of a node has led; nil if it leads to the single server of the URL.
+    package func location(of node: Int) -> (servers: Servers, keys: KeySpace)? {
+        guard let link = nodes[node].link, let servers = link.servers, let keys = link.connection?.keys else {
+            return nil
         }
+        return (servers, keys)
     }
 
     // MARK: Opening and closing
@@ -47,67 +56,73 @@ package final class RedisLinks: NodeLinks {
             outbox.use(shortcuts, at: node)
             nodes[node].mayRun = shortcuts.takesRuns
         }
-        let connection = NodeConnection(
-            to: nodes[node].address, loop: loop, resolver: nodes[node].resolver, connector: nodes[node].connector,
-            name: identity.connectionName, recordKey: recordKey, mayRun: nodes[node].mayRun, use: use, handler: handler)
-        nodes[node].connection = connection
-        outbox.drop(node)
-        connection.open(attempt: nodes[node].dials)
-        nodes[node].dials += 1
+        let topology = nodes[node].topology
+        let link = RedisLink(to: nodes[node].address, keys: keys, topology, for: purpose) {
+            [self] server, keys, handler in
+            outbox.drop(node)
+            if keys.isOnCluster { clusters.insert(node) }
+            return NodeConnection(
+                to: server, keys: keys, by: topology.connectors, identity: identity, mayRun: nodes[node].mayRun,
+                use: use,
+                handler: handler)
+        }
+        nodes[node].link = link
+        link.open(handler)
     }
 
     package func disconnect(_ node: Int, discardUnsent: Bool) {
-        nodes[node].connection?.close(discardUnsent: discardUnsent)
-        nodes[node].connection = nil
+        nodes[node].link.take()?.close(discardUnsent: discardUnsent)
     }
 
     package func use(_ credentials: Secret, at node: Int) {
         nodes[node].address.use(credentials)
-        nodes[node].connection?.signInAgain(as: nodes[node].address)
+        nodes[node].link?.connection?.signInAgain(with: credentials)
     }
 
+    /// Subscribes on the server that gets the commands.
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+        let (address, commands) = (nodes[node].address, nodes[node].link?.connection)
+        var server = commands?.address ?? address
+        server.use(Secret(user: address.user, password: address.password))
         let listener = NodeConnection(
-            to: nodes[node].address, loop: loop, resolver: nodes[node].listenerResolver,
-            connector: nodes[node].listenerConnector, name: identity.connectionName, recordKey: recordKey,
+            to: server, keys: commands?.keys ?? keys, by: nodes[node].topology.connectors, identity: identity,
             isListener: true, handler: handler)
         nodes[node].listener = listener
-        listenerOutbox.drop(node)
-        listener.open(attempt: nodes[node].dials)
+        listener.open()
     }
 
     package func stopListening(_ node: Int) {
-        nodes[node].listener?.close(discardUnsent: true)
-        nodes[node].listener = nil
+        nodes[node].listener.take()?.close(discardUnsent: true)
     }
 
     package func close() {
-        for node in nodes.indices {
-            nodes[node].connection = nil
-            nodes[node].listener = nil
-        }
+        for node in nodes.indices { (nodes[node].link, nodes[node].listener) = (nil, nil) }
     }
 
     // MARK: Sending
 
-    package func send(_ command: Command, to nodes: NodeSet) {
-        outbox.add(command, for: nodes)
+    package func send(_ command: Command, to targets: NodeSet) {
+        outbox.add(command, for: targets.subtracting(clusters))
+        for node in targets.intersection(clusters) {
+            nodes[node].link?.connection?.take(command)
+            unflushed.insert(node)
+        }
     }
 
     package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
-        listenerOutbox.add(subscription: isWanted, to: key, for: node)
+        nodes[node].listener?.subscribe(isWanted, to: key)
+        unflushed.insert(node)
     }
 
     package func flush() {
         // A failed write ends the connection, and the engine may then send more commands.
-        while !outbox.isEmpty || !listenerOutbox.isEmpty {
+        while !outbox.isEmpty || !unflushed.isEmpty {
             // One check for exclusive access, and not two for each node.
             let nodes = nodes
-            let written = outbox.handOut { nodes[$0].connection?.take($1, of: $2) }
-            let listenersWritten =
-                listenerOutbox.isEmpty ? NodeSet() : listenerOutbox.handOut { nodes[$0].listener?.take($1, of: $2) }
-            for node in written { nodes[node].connection?.flush() }
-            for node in listenersWritten { nodes[node].listener?.flush() }
+            let others = exchange(&unflushed, with: NodeSet())
+            let written = outbox.handOut { nodes[$0].link?.connection?.take($1, of: $2) }
+            for node in written.union(others) { nodes[node].link?.connection?.flush() }
+            for node in others { nodes[node].listener?.flush() }
         }
     }
 }

@@ -37,6 +37,16 @@ extension Reply {
         return ["OOM", "BUSY", "LOADING", "MASTERDOWN"].contains(text.prefix { $0 != " " }) ? text : nil
     }
 
+    /// Whether this reply to INFO, HELLO or a command with a key comes from a member of a cluster.
+    package var showsCluster: Bool {
+        switch self {
+        case .text(let text): text.hasPrefix("# Server") && InfoText(text).mode == "cluster"
+        case .list(let words): NodeFactsReader.setting("mode", words) == "cluster"
+        case .error(let text): ["MOVED ", "ASK ", "CLUSTERDOWN "].contains { text.hasPrefix($0) }
+        default: false
+        }
+    }
+
     /// The meaning of the reply on a subscription connection; nil if it has none.
     var push: Push? {
         switch self {

@@ -2,8 +2,14 @@ internal import CHiredis
 internal import PrintableText
 internal import RedlockCore
 
+/// Replies in the order of their commands.
+protocol ReplySource {
+    /// Returns nil if the next reply has not come yet.
+    func next() throws(ReplyReader.ProtocolError) -> Reply?
+}
+
 /// Parses replies from a stream of bytes with hiredis, and limits their size.
-@safe package final class ReplyReader {
+@safe package final class ReplyReader: ReplySource {
     /// Most bytes of one reply on the wire. Expected replies are much shorter.
     package static let maximumReplyBytes = 65_536
     /// Most elements of an array in a reply.
@@ -13,15 +19,15 @@ internal import RedlockCore
 
     /// Most bytes of a string that is skipped because it is too long: the longest that Redis stores.
     package static let maximumSkippedBytes = 512 << 20
-    /// Most keys, and most bytes, of one page of `SCAN`.
+    /// Most elements, and most bytes, of a page of `SCAN` or of the slots of a cluster.
     private static let maximumKeys = 16_384
-    private static let maximumPageBytes = 16 << 20
+    static let maximumPageBytes = 16 << 20
 
     /// What the replies are.
     package enum Content: Sendable {
         /// Answers about locks, within the limits above.
         case answers
-        /// Pages of `SCAN`. Each byte of a string becomes one scalar, because keys need not be UTF-8.
+        /// Pages of `SCAN`, and the slots of a cluster. Each byte of a string becomes one scalar, because keys need not be UTF-8.
         case keys
         /// Replies without limits. Only for a client of its own test servers.
         case anything

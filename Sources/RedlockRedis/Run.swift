@@ -47,9 +47,9 @@ package struct Run {
         let release = form.looksForLine ? Script.releaseRunWithoutLines : Script.releaseRun
         let script = form.milliseconds == nil ? release : Script.extendRun
         let argument = form.milliseconds.map { String($0) } ?? form.notice.argument ?? ""
-        buffer += "*\(5 + commands.count)\r\n".utf8
-        for word in ["EVAL", script, String(commands.count)] { buffer.append(word: [UInt8](word.utf8)) }
-        for index in commands.indices { buffer.append(word: commands[index].key) }
+        let keys = commands.map(\.key) + (form.looksForLine ? commands.map { Command.SideKey.line.beside($0.key) } : [])
+        buffer += "*\(5 + keys.count)\r\n".utf8
+        for word in ["EVAL", script, String(keys.count)].words + keys { buffer.append(word: word) }
         unsafe buffer.appendWord(length: commands.count * Token.digits) { bytes in
             for index in commands.indices { unsafe bytes.store(commands[index].token, at: index * Token.digits) }
         }

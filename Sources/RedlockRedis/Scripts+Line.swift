@@ -9,8 +9,8 @@ extension Script {
     ///
     /// A line is a sorted set whose scores are all zero, so its members are in the order of their first word. A member is
     /// `RANK END LENGTH GRACE WANT LABEL`, in ms of the node's clock; `!` follows the grace of a request that is cut off. It counts until its end, and only while that is no more than
-    /// its length away: so a clock that is set back ends it too. The script names the line's key itself and ignores its errors, so
-    /// that a user without the rights for it still gets locks, in no order.
+    /// its length away: so a clock that is set back ends it too. The script ignores errors of the line, so
+    /// that a user without the permission for sorted sets still gets locks, in no order.
     ///
     /// A node without free memory lets a script write after its first write. So a take begins with `checkWrites`,
     /// a `SET` without effect.
@@ -97,10 +97,10 @@ extension Script {
     /// Defines the function `beside`, which does what ``Command/SideKey/beside(_:)`` does.
     static let beside = """
         local function beside(key,name) \
-        return (string.find(key,'}',1,true) and key..'/' or '{'..key..'}:')..'redlock-'..name end
+        return (string.find(key,'}',1,true) and key..'/' or key..'{'..key..'}:')..'redlock-'..name end
         """
 
-    /// Reads what is beside a key, and changes nothing. Returns the number of rows, the last-ending rows as lines of
+    /// Reads what is beside a key, and changes nothing. KEYS: the name and its side keys. Returns the number of rows, the last-ending rows as lines of
     /// `TOKEN LABEL`, and the first requests of the line as lines of `RANK WANT LABEL`.
     package static let report = """
         local time=redis.call('time') \

@@ -2,17 +2,17 @@ internal import RedlockCore
 
 extension Script {
     /// Acquires, extends, repairs or releases the exclusive locks of one name or several, all or none, and heeds their lines.
-    /// KEYS: the names, and with a fencing token the key of each one's number. ARGV: see ``line``. The operation `once` is an
+    /// KEYS: the names; with a fencing token the key of each one's number, and the low-water mark; and, except for `extend`, each one's line. ARGV: see ``line``. The operation `once` is an
     /// acquire that reports a marker. A release that finds no line is the plain one.
     ///
     /// The answers are those of the plain scripts. A refusal is a code of ``Reply`` and how long it lasts; the code of a name that is
     /// taken is -1 for the first. Several names have one fencing number, which is higher than the last of each name.
     package static let locks = """
         \(beside) \
-        if #ARGV<3 and #KEYS==1 and redis.pcall('zcard',beside(KEYS[1],'line'))==0 then \(release) end \
+        if #ARGV<3 and #KEYS==2 and redis.pcall('zcard',KEYS[2])==0 then \(release) end \
         \(line) \
         local offer=tonumber(ARGV[5]) \
-        local count=offer and #KEYS/2 or #KEYS \
+        local count=offer and (#KEYS-1)/3 or verb=='extend' and #KEYS or #KEYS/2 \
         local isTake=verb=='acquire' or verb=='once' \
         local held,gone,foreign={},false,false \
         for i=1,count do \
@@ -57,7 +57,7 @@ extension Script {
         elseif gone or foreign then return {0,foreign and 0 or -2} end \
         local top=0 \
         if offer then for i=1,count do \
-        \(number(at: "KEYS[count+i]", of: "KEYS[i]")) \
+        \(number(at: "KEYS[count+i]", or: "KEYS[2*count+1]")) \
         top=math.max(top,highest) end end \
         if isTake then for i=1,count do \
         redis.call('set',KEYS[i],ARGV[1],'PX',ttl) \
@@ -68,5 +68,5 @@ extension Script {
         for i=1,count do redis.call('set',KEYS[count+i],ARGV[5]) end \
         return {1,offer}
         """
-    package static let locksDigest = "14332405f43647d50634083213d60d78f3bda6fa"
+    package static let locksDigest = sha1(of: locks)
 }

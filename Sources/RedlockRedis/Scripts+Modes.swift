@@ -19,5 +19,5 @@ extension Script {
         redis.call('set',KEYS[1],marker..string.sub(held or '',\(Token.digits + 1)),'PX',ARGV[2]) \
         return 1
         """
-    package static let leaveDigest = "acc94c320e7f4a375c0b4283fe5571dd77fc92f3"
+    package static let leaveDigest = sha1(of: leave)
 }

@@ -4,7 +4,7 @@ extension Script {
     /// More rows of dead holders are freed in the background, if the user may. `DEL` blocks a node for 2 µs a row.
     private static let rowsDeletedAtOnce = 256
 
-    /// Acquires, extends, repairs or releases the lock of a reader or a permit. KEYS: the name, and its `ends` and `holders`
+    /// Acquires, extends, repairs or releases the lock of a reader or a permit. KEYS: the name, its `ends` and `holders`, and, except for `extend`, its `line`
     /// (``Command/SideKey``). ARGV: see ``line``. Its cost does not grow with the number of holders.
     ///
     /// The key lasts as long as the last row, and only it excludes other kinds of locks. Rows without their key are left over, and
@@ -80,5 +80,5 @@ extension Script {
         tell(key,string.format('%.0f',math.max(endOf(permit and 0 or -1)-now,1))) end \
         return redis.status_reply('OK')
         """
-    package static let rowsDigest = "de3cc4379a13ebf59b56ab1950e951783c6f73dc"
+    package static let rowsDigest = sha1(of: rows)
 }

@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-// The scripts of a ``Run``. KEYS: the names. ARGV begins with all tokens in one string. The reply has one byte for each name: what
+// The scripts of a ``Run``. KEYS: the names, and their lines if it looks at them. ARGV begins with all tokens in one string. The reply has one byte for each name: what
 // the script for one name returns, added to ``Script/zero``.
 
 extension Script {
@@ -16,9 +16,7 @@ extension Script {
     /// The same, but names that have a line are left to ``locks``.
     static let releaseRunWithoutLines = """
         \(values) \
-        \(beside) \
-        local lines={} \
-        for i=1,#keys do lines[i]=beside(keys[i],'line') end \
+        local lines={unpack(KEYS,#keys+1)} \
         if redis.pcall('exists',unpack(lines))~=0 then for i=1,#keys do \
         local length=redis.pcall('zcard',lines[i]) \
         if type(length)=='number' and length>0 then values[i],codes[i]=false,\(notDone) end end end \
@@ -37,7 +35,8 @@ extension Script {
 
     /// A missing right must not fail the script: its releases would be sent again, behind later acquires of the same names.
     private static let values = """
-        local keys,tokens,sub,codes,values=KEYS,ARGV[1],string.sub,{},redis.pcall('mget',unpack(KEYS)) \
+        local keys={unpack(KEYS,1,#ARGV[1]/\(Token.digits))} \
+        local tokens,sub,codes,values=ARGV[1],string.sub,{},redis.pcall('mget',unpack(keys)) \
         if values.err then for i=1,#keys do values[i]=redis.call('get',keys[i]) end end
         """
 

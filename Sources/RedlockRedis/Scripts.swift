@@ -24,7 +24,7 @@ package enum Script {
         if type(count)=='number' then return 1+count end \
         return -1
         """
-    package static let releaseDigest = "99cf82e2d577002a68b7a16dad1242ffe127502f"
+    package static let releaseDigest = sha1(of: release)
 
     /// Raises the expiry if the key holds our token. Returns 1 if the key now lives at least that long, 0 if there is
     /// no key, and -1 if another lock has it.
@@ -35,7 +35,7 @@ package enum Script {
         return 1 end \
         if owner then return -1 else return 0 end
         """
-    package static let extendDigest = "04ed6f1c3a3f4286a8cc4818e9460bde115c449a"
+    package static let extendDigest = sha1(of: extend)
 
     /// Sets the key if it is free or reserved, and raises the expiry if it holds our token. Returns 1 if the key is ours for at
     /// least that long, and -1 if another lock has it. SET NX would not do: it fails also if the key is ours, from a

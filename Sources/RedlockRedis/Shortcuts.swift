@@ -7,14 +7,3 @@ struct Shortcuts: Equatable {
     /// Whether it sends a ``Run``.
     var takesRuns = false
 }
-
-extension Shortcuts {
-    /// Those that a server has. In cluster mode, a script may have keys of one hash slot only.
-    ///
-    /// - Parameter server: The reply to `INFO server`.
-    init(of server: Reply, mayRun: Bool) {
-        let fields = if case .text(let text) = server { InfoText(text) } else { InfoText("") }
-        let isCluster = fields.mode == "cluster"
-        self.init(delete: DeleteCommand(server), takesRuns: mayRun && !isCluster)
-    }
-}

@@ -313,7 +313,8 @@ extension Redlock {
     ) throws(RedlockError) {
         let names = nodes.map(\.name)
         try self.init(nodes: names, databases: names, configuration: configuration, after: previous, time: nodes.time) {
-            (InMemoryLinks(to: nodes, loop: $0, label: configuration.holder.identity.label), nil)
+            loop, _ in
+            (InMemoryLinks(to: nodes, loop: loop, label: configuration.holder.identity.label), nil)
         }
     }
 

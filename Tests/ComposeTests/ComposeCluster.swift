@@ -31,6 +31,10 @@ struct ComposeCluster {
         }
     }
 
+    func kill(_ service: String) async throws {
+        try await onOwnThread { _ = try Self.run(Self.command + ["kill", service]) }
+    }
+
     /// Disconnects nodes from the network of the host, or reconnects them.
     func network(_ verb: String, _ nodes: ClosedRange<Int>) async throws {
         try await onOwnThread {

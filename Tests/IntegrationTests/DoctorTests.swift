@@ -131,7 +131,7 @@ struct DoctorTests {
         #expect(report.findings[0].nodes == ["127.0.0.1:\(port)", "localhost:\(port)"])
     }
 
-    @Test("A replica and a cluster node are rejected as nodes of a lock")
+    @Test("A replica and a cluster without slots are rejected as nodes of a lock")
     func roles() async throws {
         let cluster = try await startCluster(nodes: 3)
         cluster.nodes[1].command("REPLICAOF", "127.0.0.1", "\(cluster.nodes[0].port)")
@@ -144,11 +144,7 @@ struct DoctorTests {
         #expect(!replicas.nodes[1].votes && replicas.nodes[1].role == "replica")
 
         let clustered = try await startCluster(nodes: 1, options: ["--cluster-enabled", "yes"])
-        #expect(try await report(clustered.urls).codes == ["cluster", "noQuorum"])
-        try await clustered.nodes[0].takeAllSlots()
-        let alone = try await report(clustered.urls)
-        #expect(alone.nodes[0].votes)
-        #expect(try await alone.codes == report([cluster.urls[2]]).codes)
+        #expect(try await report(clustered.urls).codes == ["noPrimary", "noQuorum"])
     }
 
     @Test("An eviction policy is a warning; full memory costs the vote")

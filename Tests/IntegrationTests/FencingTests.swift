@@ -179,7 +179,7 @@ struct FencingTests {
         let old = "1700000000000000"
         for node in cluster.nodes {
             node.command("SET", "{r}:fencing", old)
-            node.command("SET", "{new}:fencing", "4000000000000000", "PX", "100000000")
+            node.command("SET", "{new}:fencing", "4000000000000000")
         }
         let dry = try await Programs.run(
             [Programs.redlock, "forget-numbers", "--older-than", "30d", "--dry-run"] + nodes)
@@ -190,7 +190,7 @@ struct FencingTests {
         #expect(cluster.nodes[0].command("EXISTS", "redlock:fencing-floor") == .integer(0))
 
         for (numbers, deleted) in [(2, 1), (1, 0)] {
-            let expected = "\"numbers\":\(numbers),\"deleted\":\(deleted),\"persisted\":\(deleted)"
+            let expected = "\"numbers\":\(numbers),\"deleted\":\(deleted)"
             let outcome = try await Programs.run(
                 [Programs.redlock, "forget-numbers", "--older-than", "30d", "--json"] + nodes)
             #expect(outcome.status == .exited(0), "\(outcome.lines)")
@@ -198,7 +198,6 @@ struct FencingTests {
         }
         #expect(!cluster.hasKey("{r}:fencing"))
         for node in cluster.nodes {
-            #expect(node.command("PTTL", "{new}:fencing") == .integer(-1))
             guard case .string(let floor) = node.command("GET", "redlock:fencing-floor") else {
                 Issue.record("no floor")
                 continue

@@ -12,14 +12,14 @@ struct LineTests {
     private func plant(_ cluster: LocalCluster, number: Int = 1, endingIn end: Int, length: Int) {
         let rank = Rank(arrival: .seconds(Int64(number)))
         cluster.onAll(
-            "ZADD", "{r}:redlock-line", "0", "\(rank) \((time(nil) + end) * 1_000) \(length * 1_000) 200 x dead")
+            "ZADD", "r{r}:redlock-line", "0", "\(rank) \((time(nil) + end) * 1_000) \(length * 1_000) 200 x dead")
     }
 
     /// Gives the resource this many readers that never release it.
     private func plantReaders(_ count: Int, _ cluster: LocalCluster) {
         let script = """
             redis.call('set','r','redlock:readers','PX',600000) \
-            for i=1,\(count) do redis.call('zadd','{r}:redlock-ends',\((time(nil) + 600) * 1_000),string.format('%040x',i)) end
+            for i=1,\(count) do redis.call('zadd','r{r}:redlock-ends',\((time(nil) + 600) * 1_000),string.format('%040x',i)) end
             """
         cluster.onAll("EVAL", script, "0")
     }
@@ -55,7 +55,7 @@ struct LineTests {
         }
         func waitForLine(_ lengths: [Int64]) async throws {
             try await eventually("the lines are \(lengths)") {
-                cluster.nodes.map { $0.command("ZCARD", "{r}:redlock-line") } == lengths.map { .integer(.init($0)) }
+                cluster.nodes.map { $0.command("ZCARD", "r{r}:redlock-line") } == lengths.map { .integer(.init($0)) }
             }
         }
         let clients = try [cluster.urls, cluster.urls.prefix(2) + ["redis://127.0.0.1:1"], cluster.urls].map(client)
@@ -86,9 +86,11 @@ struct LineTests {
         let cluster = try await startCluster(nodes: 1)
         plant(cluster, endingIn: 3_000, length: 3_600)
         let member = "\(Rank(arrival: .seconds(2))) \((time(nil) + 3_000) * 1_000) 3600000 200\(mark) x"
-        cluster.onAll("ZADD", "{r}:redlock-line", "0", member)
+        cluster.onAll("ZADD", "r{r}:redlock-line", "0", member)
         let take = ["\(Token(number: 1))", "", "acquire", "9000", "", "x", "\(Rank.last)", "0", "200", "arbiter"]
-        #expect((cluster.nodes[0].command(["EVAL", Script.locks, "1", "r"] + take) == .status("OK")) == mark.isEmpty)
+        #expect(
+            (cluster.nodes[0].command(["EVAL", Script.locks, "2", "r", "r{r}:redlock-line"] + take) == .status("OK"))
+                == mark.isEmpty)
     }
 
     @Test("A reader passes other readers in the line, up to the limit", arguments: [(0, true), (1, false)])
@@ -96,7 +98,7 @@ struct LineTests {
         let cluster = try await startCluster(nodes: 1)
         let entry = "string.format('ff%014x \((time(nil) + 3_000) * 1_000) 3600000 200 r',i)"
         let count = Limits.passedInLine + beyondLimit
-        cluster.onAll("EVAL", "for i=1,\(count) do redis.call('zadd','{r}:redlock-line',0,\(entry)) end", "0")
+        cluster.onAll("EVAL", "for i=1,\(count) do redis.call('zadd','r{r}:redlock-line',0,\(entry)) end", "0")
         let redlock = try Redlock.patient(cluster.urls)
         #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) != nil) == isGranted)
         await redlock.shutdown()
@@ -146,12 +148,12 @@ struct LineTests {
     func fullLine() async throws {
         let cluster = try await startCluster(nodes: 1)
         let entry = "string.format('ff%014x \((time(nil) + 3_000) * 1_000) 3600000 200 x',i)"
-        cluster.onAll("EVAL", "for i=1,\(Limits.line) do redis.call('zadd','{r}:redlock-line',0,\(entry)) end", "0")
+        cluster.onAll("EVAL", "for i=1,\(Limits.line) do redis.call('zadd','r{r}:redlock-line',0,\(entry)) end", "0")
         cluster.onAll("SET", "r", "other")
         let (redlock, events) = try Redlock.observed(cluster.urls)
         let waiter = Task { try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .seconds(600)) }
         await events.wait { $0.kind == .queued && $0.position == Limits.line + 1 }
-        #expect(cluster.nodes[0].command("ZCARD", "{r}:redlock-line") == .integer(.init(Limits.line)))
+        #expect(cluster.nodes[0].command("ZCARD", "r{r}:redlock-line") == .integer(.init(Limits.line)))
         #expect(try await redlock.status(of: "r").line.count == Limits.reportedLine)
         waiter.cancel()
         await redlock.shutdown()
@@ -190,7 +192,7 @@ struct LineTests {
         }
         try await lease.extend()
         #expect(lease.isValid)
-        cluster.onAll("ZADD", "{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
+        cluster.onAll("ZADD", "r{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
         cluster.onAll("PUBLISH", channel, "wanted \(rank)")
         #expect(await lease.waitForLoss()?.message.contains("steps down") == true)
         await lease.release()
@@ -201,7 +203,7 @@ struct LineTests {
     func missedChallenge() async throws {
         let cluster = try await startCluster(nodes: 1)
         let rank = Rank(priority: 1, arrival: .seconds(1))
-        cluster.onAll("ZADD", "{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
+        cluster.onAll("ZADD", "r{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
         let redlock = try Redlock.patient(cluster.urls)
         // As a leader does: it may be asked to step down before this task continues.
         var wait = try redlock.wait(upTo: .zero, for: "r")
@@ -238,7 +240,8 @@ struct LineTests {
         let lease = try await redlock.acquire("r", ttl: .seconds(60))
         let ticket = try await lease.detach()
         cluster.onAll(
-            "ZADD", "{r}:redlock-line", "0", "\(Rank(arrival: .seconds(1))) \((time(nil) + 600) * 1_000) 700000 60000 x"
+            "ZADD", "r{r}:redlock-line", "0",
+            "\(Rank(arrival: .seconds(1))) \((time(nil) + 600) * 1_000) 700000 60000 x"
         )
         if isBroken {
             _ = try await redlock.breakLock("r", token: lease.id)
@@ -253,7 +256,7 @@ struct LineTests {
     func collision() async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.patient(cluster.urls)
-        for name in ["{r}:redlock-ends", "{r}:redlock-holders"] {
+        for name in ["r{r}:redlock-ends", "r{r}:redlock-holders"] {
             try await redlock.withLock(name) { lease in
                 await #expect(throws: RedlockError.self) { try await redlock.acquire("r", .shared, ttl: .seconds(10)) }
                 _ = try await lease.extend()

@@ -74,15 +74,15 @@ struct OperatorTests {
             "redlock:readers", "redlock:permits 2 10", token, "redlock:done \(token)",
         ]
         for (key, row) in [("k0", "r"), ("k1", "1")] {
-            cluster.onAll("ZADD", "{\(key)}:redlock-ends", "\(end)", token)
-            cluster.onAll("HSET", "{\(key)}:redlock-holders", token, row)
+            cluster.onAll("ZADD", "\(key){\(key)}:redlock-ends", "\(end)", token)
+            cluster.onAll("HSET", "\(key){\(key)}:redlock-holders", token, row)
         }
         for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
         // A client has passed the marker on, and the first node is wrong about the kind of lock and its holder.
         cluster.nodes[0].command("SET", "k3", "redlock:done \(other)")
         cluster.nodes[0].command("SET", "k2", values[0], "PX", "600000")
-        cluster.nodes[0].command("ZADD", "{k2}:redlock-ends", "\(end)", token)
-        cluster.nodes[0].command("HSET", "{k2}:redlock-holders", token, "r liar")
+        cluster.nodes[0].command("ZADD", "k2{k2}:redlock-ends", "\(end)", token)
+        cluster.nodes[0].command("HSET", "k2{k2}:redlock-holders", token, "r liar")
         try await cluster.expect("$R status $LOOK k3", saying: "3 of 3 nodes remember")
         try await cluster.expect("$R status $LOOK k2", saying: "is held by a client without a name")
         let command = "$R break $LOOK --token \(token.prefix(12))"
@@ -91,7 +91,7 @@ struct OperatorTests {
         cluster.onAll("ACL", "SETUSER", "default", "-del")
         try await cluster.expect("\(command) k2", exits: 69)
         cluster.onAll("ACL", "SETUSER", "default", "+del")
-        cluster.nodes[0].command("ZADD", "{k2}:redlock-ends", "\(end)", token)
+        cluster.nodes[0].command("ZADD", "k2{k2}:redlock-ends", "\(end)", token)
         try await cluster.expect("\(command) k0 k1 k2 k3")
         #expect(TestNodes(cluster).map(\.keyCount) == [0, 0, 0])
     }
@@ -104,7 +104,7 @@ struct OperatorTests {
         for entry in [
             "ff00000000000010 \(end) 700000 200 r web-4\n\u{1b}", "fd00000000000020 \(end) 700000 200 x web-3", "junk",
         ] {
-            cluster.onAll("ZADD", "{r}:redlock-line", "0", entry)
+            cluster.onAll("ZADD", "r{r}:redlock-line", "0", entry)
         }
         try await cluster.expect(
             "$R status $LOOK r", exits: 2, saying: "1      web-3 (priority 2)", "2      web-4 \\u{1b} (reader)",

@@ -101,25 +101,6 @@ struct SeveralTests {
         #expect(!cluster.hasKey("a") && !cluster.hasKey("b"))
     }
 
-    @Test("In cluster mode, names with one hash tag are locked together; for others the error says what they need")
-    func clusterMode() async throws {
-        let cluster = try await startCluster(nodes: 1, options: ["--cluster-enabled", "yes"])
-        for node in cluster.nodes { try await node.takeAllSlots() }
-        var configuration = Redlock.Configuration.patient
-        configuration.fencing = true
-        let redlock = try Redlock(nodes: cluster.urls, configuration: configuration)
-        let lease = try await redlock.acquire(
-            ["{order:7}:items", "{order:7}:total"], ttl: .seconds(10), waitingUpTo: .seconds(60))
-        #expect(lease.fencingToken != nil)
-        await lease.release()
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire(["a", "b"], ttl: .seconds(10))
-        }
-        #expect(error?.code == .unavailable)
-        #expect(error?.votes.first?.detail.contains("locked together need the same `{tag}`") == true)
-        await redlock.shutdown()
-    }
-
     @Test("redlock run holds all of its resources, and names them to the command")
     func command() async throws {
         let cluster = try await startCluster(nodes: 3)

@@ -93,8 +93,8 @@ struct TurnedAwayTests {
     func sentinel() async throws {
         let server = try HostileServer(.says(info: "redis_mode:sentinel\r\nrun_id:a\r\nuptime_in_seconds:5\r\n"))
         let told = try await Self.told(server.url)
-        #expect(told.vote.detail == "it is a Sentinel, not a server of data")
-        #expect(told.reason == "it is a Sentinel, not a server of data")
+        #expect(told.vote.detail == "it is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
+        #expect(told.reason == "it is a Sentinel; write redis+sentinel://HOST:PORT/NAME")
     }
 
     @Test("several names of one server have one vote, and the other votes refer to the first name")
@@ -115,7 +115,8 @@ struct TurnedAwayTests {
         #expect(told.compactMap(\.node).sorted() == twins.map(\.node).sorted())
         let first = try #require(error?.votes.first { $0.kind != .sameServer }).node
         #expect(twins.allSatisfy { $0.detail == "the same server as \(first)" })
-        #expect(told.allSatisfy { $0.reason == "it is the same server as \(first), so its vote does not count" })
+        #expect(
+            told.allSatisfy { $0.reason.hasPrefix("it is the same server as \(first), so its vote does not count") })
         await redlock.shutdown()
 
         // With enough other servers, an extra name does no harm.

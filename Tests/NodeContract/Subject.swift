@@ -25,6 +25,8 @@ enum Product: CaseIterable, Sendable {
     case memory
     /// The `redis-server` of this machine, which may be Valkey.
     case redis
+    case sentinel
+    case cluster
     #if PostgreSQL
     case postgreSQL
     #endif
@@ -45,7 +47,7 @@ enum Product: CaseIterable, Sendable {
     func start() throws -> Subject {
         switch self {
         case .memory: Subject(InMemoryNodes(1, keepsKeys: true))
-        case .redis: try Subject.redis()
+        case .redis, .sentinel, .cluster: try Subject.redis(self)
         #if PostgreSQL
         case .postgreSQL: try Subject(PostgreSQLServer.started())
         #endif
@@ -77,16 +79,32 @@ extension Subject {
         if capabilities.hasWallClock { setClock = { clock.jump(by: $0.count) } }
     }
 
-    fileprivate static func redis() throws -> Subject {
+    fileprivate static func redis(_ product: Product) throws -> Subject {
         let folder = try TemporaryFolder()
         let clock = try ClockControl(path: "\(folder.path)/clock")
-        let cluster = try LocalCluster(nodes: 1, persistence: .everyWrite, launcher: ClockShim.launcher(clock))
-        var subject = try Subject(url: cluster.urls[0], clock: clock) {
-            cluster.nodes[0].kill()
-            try withExtendedLifetime(folder) { try cluster.nodes[0].start() }
+        let launcher = ClockShim.launcher(clock)
+        let (url, server, owner): (String, LocalNode, AnyObject)
+        var waitUntilReady: () throws -> Void = {}
+        switch product {
+        case .sentinel:
+            let set = try LocalSentinels(persistence: .everyWrite, launcher: launcher)
+            (url, server, owner) = (set.url, set.servers.nodes[0], set)
+        case .cluster:
+            // The members must not take the jumps of their clocks for silence.
+            let shards = try LocalShards(shards: 2, nodeTimeout: 1 << 40, persistence: .everyWrite, launcher: launcher)
+            (url, server, owner) = (shards.url, try shards.owner(of: "{redlock}"), shards)
+            waitUntilReady = { try shards.waitUntilWhole() }
+        default:
+            let cluster = try LocalCluster(nodes: 1, persistence: .everyWrite, launcher: launcher)
+            (url, server, owner) = (cluster.urls[0], cluster.nodes[0], cluster)
+        }
+        var subject = try Subject(url: url, clock: clock) {
+            server.kill()
+            try withExtendedLifetime((folder, owner)) { try server.start() }
+            try waitUntilReady()
         }
         subject.setOutOfMemory = {
-            #expect(cluster.nodes[0].command("CONFIG", "SET", "maxmemory", $0 ? "1" : "0") == .status("OK"))
+            #expect(server.command("CONFIG", "SET", "maxmemory", $0 ? "1" : "0") == .status("OK"))
         }
         return subject
     }

@@ -84,7 +84,10 @@ import Testing
             ("localhost:6379", "'localhost:6379'", "redis://host[:port]"),
             ("redis:/localhost", "'redis:/localhost'", "redis://host[:port]"),
             ("http://localhost", "'http://localhost'", "unknown scheme"),
-            ("://localhost", "'://localhost'", "redis://, rediss://, unix://, postgres://, mysql:// or etcd://"),
+            (
+                "://localhost", "'://localhost'",
+                "redis://, rediss://, redis+sentinel://, redis+cluster://, unix://, postgres://, mysql:// or etcd://"
+            ),
             (
                 "rediss://localhost?x=y", "'rediss://localhost?x=…'",
                 TLSSettings.isSupported ? "unknown option 'x'" : "--traits TLS"

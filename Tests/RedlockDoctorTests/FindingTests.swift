@@ -32,31 +32,14 @@ struct FindingTests {
 
     static let cases: [Case] = [
         Case(.replica, .problem, costsVote: true, "a replica") { $0.replication["role"] = "slave" },
-        Case(.cluster, .problem, costsVote: true, "Cluster") {
-            $0.server["redis_mode"] = "cluster"; $0.cluster["cluster_known_nodes"] = "6"
-        },
-        Case(.cluster, .problem, costsVote: true, "owns 5461 of 16384 hash slots") {
-            $0.server["redis_mode"] = "cluster"; $0.cluster["cluster_slots_assigned"] = "5461"
-        },
-        Case(.cluster, .warning, "whether it owns all hash slots (NOPERM") {
-            $0.server["redis_mode"] = "cluster"; $0.refusals["+cluster|info"] = noPermission
-        },
         Case(.sentinel, .problem, costsVote: true, "Sentinel") { $0.server["redis_mode"] = "sentinel" },
         // Valkey's name for the same field.
-        Case(.cluster, .problem, costsVote: true, "Cluster") {
-            $0.server["redis_mode"] = nil; $0.server["server_mode"] = "cluster"
-            $0.cluster["cluster_known_nodes"] = "6"
-        },
         Case(.sentinel, .problem, costsVote: true, "Sentinel") {
             $0.server["redis_mode"] = nil; $0.server["server_mode"] = "sentinel"
         },
         Case(.hasReplicas, .note, "2 replicas") { $0.replication["connected_slaves"] = "2" },
         Case(.oldVersion, .warning, "Redis 5.0.14") { $0.server["redis_version"] = "5.0.14" },
         Case(.loading, .problem, costsVote: true, "loading") { $0.persistence["loading"] = "1" },
-        Case(.cluster, .problem, costsVote: true, "Cluster") {
-            $0.server["redis_mode"] = nil; $0.server["server_mode"] = "cluster"
-            $0.cluster["cluster_known_nodes"] = "6"
-        },
         Case(.sentinel, .problem, costsVote: true, "Sentinel") {
             $0.server["redis_mode"] = nil; $0.server["server_mode"] = "sentinel"
         },

@@ -15,8 +15,6 @@ struct Answers {
     var replication = [
         "role": "master", "connected_slaves": "0", "master_replid": "a0", "master_replid2": "00",
     ]
-    /// The fields of CLUSTER INFO.
-    var cluster = ["cluster_known_nodes": "1", "cluster_slots_assigned": "16384", "cluster_size": "1"]
     var memory = ["used_memory": "1000000", "maxmemory": "0", "maxmemory_policy": "noeviction"]
     var stats = [
         "evicted_keys": "0", "instantaneous_eventloop_cycles_per_sec": "10",
@@ -68,7 +66,6 @@ struct Answers {
                     sentAt: sentAt, roundTrip: .microseconds(trip),
                     answer: Answer([refusals["+time"].map { .error($0) } ?? reply], to: .clock))
             }, hasPassword: hasPassword, stranger: stranger)
-        answers.cluster = refusals["+cluster|info"].map { .error($0) } ?? Self.text(cluster)
         answers.locks = lock
         answers.tls = tls
         answers.plainPort = tls.map { _ in .list([.text("port"), .text(plainPort)]) }

@@ -31,8 +31,8 @@ import Testing
             "ERR x": .other,
         ]
         for (text, kind) in kinds { #expect(Answer(.error(text), to: .release()) == .failed(kind, text)) }
-        for text in ["MOVED 1 a:1", "CROSSSLOT Keys in request"] {
-            #expect("\(Answer(.error(text), to: .release()))".contains("cluster"))
+        for text in ["ASK 1 a:1", "CROSSSLOT Keys in request"] {
+            #expect("\(Answer(.error(text), to: .release()))".contains(text.hasPrefix("ASK") ? "being moved" : "proxy"))
         }
     }
 

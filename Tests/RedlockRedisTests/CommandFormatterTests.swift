@@ -59,8 +59,9 @@ import Testing
         let command = Command(.verb(.take(milliseconds: 250, .numbered(77))), key: [UInt8]("k".utf8), token: token)
         #expect(
             bytes(command)
-                == "*8\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.acquireFencedDigest)\r\n$1\r\n2\r\n"
-                + "$1\r\nk\r\n$11\r\n{k}:fencing\r\n$40\r\n\(digits)\r\n$3\r\n250\r\n$2\r\n77\r\n")
+                == "*9\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.acquireFencedDigest)\r\n$1\r\n3\r\n"
+                + "$1\r\nk\r\n$11\r\n{k}:fencing\r\n$21\r\nredlock:fencing-floor\r\n$40\r\n\(digits)\r\n$3\r\n250\r\n$2\r\n77\r\n"
+        )
     }
 
     @Test("A raise names the lock's key and the number's key")
@@ -68,8 +69,8 @@ import Testing
         let command = Command(.verb(.raise(to: 78)), key: [UInt8]("k".utf8), token: token)
         #expect(
             bytes(command)
-                == "*7\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.raiseDigest)\r\n$1\r\n2\r\n"
-                + "$1\r\nk\r\n$11\r\n{k}:fencing\r\n$40\r\n\(digits)\r\n$2\r\n78\r\n")
+                == "*8\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.raiseDigest)\r\n$1\r\n3\r\n"
+                + "$1\r\nk\r\n$11\r\n{k}:fencing\r\n$21\r\nredlock:fencing-floor\r\n$40\r\n\(digits)\r\n$2\r\n78\r\n")
     }
 
     @Test(
@@ -104,20 +105,11 @@ import Testing
         let command = Command(
             .verb(.take(milliseconds: 250, .contended)), key: [UInt8]("k".utf8), token: token, line: place)
         let words = [
-            "EVALSHA", Script.locksDigest, "1", "k", digits, "0", "acquire", "250", "", "x", "ff00000000000100", "2200",
+            "EVALSHA", Script.locksDigest, "2", "k", "k{k}:redlock-line", digits, "0", "acquire", "250", "", "x",
+            "ff00000000000100", "2200",
             "200",
         ]
-        #expect(bytes(command) == "*13\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined())
-    }
-
-    @Test("A release that looks for a line, although nobody is known to wait, is no longer than a plain one")
-    func bareRelease() {
-        for notice in [Command.Notice.nothing, .everywhere] {
-            let plain = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token, notice: notice)
-            var looking = plain
-            looking.line = LinePlace()
-            #expect(bytes(looking) != bytes(plain) && bytes(looking).utf8.count == bytes(plain).utf8.count)
-        }
+        #expect(bytes(command) == "*14\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined())
     }
 
     @Test("A subscription names the key's channel")

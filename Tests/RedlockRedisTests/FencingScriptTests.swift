@@ -70,29 +70,6 @@ import Testing
         #expect(node.command("GET", Command.floorKey) == .string("900"))
     }
 
-    @Test func aNumberUnderTheOldNameCountsUntilThereIsOneUnderTheNewName() throws {
-        let cluster = try LocalCluster(nodes: 1)
-        let node = cluster.nodes[0]
-        node.command("SET", "k:fencing", "700")
-        node.command("SET", Command.floorKey, "500")
-        #expect(acquire(cluster, 600) == .pair(2, 700))
-        node.command("SET", Command.floorKey, "800")
-        #expect(run(cluster, .verb(.raise(to: 750))) == .pair(2, 800))
-        #expect(run(cluster, .verb(.raise(to: 801))) == .pair(1, 801))
-        node.command("SET", "k:fencing", "900")
-        #expect(run(cluster, .verb(.raise(to: 802))) == .pair(1, 802))
-        #expect(node.command("GET", "k:fencing") == .string("900"))
-    }
-
-    @Test(
-        "A number under the old name that no clock can have proposed is ignored",
-        arguments: ["word", "-1", "4503599627370497"])
-    func oldNumber(value: String) throws {
-        let cluster = try LocalCluster(nodes: 1)
-        cluster.nodes[0].command("SET", "k:fencing", value)
-        #expect(acquire(cluster, 100) == .pair(1, 100))
-    }
-
     @Test("A floor that is not a number is an error, and nothing is set", arguments: ["x", "-1", "6755399441055744"])
     func invalidFloorCases(value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
@@ -107,13 +84,12 @@ import Testing
 
     // MARK: Forgetting numbers
 
-    /// Scans all keys in one step.
     private func forget(
-        _ cluster: LocalCluster, cutoff: Int64, age: Int64 = 0, prefix: String = "", dry: Bool = false
+        _ cluster: LocalCluster, cutoff: Int64, age: Int64 = 0, dry: Bool = false
     ) -> [BlockingClient.Answer] {
+        let keys = [Command.floorKey] + ["a", "b", "c", "d", "e", "g"].map { "\($0):fencing" }
         let answer = cluster.nodes[0].command(
-            "EVAL", Script.forgetNumbers, "1", Command.floorKey, String(cutoff), String(age), "0", "10000", prefix,
-            dry ? "1" : "0")
+            ["EVAL", Script.forgetNumbers, "7"] + keys + [String(cutoff), String(age), dry ? "1" : "0"])
         guard case .array(let elements) = answer else {
             Issue.record("\(String(describing: answer))")
             return []
@@ -122,10 +98,10 @@ import Testing
     }
 
     private func counts(
-        floor: Int64, _ seen: Int64, _ deleted: Int64, _ persisted: Int64 = 0, _ bad: Int64 = 0, _ others: Int64 = 0
+        floor: Int64, _ seen: Int64, _ deleted: Int64, _ bad: Int64 = 0, _ others: Int64 = 0
     ) -> [BlockingClient.Answer] {
-        [.string("0"), .string(String(floor))]
-            + [seen, deleted, persisted, bad, others].map { BlockingClient.Answer.integer($0) }
+        [.string(String(floor))]
+            + [seen, deleted, bad, others].map { BlockingClient.Answer.integer($0) }
     }
 
     @Test("Forgetting raises the floor and deletes all numbers up to it")
@@ -136,36 +112,26 @@ import Testing
             ("a:fencing", "99"), ("b:fencing", "100"), ("c:fencing", "101"), ("d:fencing", "4503599627370497"),
             ("e:fencing", "word"), ("f", "1"),
         ] { node.command("SET", key, value) }
-        node.command("PEXPIRE", "c:fencing", "1000000")
         node.command("RPUSH", "g:fencing", "1")
-        #expect(forget(cluster, cutoff: 100, dry: true) == counts(floor: 100, 4, 2, 1, 1, 2))
+        #expect(forget(cluster, cutoff: 100, dry: true) == counts(floor: 100, 4, 2, 1, 2))
         #expect(node.command("DBSIZE") == .integer(7))
-        #expect(node.command("PTTL", "c:fencing") != .integer(-1))
-        #expect(forget(cluster, cutoff: 100) == counts(floor: 100, 4, 2, 1, 1, 2))
+        #expect(forget(cluster, cutoff: 100) == counts(floor: 100, 4, 2, 1, 2))
         #expect(node.command("GET", Command.floorKey) == .string("100"))
         #expect(node.command("PTTL", Command.floorKey) == .integer(-1))
         #expect(node.command("EXISTS", "a:fencing", "b:fencing") == .integer(0))
         #expect(node.command("EXISTS", "c:fencing", "d:fencing", "e:fencing", "f", "g:fencing") == .integer(5))
-        #expect(node.command("PTTL", "c:fencing") == .integer(-1))
         // A second run with a lower cutoff deletes nothing more, and never lowers the floor.
-        #expect(forget(cluster, cutoff: 50) == counts(floor: 100, 2, 0, 0, 1, 2))
+        #expect(forget(cluster, cutoff: 50) == counts(floor: 100, 2, 0, 1, 2))
         #expect(node.command("GET", Command.floorKey) == .string("100"))
     }
 
-    @Test("Forgetting is limited to the prefix, and by the node's clock")
+    @Test("Forgetting is limited by the node's clock")
     func forgettingLimits() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
-        // The old name, the present one, and that of a lock with a hash tag of its own.
-        let own = ["lock:a:fencing", "{lock:a}:fencing", "lock:{a}b:fencing"]
-        let others = ["other:a:fencing", "{other:a}:fencing", "{lock:a}b:fencing", "{{lock:a}:fencing"]
-        for key in own + others { node.command("SET", key, "99") }
-        #expect(forget(cluster, cutoff: 100, prefix: "lock:") == counts(floor: 100, 3, 3))
-        #expect(node.command(["EXISTS"] + own) == .integer(0))
-        #expect(node.command(["EXISTS"] + others) == .integer(Int64(others.count)))
         // The caller's clock is far ahead.
         let day: Int64 = 86_400_000_000
-        guard case .string(let text)? = forget(cluster, cutoff: Limits.fencingProposal, age: day).dropFirst().first,
+        guard case .string(let text)? = forget(cluster, cutoff: Limits.fencingProposal, age: day).first,
             let floor = Int64(text), case .array(let time) = node.command("TIME"), case .string(let seconds) = time[0]
         else { throw CancellationError() }
         #expect(floor <= (Int64(seconds) ?? 0) * 1_000_000 + 1_000_000 - day)
@@ -180,7 +146,7 @@ import Testing
         cluster.nodes[0].command("SET", "a:fencing", "1")
         guard
             case .error(let text) = cluster.nodes[0].command(
-                "EVAL", Script.forgetNumbers, "1", Command.floorKey, "100", "0", "0", "10", "", "0")
+                "EVAL", Script.forgetNumbers, "1", Command.floorKey, "100", "0", "0")
         else { throw CancellationError() }
         #expect(text.hasPrefix("FENCING the floor of the fencing numbers is not a whole number"))
         #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))

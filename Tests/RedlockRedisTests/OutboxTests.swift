@@ -39,19 +39,6 @@ import Testing
         #expect(taken(from: &outbox) == [nil, bytes(release), nil], "nothing that was left in its place")
     }
 
-    @Test("A subscription and its end go to one node")
-    func subscription() {
-        var outbox = Outbox()
-        let key = [UInt8]("a".utf8)
-        outbox.add(subscription: true, to: key, for: 2)
-        outbox.add(subscription: false, to: key, for: 2)
-        var formatter = CommandFormatter()
-        var expected: [UInt8] = []
-        formatter.format(subscription: true, to: key).append(to: &expected)
-        formatter.format(subscription: false, to: key).append(to: &expected)
-        #expect(taken(from: &outbox) == [nil, nil, expected])
-    }
-
     @Test("Nodes share bytes until their commands differ")
     func sharedBytes() {
         var outbox = Outbox()

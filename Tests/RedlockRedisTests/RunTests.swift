@@ -40,15 +40,6 @@ import Testing
         #expect(sent(all.flatMap { $0 })[0].counts == [1, 1, 3, 1, 4, 5, 6, 7, 1, 1, 1])
     }
 
-    @Test("No run goes to a server in cluster mode, or to one that has refused a run")
-    func servers() {
-        #expect(Shortcuts(of: .text("redis_mode:standalone"), mayRun: true).takesRuns)
-        #expect(!Shortcuts(of: .text("redis_mode:standalone"), mayRun: false).takesRuns)
-        for mode in ["redis_mode", "server_mode"] {
-            #expect(!Shortcuts(of: .text("\(mode):cluster"), mayRun: true).takesRuns)
-        }
-    }
-
     @Test("The bytes are those that hiredis makes of the same words")
     func bytes() {
         var formatter = CommandFormatter()

@@ -35,7 +35,8 @@ import Testing
     private let request = LockRequest()
 
     private func take() throws -> Lease {
-        try request.takeLease(of: "x", ttl: .seconds(1), from: try Redlock(nodes: ["unix:///nowhere"])).lease
+        let redlock = try Redlock(nodes: ["unix:///nowhere"])
+        return try request.takeLease(of: "x", ttl: .seconds(1), from: redlock, redlock.driver).lease
     }
 
     @Test("A request can be finished before its task waits")

@@ -35,6 +35,10 @@ final class HostileServer: Sendable {
         case floods
         /// Answers the first message of a TLS handshake with an alert, and closes plain connections.
         case speaksTLS
+        /// Names itself as the owner of all slots, and answers every command with a key with this redirect to itself.
+        case redirects(to: String)
+        /// Answers PING, and closes at INFO.
+        case closesAtInfo
 
         var testDescription: String {
             switch self {
@@ -51,6 +55,8 @@ final class HostileServer: Sendable {
             case .grantsAndRaves: "grants and raves"
             case .floods: "floods"
             case .speaksTLS: "speaks TLS"
+            case .redirects(let word): "answers \(word)"
+            case .closesAtInfo: "closes at INFO"
             }
         }
     }
@@ -88,12 +94,12 @@ final class HostileServer: Sendable {
             return (proxy, tls)
         }
         let descriptor = listener
-        DispatchQueue(label: "hostile").async { [connects] in
+        DispatchQueue(label: "hostile").async { [connects, port] in
             while true {
                 let connection = Self.nextConnection(descriptor)
                 guard connection >= 0 else { return }
                 connects.withLock { $0.append(.now) }
-                DispatchQueue(label: "hostile connection").async { Self.serve(connection, behaviour) }
+                DispatchQueue(label: "hostile connection").async { Self.serve(connection, behaviour, port: port) }
             }
         }
     }
@@ -140,7 +146,7 @@ final class HostileServer: Sendable {
         return connection
     }
 
-    private static func serve(_ connection: Int32, _ behaviour: Behaviour) {
+    private static func serve(_ connection: Int32, _ behaviour: Behaviour, port: UInt16) {
         defer { close(connection) }
         if case .closesAtOnce = behaviour { return }
         if case .turnsAway(let text) = behaviour {
@@ -159,6 +165,15 @@ final class HostileServer: Sendable {
             case .speaksTLS:
                 if buffer[0] == 22 { _ = send("\u{15}\u{3}\u{3}\0\u{2}\u{2}\u{28}", to: connection) }
                 return
+            case .closesAtInfo:
+                guard !text.contains("INFO"), send("+PONG\r\n", to: connection) else { return }
+            case .redirects(let word):
+                for command in commands(text) {
+                    let slots = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$0\r\n\r\n:\(port)"
+                    let answer =
+                        command.contains("SLOTS") ? slots : command.contains("redlock") ? "-\(word) 1 :\(port)" : "+OK"
+                    guard send(answer + "\r\n", to: connection) else { return }
+                }
             case .complains(let text):
                 if !isGreeted, !send(text, to: connection) { return }
                 isGreeted = true

@@ -1,0 +1,42 @@
+import RedlockRedis
+
+/// Goes through the keys of one server by `SCAN`.
+struct KeyScan {
+    private let pattern: [UInt8]
+    private let keysPerStep: Int
+    /// Nil at the end.
+    private(set) var cursor: String? = "0"
+
+    struct Failure: Error {
+        let reason: String
+    }
+
+    /// Finds the keys that begin and end with these bytes.
+    init(prefix: [UInt8], suffix: String = "", keysPerStep: Int) {
+        let special = [UInt8]("\\*?[]^-".utf8)
+        pattern = prefix.flatMap { special.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] } + "*\(suffix)".utf8
+        self.keysPerStep = keysPerStep
+    }
+
+    /// The next command. Its connection must expect keys.
+    var question: [[UInt8]] {
+        ["SCAN", cursor ?? "0", "MATCH"].words + [pattern] + ["COUNT", String(keysPerStep)].words
+    }
+
+    /// Returns the keys in the reply to ``question``.
+    mutating func read(_ reply: Reply) -> Result<[[UInt8]], Failure> {
+        cursor = nil
+        guard case .list(let parts) = reply, parts.count == 2, case .text(let next) = parts[0],
+            case .list(let page) = parts[1]
+        else {
+            if case .error(let text) = reply { return .failure(Failure(reason: "SCAN: \(text)")) }
+            return .failure(Failure(reason: "no answer to SCAN"))
+        }
+        if next != "0" { cursor = next }
+        var keys: [[UInt8]] = []
+        for case .text(let text) in page {
+            keys.append(text.unicodeScalars.map { UInt8(truncatingIfNeeded: $0.value) })
+        }
+        return .success(keys)
+    }
+}

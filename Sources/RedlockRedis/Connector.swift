@@ -1,0 +1,48 @@
+internal import NodeLinks
+
+/// What one connection to a server leaves for the next: the DNS lookup that may still run, and the TLS session.
+final class Connector {
+    let endpoint: NodeAddress.Endpoint
+    let tls: TLSConnector?
+    fileprivate let resolver: Resolver
+    private var lookups = 0
+
+    fileprivate init(for address: NodeAddress, loop: EventLoop) {
+        (endpoint, tls) = (address.endpoint, TLSConnector(for: address))
+        resolver = Resolver(endpoint, loop: loop)
+    }
+
+    /// Each answer begins with another address of the host, so that one that never answers does not hide the others.
+    func resolve(_ answer: @escaping (Resolver.Outcome) -> Void) {
+        let number = lookups
+        lookups += 1
+        resolver.resolve { outcome in
+            answer(
+                outcome.map { addresses in
+                    let first = number % max(addresses.count, 1)
+                    return Array(addresses[first...] + addresses[..<first])
+                })
+        }
+    }
+}
+
+/// The connectors of one node that no connection is using.
+final class Connectors {
+    /// More connectors are dropped, the oldest first.
+    private static let maximumIdle = 32
+
+    let loop: EventLoop
+    private var idle: [Connector] = []
+
+    init(loop: EventLoop) { self.loop = loop }
+
+    func take(for address: NodeAddress) -> Connector {
+        let index = idle.lastIndex { $0.endpoint == address.endpoint }
+        return index.map { idle.remove(at: $0) } ?? Connector(for: address, loop: loop)
+    }
+
+    func putBack(_ connector: Connector) {
+        connector.resolver.cancel()
+        idle = idle.suffix(Self.maximumIdle - 1) + [connector]
+    }
+}

@@ -1,0 +1,132 @@
+internal import NodeLinks
+internal import RedlockCore
+
+/// One link for commands to a Redis node, which may be a single server, the primary of a set of Sentinels, or a cluster.
+///
+/// The rule: *a link looks up the primary before it connects, and ends when the primary is another server.* So the engine knows no
+/// topology. To it, a failover or a moved slot is another server at the node's address, with a quarantine and a reclaim. Its
+/// confirmations are new links, so they repeat the lookup.
+final class RedisLink {
+    /// Makes the connection to a server, with these keys and this handler.
+    typealias Connect = (NodeAddress, KeySpace, @escaping (LinkEvent) -> Void) -> NodeConnection
+
+    private(set) var connection: NodeConnection?
+    /// Nil for a single server.
+    private(set) var servers: Servers?
+    private let address: NodeAddress
+    private let keys: KeySpace
+    private let topology: Topology
+    private let purpose: RedisLinks.Purpose
+    private let connect: Connect
+    private var lookup: (any Lookup)?
+    private var partitionCheck: Query?
+    /// Nil once the link has ended.
+    private var handler: ((LinkEvent) -> Void)?
+
+    init(
+        to address: NodeAddress, keys: KeySpace, _ topology: Topology, for purpose: RedisLinks.Purpose,
+        connect: @escaping Connect
+    ) {
+        (self.address, self.keys, self.topology, self.purpose, self.connect) = (
+            address, keys, topology, purpose, connect
+        )
+    }
+
+    func open(_ handler: @escaping (LinkEvent) -> Void) {
+        self.handler = handler
+        switch address.topology {
+        case .sentinel(let name, _):
+            let onSwitch = purpose == .locks ? switched : nil
+            find(by: SentinelLookup(of: name, at: address, by: topology.connectors, onSwitch: onSwitch), keys)
+        case .single where !topology.isCluster:
+            open(at: address, keys)
+        case .single, .cluster:
+            let keys = keys.onCluster
+            find(by: ClusterLookup(of: keys, at: address, topology), keys)
+        }
+    }
+
+    /// Ends the link without an event.
+    func close(discardUnsent: Bool) {
+        handler = nil
+        lookup.take()?.close()
+        partitionCheck.take()?.close()
+        connection.take()?.close(discardUnsent: discardUnsent)
+    }
+
+    private func fail(_ failure: LinkFailure) {
+        // What it said may have been out of date.
+        topology.informant = nil
+        let handler = handler
+        close(discardUnsent: true)
+        handler?(.closed(reason: failure.reason, kind: failure.kind))
+    }
+
+    private func find(by lookup: any Lookup, _ keys: KeySpace) {
+        self.lookup = lookup
+        guard topology.admitsLookup() else { return fail(LinkFailure("its primary changes too often", .notReady)) }
+        lookup.start { [self] result in
+            do throws(LinkFailure) {
+                let servers = try result.get()
+                self.servers = servers
+                open(at: servers.primary, keys)
+            } catch {
+                fail(error)
+            }
+        }
+    }
+
+    private func switched(to primary: NodeAddress.Endpoint) {
+        guard let servers, primary != servers.primary.endpoint else { return }
+        fail(LinkFailure("a Sentinel names \(primary) as the new primary", .notReady))
+    }
+
+    private func open(at server: NodeAddress, _ keys: KeySpace) {
+        let connection = connect(server, keys) { [self] event in
+            switch event {
+            case .connected(let greeting): connected(greeting)
+            case .closed(let reason, let kind):
+                let isNamed = servers == nil || reason.hasPrefix("\(server) ")
+                fail(LinkFailure(isNamed ? reason : "its primary \(server): \(reason)", kind))
+            case .complained, .answers, .pushes: handler?(event)
+            }
+        }
+        self.connection = connection
+        connection.open()
+    }
+
+    private func connected(_ greeting: Greeting) {
+        guard let connection, let handler else { return }
+        if connection.isCluster, servers == nil {
+            topology.isCluster = true
+            close(discardUnsent: false)
+            return open(handler)
+        }
+        guard connection.keys.isOnCluster, topology.partitionCheck != .passed else {
+            return handler(.connected(greeting))
+        }
+        checkPartitions(of: connection.keys, before: greeting)
+    }
+
+    private func checkPartitions(of keys: KeySpace, before greeting: Greeting) {
+        let hasRecord = (try? greeting.primary.get())?.record != nil
+        func finish(_ verdict: PartitionCheck.Verdict) {
+            switch verdict {
+            case .unknown(let failure) where !hasRecord: fail(failure)
+            case .same, .unknown:
+                topology.partitionCheck = .passed
+                handler?(.connected(greeting))
+            case .other(let reason):
+                topology.partitionCheck = .due
+                fail(LinkFailure(reason, .turnedAway))
+            }
+        }
+        guard let keeper = servers?.keeperOfCount, topology.partitionCheck == .due || !hasRecord else {
+            return finish(.unknown(LinkFailure("no member serves the key \(Partition.countKey)", .notReady)))
+        }
+        topology.partitionCheck = .unanswered
+        let questions = PartitionCheck.questions(keys, isReadOnly: purpose == .reading)
+        partitionCheck = Query(questions, at: keeper, by: topology.connectors)
+        partitionCheck?.start { finish(PartitionCheck.verdict($0, keys)) }
+    }
+}

@@ -1,0 +1,290 @@
+internal import NodeLinks
+internal import Platform
+internal import RedlockCore
+
+/// The bytes of one connection to a server, from the DNS lookup to the end: TCP or a Unix socket, TLS, and the parser of replies.
+///
+/// Use it only in turns of the event loop; it calls its handlers there. hiredis formats commands and parses replies, but
+/// the socket is ours. The hiredis versions that distributions ship cannot set close-on-exec, try a second address or
+/// suppress SIGPIPE.
+final class RedisSocket {
+    typealias ReplyHandler = (ReplyReader) throws(ReplyReader.ProtocolError) -> Void
+
+    private enum Phase {
+        case resolving
+        case dialling(remaining: ArraySlice<SocketAddress>)
+        case securing
+        case open
+        case closed
+    }
+
+    /// Most reads from one connection in one turn, so that a node that floods us does not delay the others.
+    private static let readsPerTurn = 4
+
+    private let loop: EventLoop
+    private let connectors: Connectors
+    private let connector: Connector
+    /// Nil for a connection without TLS, and before the socket is connected.
+    private var security: (any TransportSecurity)?
+    private let reader: ReplyReader
+    /// They refer to the owner, and are dropped at the end of the connection.
+    private var handlers: (replies: ReplyHandler, end: (String, Outage) -> Void)?
+    private var phase = Phase.resolving
+    private var descriptor: Int32 = -1
+    private var watch: EventLoop.WatchID?
+    private var output: [UInt8] = []
+    /// Encrypted output, and messages of TLS itself.
+    private var sealed: [UInt8] = []
+    private var waitsToWrite = false
+    /// Whether the server has accepted the connection, at any time.
+    private(set) var wasOpen = false
+    private var hasReceived = false
+
+    init(to address: NodeAddress, by connectors: Connectors, expecting content: ReplyReader.Content = .answers) {
+        (self.connectors, loop) = (connectors, connectors.loop)
+        connector = connectors.take(for: address)
+        reader = ReplyReader(expecting: content)
+    }
+
+    deinit {
+        precondition(descriptor < 0, "a connection must be closed before it is released")
+    }
+
+    var isClosed: Bool { if case .closed = phase { true } else { false } }
+
+    /// Connects, and sends what was written. A handler may be called before this returns.
+    ///
+    /// - Parameters:
+    ///   - onReplies: Called when bytes have come. It takes all complete replies from the reader.
+    ///   - onEnd: Called once, with the reason, unless the owner closes the connection first.
+    func open(onReplies: @escaping ReplyHandler, onEnd: @escaping (String, Outage) -> Void) {
+        handlers = (onReplies, onEnd)
+        connector.resolve { [self] outcome in
+            switch outcome {
+            case .success(let addresses): dial(addresses[...])
+            case .failure(let error): end(error.description)
+            }
+        }
+    }
+
+    /// Closes the connection without calling a handler.
+    ///
+    /// - Parameter discardUnsent: Whether to drop bytes that have not left this machine, so that they never arrive.
+    func close(discardUnsent: Bool = false) {
+        guard !isClosed else { return }
+        handlers = nil
+        if discardUnsent, descriptor >= 0 {
+            var reset = linger(l_onoff: 1, l_linger: 0)
+            _ = unsafe setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, socklen_t(MemoryLayout<linger>.size))
+        } else if let security {
+            security.close()
+            send()
+        }
+        end("closed")
+    }
+
+    /// Adds bytes, which ``flush()`` sends.
+    func write(_ bytes: [UInt8]) {
+        if output.isEmpty { output = bytes } else { output += bytes }
+    }
+
+    /// Sends as many of the written bytes as the socket accepts. The rest is sent when the socket becomes writable.
+    func flush() {
+        if case .open = phase { send() }
+    }
+
+    private func send() {
+        guard !waitsToWrite, descriptor >= 0 else { return }
+        guard let security else {
+            if let number = send(&output) { sendingFailed(number) }
+            return
+        }
+        do throws(TLSFailure) {
+            if wasOpen, !output.isEmpty {
+                try security.write(output)
+                output = []
+            }
+        } catch {
+            return end(error)
+        }
+        security.takeOutput(into: &sealed)
+        if let number = send(&sealed) { sendingFailed(number) }
+    }
+
+    /// Returns an error number if the connection has failed.
+    private func send(_ bytes: inout [UInt8]) -> Int32? {
+        guard !bytes.isEmpty else { return nil }
+        let sent = unsafe bytes.withUnsafeBytes {
+            unsafe Platform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+        }
+        if sent == bytes.count {
+            // Release the buffer instead of clearing it: other nodes may share it, and the ``Outbox`` uses it again.
+            bytes = []
+        } else if sent >= 0 || errno == EAGAIN || errno == EINTR {
+            bytes.removeFirst(max(0, sent))
+            waitsToWrite = true
+            if let watch { loop.change(watch, to: .readAndWrite) }
+        } else {
+            return errno
+        }
+        return nil
+    }
+
+    private func sendingFailed(_ number: Int32) {
+        // A server that refuses a client sends the reason before it closes.
+        if wasOpen, !hasReceived { read() }
+        end(describeError(number))
+    }
+}
+
+// MARK: - Connecting
+
+extension RedisSocket {
+    private func dial(_ addresses: ArraySlice<SocketAddress>) {
+        guard let address = addresses.first else { return end("the host has no address") }
+        let remaining = addresses.dropFirst()
+        switch address.connectedSocket() {
+        case .success(let descriptor):
+            self.descriptor = descriptor
+            phase = .dialling(remaining: remaining)
+            do throws(EventLoop.SystemError) {
+                watch = try loop.watch(descriptor, .readAndWrite) { [self] in ready(writable: $0) }
+            } catch {
+                end(error.description)
+            }
+        case .failure(let error):
+            remaining.isEmpty ? end(error.number) : dial(remaining)
+        }
+    }
+
+    private func finishDialling(_ remaining: ArraySlice<SocketAddress>) {
+        var number: Int32 = 0
+        var size = socklen_t(MemoryLayout<Int32>.size)
+        _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &size)
+        guard number == 0 else {
+            guard !remaining.isEmpty else { return end(number) }
+            shut()
+            return dial(remaining)
+        }
+        if let watch { loop.change(watch, to: .read) }
+        guard let tls = connector.tls else { return becomeOpen() }
+        do throws(TLSFailure) {
+            security = try tls.connect()
+            phase = .securing
+            try secure()
+        } catch {
+            end(error)
+        }
+    }
+
+    /// Continues the TLS handshake, and sends what was written when it is complete.
+    private func secure() throws(TLSFailure) {
+        guard let security else { return }
+        if try security.handshake() {
+            becomeOpen()
+        } else {
+            send()
+        }
+    }
+
+    private func becomeOpen() {
+        (phase, wasOpen) = (.open, true)
+        send()
+    }
+}
+
+// MARK: - Reading and ending
+
+extension RedisSocket {
+    private func ready(writable: Bool) {
+        if case .dialling(let remaining) = phase {
+            if writable { finishDialling(remaining) }
+            return
+        }
+        if writable, waitsToWrite {
+            waitsToWrite = false
+            if let watch { loop.change(watch, to: .read) }
+            send()
+        }
+        read()
+    }
+
+    private func read() {
+        let buffer = unsafe loop.readBuffer
+        for _ in 0..<Self.readsPerTurn where descriptor >= 0 {
+            let count = unsafe recv(descriptor, buffer.baseAddress, buffer.count, 0)
+            if count > 0 {
+                let bytes = unsafe UnsafeRawBufferPointer(rebasing: buffer[..<count])
+                if security == nil { unsafe parse(bytes) } else { unsafe unseal(bytes) }
+                // A short read has emptied the socket, so another call would find nothing.
+                if count < buffer.count { return }
+            } else if count == 0 {
+                return end("the node closed the connection")
+            } else if errno != EINTR {
+                return errno == EAGAIN ? () : end(describeError(errno))
+            }
+        }
+    }
+
+    /// Decrypts received bytes and parses the plaintext.
+    private func unseal(_ bytes: UnsafeRawBufferPointer) {
+        guard let security else { return }
+        unsafe security.receive(bytes)
+        do throws(TLSFailure) {
+            if case .securing = phase { try secure() }
+            // The bytes may contain records, also right after the end of the handshake.
+            while self.security != nil, try readSealed(security) {}
+        } catch {
+            return end(error)
+        }
+        // TLS may have replies of its own to send, for example to a key update.
+        send()
+    }
+
+    /// Decrypts and parses one record. Returns false if more bytes are needed.
+    private func readSealed(_ security: any TransportSecurity) throws(TLSFailure) -> Bool {
+        if case .securing = phase { return false }
+        let buffer = unsafe loop.plaintext
+        let count = unsafe try security.read(into: buffer)
+        if count > 0 { unsafe parse(UnsafeRawBufferPointer(rebasing: buffer[..<count])) }
+        return count > 0
+    }
+
+    private func parse(_ bytes: UnsafeRawBufferPointer) {
+        hasReceived = true
+        do throws(ReplyReader.ProtocolError) {
+            unsafe try reader.feed(bytes)
+            if let onReplies = handlers?.replies { try onReplies(reader) }
+        } catch {
+            end("protocol error: \(error)", .turnedAway)
+        }
+    }
+
+    private func shut() {
+        if let watch { loop.unwatch(watch) }
+        watch = nil
+        _ = Platform.close(descriptor)
+        descriptor = -1
+        waitsToWrite = false
+        sealed = []
+        security = nil
+    }
+
+    private func end(_ failure: TLSFailure) {
+        if failure.kind == .closed { end(failure.description) } else { end("TLS: \(failure)", .turnedAway) }
+    }
+
+    /// Ends an attempt to connect that failed with this error number.
+    private func end(_ number: Int32) {
+        end(describeError(number), number == ECONNREFUSED ? .refused : .unreachable)
+    }
+
+    /// Ends the connection, and tells the owner why.
+    func end(_ reason: String, _ kind: Outage = .unreachable) {
+        guard !isClosed else { return }
+        if descriptor >= 0 { shut() }
+        (phase, output) = (.closed, [])
+        connectors.putBack(connector)
+        handlers.take()?.end(reason, kind)
+    }
+}

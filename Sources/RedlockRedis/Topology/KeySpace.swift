@@ -1,0 +1,51 @@
+internal import NodeLinks
+internal import RedlockCore
+
+/// Which keys a client uses on a Redis node.
+///
+/// A cluster runs a script only if its keys are in one hash slot, and the ``NodeRecord`` speaks only for the server that has it. The
+/// rule: *on a cluster, all keys of a partition begin with one hash tag.* So they are on one shard, and that shard is the node.
+package struct KeySpace: Hashable, Sendable {
+    package let prefix: [UInt8]
+    package let partition: Partition
+    /// The bytes before every key: empty on a single server, and if the prefix has a hash tag of its own.
+    package private(set) var tag: [UInt8] = []
+    package private(set) var isOnCluster = false
+
+    /// The keys on a single server.
+    package init(prefix: [UInt8] = [], partition: Partition = Partition()) {
+        (self.prefix, self.partition) = (prefix, partition)
+    }
+
+    /// The same client's keys on a cluster.
+    var onCluster: KeySpace {
+        var keys = self
+        keys.isOnCluster = true
+        if partition.count > 1 || HashSlot.tag(of: prefix) == nil { keys.tag = partition.tag }
+        return keys
+    }
+
+    package var record: [UInt8] { tag + prefix + NodeRecord.name.utf8 }
+    package var slot: Int { HashSlot.of(record) }
+
+    /// The key of the low-water mark of the fencing counters.
+    package var lowWaterMark: [UInt8] {
+        let ownTag = isOnCluster ? HashSlot.tag(of: record).map { [UInt8]("{".utf8) + $0 + "}".utf8 } : nil
+        return (ownTag ?? []) + Command.floorKey.utf8
+    }
+
+    /// The key that has the number of partitions. It is the same for any number.
+    var partitionCount: [UInt8] { KeySpace(prefix: prefix).onCluster.tag + prefix + Partition.countKey.utf8 }
+
+    func tagged(_ command: Command) -> Command {
+        var tagged = command
+        let names = command.names.map { tag + $0 }
+        tagged.key = command.mode == .several ? NameList.joined(names) : names[0]
+        return tagged
+    }
+
+    func untagged(_ push: Push) -> Push {
+        guard case .message(let message, let key) = push else { return push }
+        return .message(message, key: [UInt8](key.dropFirst(tag.count)))
+    }
+}

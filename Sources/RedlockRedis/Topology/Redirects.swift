@@ -1,0 +1,106 @@
+internal import NodeLinks
+internal import RedlockCore
+
+/// Handles the replies by which a member of a cluster says that the keys are elsewhere.
+///
+/// After `MOVED` or `CLUSTERDOWN` the connection ends, and the next one finds the owner of the slot. While the slot is being moved,
+/// its owner answers `ASK` for the keys that have gone. The rule: *such a command is sent on to the other server, unless it would set
+/// a key.* So holders renew, but no lock begins on a server whose restarts the client does not watch. `TRYAGAIN` is a
+/// failed vote. If a release gets it, the key expires in the quarantine that follows the move.
+final class Redirects: ReplySource {
+    private final class Entry {
+        /// Nil if the command may not be redirected, or has been: there is at most one redirect for a command.
+        var command: WireCommand?
+        var reply: Reply?
+    }
+
+    /// The server's address, with the present credentials.
+    var address: NodeAddress
+    /// Called when ``next()`` may have more replies.
+    var onReplies: ((Redirects) -> Void)?
+    private let source: RedisSocket
+    private let connectors: Connectors
+    /// The commands whose replies have not been passed on, and those of them that the owner has not answered.
+    private var (entries, atOwner) = (Deque<Entry>(), Deque<Entry>())
+    /// The server to which the slot is moving, and the commands that it has not answered. Nil stands for one of our own.
+    private var target: (socket: RedisSocket, endpoint: NodeAddress.Endpoint)?
+    private var atTarget = Deque<Entry?>()
+
+    init(from source: RedisSocket, at address: NodeAddress, by connectors: Connectors) {
+        (self.source, self.address, self.connectors) = (source, address, connectors)
+    }
+
+    func expectReply(to command: WireCommand, mayFollow: Bool) {
+        let entry = Entry()
+        entry.command = mayFollow ? command : nil
+        entries.append(entry)
+        atOwner.append(entry)
+    }
+
+    func next() -> Reply? { entries.first?.reply == nil ? nil : entries.popFirst()?.reply }
+
+    func close(discardUnsent: Bool) {
+        onReplies = nil
+        target.take()?.socket.close(discardUnsent: discardUnsent)
+    }
+
+    /// Takes the replies of the slot's owner.
+    func read(_ reader: ReplyReader) throws(ReplyReader.ProtocolError) {
+        while let reply = try reader.next() {
+            guard let entry = atOwner.popFirst() else {
+                throw ReplyReader.ProtocolError(description: "it answered what was not asked")
+            }
+            if case .error(let text) = reply, text.hasPrefix("MOVED ") || text.hasPrefix("CLUSTERDOWN ") {
+                onReplies?(self)
+                return source.end("\(address.endpoint) does not serve the hash slot (\(text))", .notReady)
+            }
+            if let endpoint = redirect(in: reply), let command = entry.command.take() {
+                send(command, to: endpoint, for: entry)
+            } else {
+                entry.reply = reply
+            }
+        }
+        target?.socket.flush()
+        onReplies?(self)
+    }
+
+    /// Reads `ASK SLOT HOST:PORT`.
+    private func redirect(in reply: Reply) -> NodeAddress.Endpoint? {
+        guard case .error(let text) = reply, text.hasPrefix("ASK "), let place = text.split(separator: " ").last,
+            let colon = place.lastIndex(of: ":")
+        else { return nil }
+        return NodeAddress.Endpoint(host: place[..<colon], port: place[colon...].dropFirst(), from: address.endpoint)
+    }
+
+    private func send(_ command: WireCommand, to endpoint: NodeAddress.Endpoint, for entry: Entry) {
+        guard !source.isClosed else { return }
+        if target?.endpoint != endpoint { target?.socket.end("the slot moves to another server") }
+        let isNew = target == nil
+        let socket = target?.socket ?? RedisSocket(to: address.server(endpoint), by: connectors)
+        target = (socket, endpoint)
+        var formatter = CommandFormatter()
+        for words in (isNew ? address.sessionCommands : []) + [["ASKING"]] {
+            socket.write(formatter.format(words).bytes)
+            atTarget.append(nil)
+        }
+        socket.write(command.bytes)
+        atTarget.append(entry)
+        if isNew { socket.open(onReplies: readTarget, onEnd: { [self] reason, _ in failTarget("\(endpoint): \(reason)") }) }
+    }
+
+    private func readTarget(_ reader: ReplyReader) throws(ReplyReader.ProtocolError) {
+        while let reply = try reader.next() {
+            guard let entry = atTarget.popFirst() else {
+                throw ReplyReader.ProtocolError(description: "it answered what was not asked")
+            }
+            entry?.reply = reply
+        }
+        onReplies?(self)
+    }
+
+    private func failTarget(_ reason: String) {
+        target = nil
+        while let entry = atTarget.popFirst() { entry?.reply = .error("TRYAGAIN \(reason)") }
+        onReplies?(self)
+    }
+}

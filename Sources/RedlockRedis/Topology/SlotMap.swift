@@ -1,0 +1,62 @@
+internal import NodeLinks
+internal import RedlockCore
+
+/// The reply to `CLUSTER SLOTS`, which Redis, Valkey and the managed services all have.
+struct SlotMap {
+    struct Member: Hashable {
+        let endpoint: NodeAddress.Endpoint
+        /// The name that it announces beside its IP address.
+        let hostName: String?
+    }
+
+    /// The most members that a client remembers.
+    static let maximumMembers = 16
+
+    private var ranges: [(slots: ClosedRange<Int64>, owner: Member)] = []
+    /// Some of the primaries and replicas.
+    private(set) var members: [Member] = []
+
+    /// - Parameter sender: The member that was asked.
+    init(_ reply: Reply, from sender: NodeAddress.Endpoint) throws(LinkFailure) {
+        if case .error(let text) = reply { throw LinkFailure("\(sender): CLUSTER SLOTS: \(text)", .turnedAway) }
+        guard case .list(let entries) = reply else {
+            throw LinkFailure("\(sender): the reply to CLUSTER SLOTS is no list", .turnedAway)
+        }
+        var all = Set<Member>()
+        for entry in entries {
+            guard case .list(let parts) = entry, parts.count >= 3, case .integer(let first) = parts[0],
+                case .integer(let last) = parts[1], first <= last, let owner = Member(parts[2], from: sender)
+            else {
+                // A member that has lost its address has the port 0. That concerns only its own slots.
+                continue
+            }
+            ranges.append((first...last, owner))
+            all.formUnion(parts[2...].compactMap { Member($0, from: sender) })
+        }
+        // A server that is alone does not know its host, and it may be behind a port mapping.
+        if all.count == 1, case .list(let entry) = entries[0], case .list(let member) = entry.last, member.first == .text("") {
+            ranges = ranges.map { ($0.slots, Member(endpoint: sender, hostName: nil)) }
+            return
+        }
+        members = Array((all.filter { $0.endpoint == sender } + all.shuffled()).prefix(Self.maximumMembers))
+    }
+
+    var shards: Int { Set(ranges.map(\.owner)).count }
+
+    func owner(of slot: Int) -> Member? { ranges.first { $0.slots.contains(Int64(slot)) }?.owner }
+}
+
+extension SlotMap.Member {
+    /// Reads `[host, port, id, [name, value, …]]`.
+    fileprivate init?(_ reply: Reply, from sender: NodeAddress.Endpoint) {
+        guard case .list(let parts) = reply, parts.count >= 2, case .integer(let port) = parts[1] else { return nil }
+        let host = if case .text(let text) = parts[0] { text } else { "" }
+        guard let endpoint = NodeAddress.Endpoint(host: host, port: String(port), from: sender) else { return nil }
+        self.endpoint = endpoint
+        hostName = if case .list(let words) = parts.last { NodeFactsReader.setting("hostname", words) } else { nil }
+    }
+}
+
+extension NodeAddress {
+    func server(_ member: SlotMap.Member) -> NodeAddress { server(member.endpoint, hostName: member.hostName) }
+}

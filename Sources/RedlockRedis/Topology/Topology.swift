@@ -1,0 +1,45 @@
+package import NodeLinks
+internal import RedlockCore
+
+/// What the links of one client know about the servers behind one node. Use it only in turns of the event loop.
+package final class Topology {
+    /// More lookups within a second fail without asking anybody.
+    static let lookupsPerSecond = 20
+
+    let connectors: Connectors
+    /// A URL of a single server counts as that of a cluster once the server has said that it is a member.
+    var isCluster = false
+    /// Members of the cluster besides those of the URL, and the one to ask first.
+    var members: [SlotMap.Member] = []
+    var informant: SlotMap.Member?
+    var partitionCheck = PartitionCheck.State.due
+    private var lookups = (second: Int64(0), count: 0)
+
+    package init(loop: EventLoop) { connectors = Connectors(loop: loop) }
+
+    /// Counts a lookup, unless that would exceed ``lookupsPerSecond``.
+    func admitsLookup() -> Bool {
+        let second = connectors.loop.time.nanoseconds / 1_000_000_000
+        lookups = (second, second == lookups.second ? lookups.count + 1 : 1)
+        return lookups.count <= Self.lookupsPerSecond
+    }
+}
+
+/// One search for the primary of a node. Its owner sets the time limit, by closing it.
+protocol Lookup: AnyObject {
+    typealias Completion = (Result<Servers, LinkFailure>) -> Void
+
+    /// Calls the completion once, unless the lookup is closed first. It may do so before it returns.
+    func start(_ finish: @escaping Completion)
+    func close()
+}
+
+/// The result of a ``Lookup``.
+package struct Servers: Sendable {
+    package let primary: NodeAddress
+    /// A Sentinel or a member that has named the primary.
+    package let informant: NodeAddress
+    /// On a cluster: the owner of the key with the number of partitions, and the number of shards.
+    var keeperOfCount: NodeAddress?
+    package var shards: Int?
+}
