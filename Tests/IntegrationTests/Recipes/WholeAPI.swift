@@ -106,6 +106,7 @@ enum WholeAPI {
         configuration.fencing = false
         configuration.keyPrefix = ""
         configuration.keyPrefixBytes = []
+        configuration.partitions = 1
         configuration.holder = .process
         configuration.credentials = { node in Redlock.Configuration.Credentials(user: "app", password: "token") }
         configuration.tls = Redlock.Configuration.TLS()
