@@ -30,11 +30,11 @@ package enum StoreLinks {
     static func make(
         to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration, _ partition: Partition
     ) -> ClientLinks {
-        let topologies = addresses.map { _ in Topology(loop: loop) }
+        let knownServers = addresses.map { _ in KnownServers(loop: loop) }
         func links(for purpose: RedisLinks.Purpose) -> any NodeLinks {
             make(
                 to: addresses, loop: loop, identity: configuration.holder.identity,
-                keys: KeySpace(prefix: configuration.keyPrefixBytes, partition: partition), topologies: topologies,
+                keys: KeySpace(prefix: configuration.keyPrefixBytes, partition: partition), knownServers: knownServers,
                 nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: purpose)
         }
         let (commands, confirmations) = (
@@ -50,7 +50,7 @@ package enum StoreLinks {
     ///   - isOnlooker: Whether the doctor asks.
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keys: KeySpace = KeySpace(),
-        topologies: [Topology]? = nil, nodeTimeout: Nanoseconds? = nil, for purpose: RedisLinks.Purpose = .locks,
+        knownServers: [KnownServers]? = nil, nodeTimeout: Nanoseconds? = nil, for purpose: RedisLinks.Purpose = .locks,
         isOnlooker: Bool = false
     ) -> any NodeLinks {
         func links(of store: Store) -> any NodeLinks {
@@ -66,8 +66,8 @@ package enum StoreLinks {
             #endif
             // The URL of a store that is not built in is refused.
             default:
-                let topologies = topologies ?? addresses.map { _ in Topology(loop: loop) }
-                return RedisLinks(to: addresses, topologies, identity: identity, keys: keys, for: purpose)
+                let knownServers = knownServers ?? addresses.map { _ in KnownServers(loop: loop) }
+                return RedisLinks(to: addresses, knownServers, identity: identity, keys: keys, for: purpose)
             }
         }
         #if PostgreSQL || MySQL || Etcd

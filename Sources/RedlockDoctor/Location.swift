@@ -34,7 +34,7 @@ package struct Location: Sendable {
     private init(of node: NodeAddress, _ keys: KeySpace, until deadline: Int64) throws(ProbeFailure) {
         let link: BlockingLink
         do {
-            link = try BlockingLink { RedisLinks(to: [node], [Topology(loop: $0)], keys: keys, for: .reading) }
+            link = try BlockingLink { RedisLinks(to: [node], [KnownServers(loop: $0)], keys: keys, for: .reading) }
         } catch {
             throw .connection(.noDescriptor(error.description))
         }

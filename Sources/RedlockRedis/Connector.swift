@@ -2,13 +2,14 @@ internal import NodeLinks
 
 /// What one connection to a server leaves for the next: the DNS lookup that may still run, and the TLS session.
 final class Connector {
-    let endpoint: NodeAddress.Endpoint
+    fileprivate let endpoint: NodeAddress.Endpoint
+    fileprivate let settings: TLSSettings?
     let tls: TLSConnector?
     fileprivate let resolver: Resolver
     private var lookups = 0
 
     fileprivate init(for address: NodeAddress, loop: EventLoop) {
-        (endpoint, tls) = (address.endpoint, TLSConnector(for: address))
+        (endpoint, settings, tls) = (address.endpoint, address.tls, TLSConnector(for: address))
         resolver = Resolver(endpoint, loop: loop)
     }
 
@@ -37,7 +38,7 @@ final class Connectors {
     init(loop: EventLoop) { self.loop = loop }
 
     func take(for address: NodeAddress) -> Connector {
-        let index = idle.lastIndex { $0.endpoint == address.endpoint }
+        let index = idle.lastIndex { $0.endpoint == address.endpoint && $0.settings == address.tls }
         return index.map { idle.remove(at: $0) } ?? Connector(for: address, loop: loop)
     }
 

@@ -38,14 +38,18 @@ final class NodeConnection {
 
     init(
         to address: NodeAddress, keys: KeySpace, by connectors: Connectors, identity: ClientIdentity,
-        isListener: Bool = false, mayRun: Bool = false, use: @escaping (Shortcuts) -> Void = { _ in },
+        addressOfMember: ((NodeAddress.Endpoint) -> NodeAddress)? = nil, isListener: Bool = false, mayRun: Bool = false, use: @escaping (Shortcuts) -> Void = { _ in },
         handler: @escaping (LinkEvent) -> Void
     ) {
         (self.address, self.keys, self.identity, self.isListener) = (address, keys, identity, isListener)
         (self.mayRun, self.use, self.handler) = (mayRun, use, handler)
         formatter = CommandFormatter(label: identity.label, keys: keys)
         socket = RedisSocket(to: address, by: connectors)
-        redirects = keys.isOnCluster && !isListener ? Redirects(from: socket, at: address, by: connectors) : nil
+        if keys.isOnCluster, let addressOfMember {
+            redirects = Redirects(from: socket, at: address.endpoint, by: connectors, addressOfMember: addressOfMember)
+        } else {
+            redirects = nil
+        }
     }
 
     /// Connects. It sends AUTH, SELECT, PING, the client's name and the questions about the server in one write, so that they cost
@@ -94,7 +98,6 @@ final class NodeConnection {
     func signInAgain(with credentials: Secret) {
         var address = address
         address.use(credentials)
-        redirects?.address = address
         guard isOpen, let words = address.signIn, answerReader.skipNextExpected() else { return }
         write(formatter.format(words))
         flush()

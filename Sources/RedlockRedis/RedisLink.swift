@@ -15,7 +15,7 @@ final class RedisLink {
     private(set) var servers: Servers?
     private let address: NodeAddress
     private let keys: KeySpace
-    private let topology: Topology
+    private let known: KnownServers
     private let purpose: RedisLinks.Purpose
     private let connect: Connect
     private var lookup: (any Lookup)?
@@ -24,11 +24,11 @@ final class RedisLink {
     private var handler: ((LinkEvent) -> Void)?
 
     init(
-        to address: NodeAddress, keys: KeySpace, _ topology: Topology, for purpose: RedisLinks.Purpose,
+        to address: NodeAddress, keys: KeySpace, _ known: KnownServers, for purpose: RedisLinks.Purpose,
         connect: @escaping Connect
     ) {
-        (self.address, self.keys, self.topology, self.purpose, self.connect) = (
-            address, keys, topology, purpose, connect
+        (self.address, self.keys, self.known, self.purpose, self.connect) = (
+            address, keys, known, purpose, connect
         )
     }
 
@@ -37,12 +37,12 @@ final class RedisLink {
         switch address.topology {
         case .sentinel(let name, _):
             let onSwitch = purpose == .locks ? switched : nil
-            find(by: SentinelLookup(of: name, at: address, by: topology.connectors, onSwitch: onSwitch), keys)
-        case .single where !topology.isCluster:
+            find(by: SentinelLookup(of: name, at: address, by: known.connectors, onSwitch: onSwitch), keys)
+        case .single where !known.isCluster:
             open(at: address, keys)
         case .single, .cluster:
             let keys = keys.onCluster
-            find(by: ClusterLookup(of: keys, at: address, topology), keys)
+            find(by: ClusterLookup(of: keys, at: address, known), keys)
         }
     }
 
@@ -56,7 +56,7 @@ final class RedisLink {
 
     private func fail(_ failure: LinkFailure) {
         // What it said may have been out of date.
-        topology.informant = nil
+        known.informant = nil
         let handler = handler
         close(discardUnsent: true)
         handler?(.closed(reason: failure.reason, kind: failure.kind))
@@ -64,7 +64,7 @@ final class RedisLink {
 
     private func find(by lookup: any Lookup, _ keys: KeySpace) {
         self.lookup = lookup
-        guard topology.admitsLookup() else { return fail(LinkFailure("its primary changes too often", .notReady)) }
+        guard known.admitsLookup() else { return fail(LinkFailure("its primary changes too often", .notReady)) }
         lookup.start { [self] result in
             do throws(LinkFailure) {
                 let servers = try result.get()
@@ -86,8 +86,7 @@ final class RedisLink {
             switch event {
             case .connected(let greeting): connected(greeting)
             case .closed(let reason, let kind):
-                let isNamed = servers == nil || reason.hasPrefix("\(server) ")
-                fail(LinkFailure(isNamed ? reason : "its primary \(server): \(reason)", kind))
+                fail(LinkFailure(servers == nil ? reason : "its primary \(server): \(reason)", kind))
             case .complained, .answers, .pushes: handler?(event)
             }
         }
@@ -98,11 +97,11 @@ final class RedisLink {
     private func connected(_ greeting: Greeting) {
         guard let connection, let handler else { return }
         if connection.isCluster, servers == nil {
-            topology.isCluster = true
+            known.isCluster = true
             close(discardUnsent: false)
             return open(handler)
         }
-        guard connection.keys.isOnCluster, topology.partitionCheck != .passed else {
+        guard connection.keys.isOnCluster, known.partitionCheck != .passed else {
             return handler(.connected(greeting))
         }
         checkPartitions(of: connection.keys, before: greeting)
@@ -114,19 +113,19 @@ final class RedisLink {
             switch verdict {
             case .unknown(let failure) where !hasRecord: fail(failure)
             case .same, .unknown:
-                topology.partitionCheck = .passed
+                known.partitionCheck = .passed
                 handler?(.connected(greeting))
             case .other(let reason):
-                topology.partitionCheck = .due
+                known.partitionCheck = .due
                 fail(LinkFailure(reason, .turnedAway))
             }
         }
-        guard let keeper = servers?.keeperOfCount, topology.partitionCheck == .due || !hasRecord else {
+        guard let keeper = servers?.keeperOfCount, known.partitionCheck == .due || !hasRecord else {
             return finish(.unknown(LinkFailure("no member serves the key \(Partition.countKey)", .notReady)))
         }
-        topology.partitionCheck = .unanswered
+        known.partitionCheck = .unanswered
         let questions = PartitionCheck.questions(keys, isReadOnly: purpose == .reading)
-        partitionCheck = Query(questions, at: keeper, by: topology.connectors)
+        partitionCheck = Query(questions, at: keeper, by: known.connectors)
         partitionCheck?.start { finish(PartitionCheck.verdict($0, keys)) }
     }
 }

@@ -13,7 +13,7 @@ package final class RedisLinks: NodeLinks {
 
     private struct Node {
         var address: NodeAddress
-        let topology: Topology
+        let known: KnownServers
         var link: RedisLink?
         var listener: NodeConnection?
         /// False for good once a connection took no runs. A new connection begins with the releases that are owed, and a run of
@@ -31,14 +31,14 @@ package final class RedisLinks: NodeLinks {
     /// The nodes with bytes that were written past the outbox.
     private var unflushed = NodeSet()
 
-    /// - Parameter topologies: One for each node. Several sets of links may share them.
+    /// - Parameter knownServers: One for each node. Several sets of links may share them.
     package init(
-        to addresses: [NodeAddress], _ topologies: [Topology], identity: ClientIdentity = .anonymous,
+        to addresses: [NodeAddress], _ knownServers: [KnownServers], identity: ClientIdentity = .anonymous,
         keys: KeySpace = KeySpace(), for purpose: Purpose = .locks
     ) {
         (self.identity, self.keys, self.purpose) = (identity, keys, purpose)
         outbox = Outbox(label: identity.label, keys: keys)
-        nodes = zip(addresses, topologies).map { Node(address: $0, topology: $1) }
+        nodes = zip(addresses, knownServers).map { Node(address: $0, known: $1) }
     }
 
     /// Where the open link of a node has led; nil if it leads to the single server of the URL.
@@ -56,15 +56,16 @@ package final class RedisLinks: NodeLinks {
             outbox.use(shortcuts, at: node)
             nodes[node].mayRun = shortcuts.takesRuns
         }
-        let topology = nodes[node].topology
-        let link = RedisLink(to: nodes[node].address, keys: keys, topology, for: purpose) {
+        let known = nodes[node].known
+        let link = RedisLink(to: nodes[node].address, keys: keys, known, for: purpose) {
             [self] server, keys, handler in
             outbox.drop(node)
             if keys.isOnCluster { clusters.insert(node) }
             return NodeConnection(
-                to: server, keys: keys, by: topology.connectors, identity: identity, mayRun: nodes[node].mayRun,
-                use: use,
-                handler: handler)
+                to: signingIn(server, as: node), keys: keys, by: known.connectors, identity: identity,
+                addressOfMember: { [self] endpoint in
+                    nodes[node].address.server(endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
+                }, mayRun: nodes[node].mayRun, use: use, handler: handler)
         }
         nodes[node].link = link
         link.open(handler)
@@ -79,13 +80,19 @@ package final class RedisLinks: NodeLinks {
         nodes[node].link?.connection?.signInAgain(with: credentials)
     }
 
+    /// The address of a server, with the credentials that the node has now.
+    private func signingIn(_ server: NodeAddress, as node: Int) -> NodeAddress {
+        var server = server
+        (server.user, server.password) = (nodes[node].address.user, nodes[node].address.password)
+        return server
+    }
+
     /// Subscribes on the server that gets the commands.
     package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        let (address, commands) = (nodes[node].address, nodes[node].link?.connection)
-        var server = commands?.address ?? address
-        server.use(Secret(user: address.user, password: address.password))
+        let commands = nodes[node].link?.connection
+        let server = signingIn(commands?.address ?? nodes[node].address, as: node)
         let listener = NodeConnection(
-            to: server, keys: commands?.keys ?? keys, by: nodes[node].topology.connectors, identity: identity,
+            to: server, keys: commands?.keys ?? keys, by: nodes[node].known.connectors, identity: identity,
             isListener: true, handler: handler)
         nodes[node].listener = listener
         listener.open()

@@ -68,10 +68,10 @@ import Testing
 
     @Test("Lookups beyond the limit of a second fail")
     func lookups() throws {
-        let topology = Topology(loop: try EventLoop())
+        let known = KnownServers(loop: try EventLoop())
         // A new second may begin meanwhile.
-        let admitted = (0..<1_000).count { _ in topology.admitsLookup() }
-        #expect((Topology.lookupsPerSecond..<10 * Topology.lookupsPerSecond).contains(admitted))
+        let admitted = (0..<1_000).count { _ in known.admitsLookup() }
+        #expect((KnownServers.lookupsPerSecond..<10 * KnownServers.lookupsPerSecond).contains(admitted))
     }
 
     @Test(

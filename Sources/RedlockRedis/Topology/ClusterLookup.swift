@@ -10,7 +10,7 @@ final class ClusterLookup: Lookup {
     /// How many members are asked at a time.
     private static let width = 3
 
-    private let topology: Topology
+    private let known: KnownServers
     private let address: NodeAddress
     private let keys: KeySpace
     private var candidates: [NodeAddress]
@@ -19,12 +19,12 @@ final class ClusterLookup: Lookup {
     private var failures: [LinkFailure] = []
     private var finish: Completion?
 
-    init(of keys: KeySpace, at address: NodeAddress, _ topology: Topology) {
-        (self.keys, self.address, self.topology) = (keys, address, topology)
+    init(of keys: KeySpace, at address: NodeAddress, _ known: KnownServers) {
+        (self.keys, self.address, self.known) = (keys, address, known)
         // If this lookup hangs, the next one does without that member.
-        let first = topology.informant.take()
-        let known = Set(address.members.map { address.server($0) } + topology.members.map(address.server))
-        candidates = (first.map { [address.server($0)] } ?? []) + known.shuffled()
+        let first = known.informant.take()
+        let members = Set(address.members.map { address.server($0) } + known.members.map(address.server))
+        candidates = (first.map { [address.server($0)] } ?? []) + members.shuffled()
         width = first == nil ? Self.width : 1
     }
 
@@ -45,7 +45,7 @@ final class ClusterLookup: Lookup {
             return
         }
         let member = candidates.removeFirst()
-        let query = Query([["CLUSTER", "SLOTS"].words], at: member, by: topology.connectors)
+        let query = Query([["CLUSTER", "SLOTS"].words], at: member, by: known.connectors)
         queries.append(query)
         query.start { [self] replies in
             do throws(LinkFailure) {
@@ -61,9 +61,9 @@ final class ClusterLookup: Lookup {
         guard let owner = map.owner(of: keys.slot) else {
             throw LinkFailure("\(member) knows no member that serves the hash slot \(keys.slot)", .notReady)
         }
-        topology.members = map.members
+        known.members = map.members
         // The owner would be the last to tell that it hangs.
-        topology.informant = map.members.first { $0 != owner && $0.endpoint == member.endpoint }
+        known.informant = map.members.first { $0 != owner && $0.endpoint == member.endpoint }
         var servers = Servers(primary: address.server(owner), informant: member)
         servers.keeperOfCount = map.owner(of: HashSlot.of(keys.partitionCount)).map(address.server)
         servers.shards = map.shards

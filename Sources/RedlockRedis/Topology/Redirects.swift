@@ -14,11 +14,11 @@ final class Redirects: ReplySource {
         var reply: Reply?
     }
 
-    /// The server's address, with the present credentials.
-    var address: NodeAddress
     /// Called when ``next()`` may have more replies.
     var onReplies: ((Redirects) -> Void)?
     private let source: RedisSocket
+    private let owner: NodeAddress.Endpoint
+    private let addressOfMember: (NodeAddress.Endpoint) -> NodeAddress
     private let connectors: Connectors
     /// The commands whose replies have not been passed on, and those of them that the owner has not answered.
     private var (entries, atOwner) = (Deque<Entry>(), Deque<Entry>())
@@ -26,8 +26,8 @@ final class Redirects: ReplySource {
     private var target: (socket: RedisSocket, endpoint: NodeAddress.Endpoint)?
     private var atTarget = Deque<Entry?>()
 
-    init(from source: RedisSocket, at address: NodeAddress, by connectors: Connectors) {
-        (self.source, self.address, self.connectors) = (source, address, connectors)
+    init(from source: RedisSocket, at owner: NodeAddress.Endpoint, by connectors: Connectors, addressOfMember: @escaping (NodeAddress.Endpoint) -> NodeAddress) {
+        (self.source, self.owner, self.connectors, self.addressOfMember) = (source, owner, connectors, addressOfMember)
     }
 
     func expectReply(to command: WireCommand, mayFollow: Bool) {
@@ -52,7 +52,7 @@ final class Redirects: ReplySource {
             }
             if case .error(let text) = reply, text.hasPrefix("MOVED ") || text.hasPrefix("CLUSTERDOWN ") {
                 onReplies?(self)
-                return source.end("\(address.endpoint) does not serve the hash slot (\(text))", .notReady)
+                return source.end("it does not serve the hash slot (\(text))", .notReady)
             }
             if let endpoint = redirect(in: reply), let command = entry.command.take() {
                 send(command, to: endpoint, for: entry)
@@ -69,14 +69,14 @@ final class Redirects: ReplySource {
         guard case .error(let text) = reply, text.hasPrefix("ASK "), let place = text.split(separator: " ").last,
             let colon = place.lastIndex(of: ":")
         else { return nil }
-        return NodeAddress.Endpoint(host: place[..<colon], port: place[colon...].dropFirst(), from: address.endpoint)
+        return NodeAddress.Endpoint(host: place[..<colon], port: place[colon...].dropFirst(), from: owner)
     }
 
     private func send(_ command: WireCommand, to endpoint: NodeAddress.Endpoint, for entry: Entry) {
-        guard !source.isClosed else { return }
         if target?.endpoint != endpoint { target?.socket.end("the slot moves to another server") }
-        let isNew = target == nil
-        let socket = target?.socket ?? RedisSocket(to: address.server(endpoint), by: connectors)
+        guard !source.isClosed else { return }
+        let (isNew, address) = (target == nil, addressOfMember(endpoint))
+        let socket = target?.socket ?? RedisSocket(to: address, by: connectors)
         target = (socket, endpoint)
         var formatter = CommandFormatter()
         for words in (isNew ? address.sessionCommands : []) + [["ASKING"]] {

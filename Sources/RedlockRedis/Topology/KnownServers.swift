@@ -2,7 +2,7 @@ package import NodeLinks
 internal import RedlockCore
 
 /// What the links of one client know about the servers behind one node. Use it only in turns of the event loop.
-package final class Topology {
+package final class KnownServers {
     /// More lookups within a second fail without asking anybody.
     static let lookupsPerSecond = 20
 
