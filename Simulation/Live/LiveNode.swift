@@ -284,7 +284,7 @@ final class LiveNode: @unchecked Sendable {
         guard case .array(let found)? = current.command("KEYS", "*\(Command.numberSuffix)") else { return }
         for case .string(let key) in found {
             current.command(
-                "EVAL", Script.forgetNumbers, "2", Command.floorKey, key, String(Limits.fencingProposal),
+                "EVAL", Script.forgetNumbers.source, "2", Command.floorKey, key, String(Limits.fencingProposal),
                 String(age / 1_000), "0")
         }
     }

@@ -44,9 +44,13 @@ struct FloorCommands {
     let releases: [[String]]
 
     /// - Parameter depth: The deepest pipeline.
+    /// The release of the Redis documentation, which knows no waiters.
+    static let release = Script(
+        "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0")
+
     init(keyPrefix: String, depth: Int) {
         acquires = (0..<depth).map { ["SET", "\(keyPrefix)\($0)", Self.token, "NX", "PX", "10000"] }
-        releases = (0..<depth).map { ["EVALSHA", Script.releaseDigest, "1", "\(keyPrefix)\($0)", Self.token] }
+        releases = (0..<depth).map { ["EVALSHA", Self.release.digest, "1", "\(keyPrefix)\($0)", Self.token] }
     }
 
     /// Connects to the nodes, and loads the script on each of them.
@@ -54,7 +58,7 @@ struct FloorCommands {
         var nodes: [NodeClient] = []
         for address in addresses {
             let node = try NodeClient(address)
-            _ = try node.text(["SCRIPT", "LOAD", Script.release])
+            _ = try node.text(["SCRIPT", "LOAD", Self.release.source])
             nodes.append(node)
         }
         return nodes

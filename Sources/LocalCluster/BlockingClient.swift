@@ -79,7 +79,6 @@ extension BlockingClient.Answer {
         case .integer(let number): self = .integer(number)
         case .null: self = .null
         case .error(let text), .unexpected(let text): self = .error(text)
-        case .pair(let one, let other): self = .array([.integer(one), .integer(other)])
         case .list(let replies): self = .array(replies.map { Self($0) })
         case .push(let push): self = .error("a message of a channel: \(push)")
         }

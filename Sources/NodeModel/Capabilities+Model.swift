@@ -4,17 +4,15 @@ extension Capabilities {
     /// The command as a node of the store sees it.
     package func received(_ command: Command) -> Command {
         var command = command
-        if !hasAllModes { command.line = nil }
+        if !hasAllModes { command.entry = nil }
         return command
     }
 
     /// What a node of the store says where ``StoredKeys`` gives this answer.
     package func reported(_ answer: Answer, to command: Command) -> Answer {
         switch answer {
-        case .released where !hasChannels:
-            return .released(subscribers: command.notice == .nothing ? 0 : nil)
-        case .refused(let obstacle, let remaining?) where self == .etcd:
-            return .refused(obstacle, remaining: .seconds(remaining.count / 1_000_000_000 + 1))
+        case .refused(let obstacle, let remaining?, let owner, _) where self == .etcd:
+            return .refused(obstacle, remaining: .seconds(remaining.count / 1_000_000_000 + 1), owner: owner)
         case .key(var report) where !hasChannels:
             report.subscribers = nil
             return .key(report)

@@ -1,50 +1,60 @@
 package import RedlockCore
 
-// Exclusive locks that heed their lines: of one name, or of several, all or none. The functions do what the library's script does on Redis.
+// Exclusive locks of one name, or of several, all or none. The functions do what the library's scripts do on Redis.
 
 extension StoredKeys {
-    /// Executes a command for several names, or one that uses the line, and returns its answer and its effect.
+    /// Executes a command for an exclusive lock, and returns its answer and its effect.
     ///
-    /// - Parameters:
-    ///   - resources: The numbers of the command's names, in their order.
-    ///   - subscribers: How many connections are subscribed to the channels of the names, added up.
+    /// - Parameter resources: The numbers of the command's names, in their order.
     package mutating func execute(
-        _ command: Command, on resources: [Int], origin: Origin = Origin(), subscribers: Int = 0, at reading: Int64
+        _ command: Command, on resources: [Int], origin: Origin = Origin(), at reading: Int64
     ) -> (answer: Answer, effect: Effect) {
         if let error = refusal(of: command) { return (.error(error), .nothing) }
         guard knows(command) else { return (Self.unknownScript, .nothing) }
         for resource in resources { dropExpired(resource, at: reading) }
         let wall = Self.wall(reading)
-        let held = resources.map { self.held($0) }
-        let isForeign = held.contains { $0.map { $0.token != command.token || $0.form != .lock } ?? false }
-        let isGone = held.contains { $0 == nil }
+        let isForeign = resources.contains { held($0).map { $0.token != command.token || $0.form != .lock } ?? false }
+        let isGone = resources.contains { held($0) == nil }
         func entry(_ milliseconds: Int64) -> Entry {
             Entry(token: command.token, expiresAt: wall + milliseconds, origin: origin)
         }
         switch command.verb {
+        case .take(let milliseconds, .plain):
+            let current = keys[resources[0]]
+            guard current == nil || defects.setsOverOthers && current?.isReserved == false else {
+                return (.refused(), .nothing)
+            }
+            set(entry(milliseconds), resources)
+            return (.granted, .set(over: current))
         case .take(let milliseconds, let take):
             return acquire(command, entry(milliseconds), resources, number: take.number, wall)
         case .raise(let number):
-            guard !isGone, !isForeign else { return (isForeign ? .refused() : .missing, .nothing) }
+            guard !isGone && !isForeign || defects.raisesNumbersWithoutCheck else {
+                return (isForeign ? .refused() : .missing, .nothing)
+            }
+            for resource in resources { expireNumber(resource, wall) }
             let answer = accept(number, resources, wall, isFirstWrite: true)
-            if answer == .granted { return (answer, .numbered(owner: held[0])) }
-            return (answer, .nothing)
-        case .extend(let milliseconds), .repair(let milliseconds):
-            guard !isForeign else { return (.refused(), .nothing) }
-            guard !isGone || !command.isExtension else { return (.missing, .nothing) }
-            return prolong(entry(milliseconds), resources)
-        case .release(.nothing): return release(command, resources, subscribers: subscribers, wall)
-        case nil where command.operation == .announce:
-            for resource in resources { published.append((resource, .released)) }
-            return (.granted, .nothing)
-        case .release, nil:
-            preconditionFailure("\(command.operation) has no form for \(command.mode)")
+            return (answer, answer == .granted ? .numbered(owner: held(resources[0])) : .nothing)
+        case .extend(let milliseconds):
+            guard !isForeign || defects.raisesWithoutCheck else { return (.refused(), .nothing) }
+            guard isGone else { return prolong(entry(milliseconds), resources) }
+            guard defects.setsOnExtension else { return (.missing, .nothing) }
+            set(entry(milliseconds), resources)
+            return (.granted, .created)
+        case .repair(let milliseconds):
+            guard isForeign else { return prolong(entry(milliseconds), resources) }
+            guard defects.repairsOverOthers, case let other = held(resources[0]) else { return (.refused(), .nothing) }
+            set(entry(milliseconds), resources)
+            return (.granted, .set(over: other))
+        case .release(.nothing): return release(command, resources, wall)
+        case .release(let remains): return leave(remains, entry(remains.milliseconds), resources[0])
+        case nil: preconditionFailure("\(command.operation) changes no lock")
         }
     }
 
-    private mutating func release(
-        _ command: Command, _ resources: [Int], subscribers: Int, _ wall: Int64
-    ) -> (answer: Answer, effect: Effect) {
+    private mutating func release(_ command: Command, _ resources: [Int], _ wall: Int64) -> (
+        answer: Answer, effect: Effect
+    ) {
         var deleted: Entry?
         for resource in resources {
             let entry = held(resource).flatMap {
@@ -52,10 +62,34 @@ extension StoredKeys {
             }
             if entry != nil { forget(resource) }
             deleted = deleted ?? entry
-            _ = afterRelease(command, resource, isFreed: entry != nil, isDeleted: entry != nil, wall)
+            afterRelease(command, resource, isDeleted: entry != nil, wall)
         }
-        guard let deleted else { return (.missing, .nothing) }
-        return (.released(subscribers: command.notice == .nothing ? 0 : subscribers), .deleted(deleted))
+        return deleted.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
+    }
+
+    private mutating func leave(_ remains: Remains, _ entry: Entry, _ resource: Int) -> (answer: Answer, effect: Effect)
+    {
+        let current = held(resource)
+        guard remains != .marker(milliseconds: 0) else {
+            guard current?.form == .marker, current?.token == entry.token else { return (.missing, .nothing) }
+            forget(resource)
+            return (.granted, .left)
+        }
+        if let current {
+            guard current.token == entry.token || defects.marksOverOthers && remains.isMarker else {
+                return (.refused(), .nothing)
+            }
+            if current.form == .marker, !defects.marksOverOthers {
+                return (remains.isMarker ? .granted : .refused(), .nothing)
+            }
+        } else if !remains.isMarker {
+            return (.missing, .nothing)
+        }
+        if remains.isMarker, let error = memoryError { return (.error(error), .nothing) }
+        set(entry, [resource])
+        keys[resource]!.form = remains.isMarker ? .marker : .lock
+        if remains.isMarker { published.append((resource, .free)) }
+        return (.granted, .left)
     }
 
     private mutating func acquire(
@@ -70,36 +104,37 @@ extension StoredKeys {
         if let number, let refusal = refusal(resources, offer: number) { return (refusal, .nothing) }
         let over = defects.setsOverOthers ? held(resources[0]) : nil
         set(entry, defects.setsFirstName ? [resources[0]] : resources)
-        for resource in resources {
-            leave(command, resource)
-            if command.notice != .nothing {
-                published.append((resource, .taken(.milliseconds(entry.expiresAt - wall))))
-            }
-        }
+        for resource in resources { leave(command, resource) }
         return (number.map { accept($0, resources, wall) } ?? .granted, .set(over: over))
     }
 
-    /// Why a take is refused; nil if it is granted. A request that is refused gets its place in the line of each name.
+    /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue of each name.
     private mutating func refusal(of command: Command, _ resources: [Int], _ wall: Int64) -> Answer? {
         let taken = resources.prefix(defects.checksFirstName ? 1 : .max).firstIndex {
             guard let entry = held($0), !defects.setsOverOthers else { return false }
             return !(defects.writersIgnoreReaders && entry.form == .rows(.share))
         }
-        if command.mode == .once, let marker = held(resources[0]), marker.form == .marker {
+        if resources.count == 1, let marker = held(resources[0]), marker.form == .marker {
             return .refused(.done, milliseconds: marker.expiresAt - wall)
         }
-        guard let name = taken ?? resources.firstIndex(where: { blocker(of: command, $0, room: 1, wall) != nil }) else {
-            return nil
+        guard
+            let name = taken
+                ?? resources.firstIndex(where: { entry(at: 0, of: $0, before: command.order, wall) != nil })
+        else { return nil }
+        let blocksWaiter = resources.contains { resource in
+            let isOpen = if case .rows = held(resource)?.form { true } else { held(resource) == nil }
+            return isOpen && queues[resource].entries.contains { $0.waiter.order > command.order }
         }
+        let obstacle: Obstacle =
+            taken == nil ? .waiter : resources.count == 1 ? .holder : .name(UInt8(name), blocksWaiter: blocksWaiter)
         for resource in resources {
-            stand(command, resource, wall)
-            callAloud(command, resource, wall)
+            join(command, resource, wall)
+            serveHead(after: command, resource, mayShare: false, wall)
         }
-        let (resource, isOne) = (resources[name], resources.count == 1)
-        let line = isOne || taken == nil ? ahead(of: command, resource, wall) : nil
-        let holder: Obstacle =
-            !isOne ? .name(UInt8(name)) : keys[resource]?.form == .rows(.share) ? .readers : .holder
-        return .refused(line ?? holder, milliseconds: (keys[resource]?.expiresAt ?? wall) - wall)
+        let key = keys[resources[name]]
+        return .refused(
+            obstacle, milliseconds: (key?.expiresAt ?? wall) - wall, owner: key?.owner ?? .anonymous,
+            ahead: countAhead(of: command, resources[name], wall))
     }
 
     private mutating func set(_ entry: Entry, _ resources: [Int]) {

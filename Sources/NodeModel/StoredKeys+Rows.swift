@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Keys that have a row for each holder: readers, and permits. The functions do what the library's script does on Redis.
+// Keys that have a row for each holder: readers, and permits. The functions do what the library's scripts do on Redis.
 
 extension StoredKeys {
     /// What the server has in the key.
@@ -8,58 +8,55 @@ extension StoredKeys {
         switch entry.form {
         case .lock: entry.token.description
         case .marker: Command.markerPrefix + entry.token.reversed.description
-        case .reserved(let rank): "\(StoredValue.reservedPrefix)\(rank)"
+        case .reserved(let order): "\(StoredValue.reservedPrefix)\(order)"
         case .rows(let want): want.permits.map { "\(StoredValue.permitsPrefix)\($0)" } ?? StoredValue.readers
         }
     }
 
     /// Executes a command of a lock that others can hold too.
     mutating func executeOnRows(
-        _ command: Command, _ origin: Origin, _ resource: Int, subscribers: Int, _ wall: Int64
+        _ command: Command, _ origin: Origin, _ resource: Int, _ wall: Int64
     ) -> (answer: Answer, effect: Effect) {
         let want = Want(command.mode)
-        var permit: UInt16?
-        if case .permit(let number, let count) = command.mode {
-            guard number < count else { return (.error("ERR no such permit"), .nothing) }
-            permit = number
-        }
+        let permit: UInt16? = if case .permit(let number, _) = command.mode { number } else { nil }
         let isRows = keys[resource]?.form == .rows(want)
         let isOther = !isRows && held(resource).map { !(defects.readersIgnoreWriters && $0.form == .lock) } == true
         var others = isRows ? rows[resource].filter { $0.expiresAt >= wall } : []
-        let mine = others.firstIndex { $0.token == command.token }.map { others.remove(at: $0) }
-        if command.isTake || command.setsKey && mine == nil, let error = memoryError {
-            return (.error(error), .nothing)
-        }
-        if isRows, case let live = others + (mine.map { [$0] } ?? []), live.count < rows[resource].count {
-            store(live, want, origin, resource, wall)
-        }
-        let isTaken = mine == nil && isTaken(permit, want, others)
+        // A holder is known by its permit too, but not to an operator.
+        let own = others.firstIndex { $0.token == command.token && ($0.permit == permit || command.isForeign) }
+        if command.isTake || command.setsKey && own == nil, let error = memoryError { return (.error(error), .nothing) }
         let ttl: Int64
         switch command.verb {
         case .take(let milliseconds, _):
-            if let refusal = refusal(of: command, resource, want, others, isOther: isOther, isTaken: isTaken, wall) {
+            if let refusal = refusal(of: command, resource, others, permit: permit, isOther: isOther, wall) {
                 return (refusal, .nothing)
             }
             ttl = milliseconds
         case .extend(let milliseconds), .repair(let milliseconds):
-            guard !isOther, !isTaken else { return (.refused(), .nothing) }
-            guard mine != nil || command.setsKey else { return (.missing, .nothing) }
+            guard own != nil || !isOther && !isTaken(permit, want, others) else { return (.refused(), .nothing) }
+            guard own != nil || command.setsKey else { return (.missing, .nothing) }
             ttl = milliseconds
         case .release(.nothing):
-            if mine != nil { store(others, want, origin, resource, wall) }
-            let isFreed = mine != nil && (permit != nil || others.isEmpty)
-            let counts = afterRelease(command, resource, isFreed: isFreed, isDeleted: mine != nil, wall)
-            return mine == nil ? (.missing, .nothing) : (.released(subscribers: counts ? subscribers : 0), .freed)
+            if let own {
+                others.remove(at: own)
+                store(others, want, origin, resource, wall)
+            }
+            afterRelease(command, resource, isDeleted: own != nil, wall)
+            return own == nil ? (.missing, .nothing) : (.released, .freed)
         case .raise, .release, nil:
             preconditionFailure("\(command.operation) has no form for \(command.mode)")
         }
-        guard mine != nil || others.count < Limits.readers else {
+        guard own != nil || others.count < Limits.readers else {
             return (.error("ERR the resource has \(Limits.readers) readers, which is the limit"), .nothing)
         }
+        let earlier = own.map { others.remove(at: $0).expiresAt } ?? 0
         others.append(
-            Row(token: command.token, expiresAt: max(mine?.expiresAt ?? 0, wall + ttl), permit: mine?.permit ?? permit))
+            Row(token: command.token, expiresAt: max(command.isTake ? 0 : earlier, wall + ttl), permit: permit))
         store(others, want, origin, resource, wall)
-        if command.isTake { callNext(after: command, resource, wall) }
+        guard command.isTake else { return (.granted, .nothing) }
+        leave(command, resource)
+        serveHead(
+            after: command, resource, mayShare: others.count < want.permits ?? .max && !defects.notifiesNoReader, wall)
         return (.granted, .nothing)
     }
 
@@ -68,40 +65,47 @@ extension StoredKeys {
         return defects.countsPermits ? others.count >= Int(count) : others.contains { $0.permit == permit }
     }
 
-    /// Why a take is refused; nil if it is granted. A request that is refused gets its place in the line.
+    /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue.
     private mutating func refusal(
-        of command: Command, _ resource: Int, _ want: Want, _ others: [Row], isOther: Bool, isTaken: Bool,
-        _ wall: Int64
+        of command: Command, _ resource: Int, _ holders: [Row], permit: UInt16?, isOther: Bool, _ wall: Int64
     ) -> Answer? {
-        var free: [Bool] = []
-        if case .permit(let count) = want {
-            if isOther, case .rows(.permit(let other)) = keys[resource]?.form {
-                return .refused(.otherPermits(Int(other)))
-            }
-            free = Array(repeating: true, count: Int(count))
-            for row in others { free[Int(row.permit ?? 0)] = false }
+        let want = Want(command.mode)
+        if isOther, permit != nil, case .rows(.permit(let count)) = keys[resource]?.form {
+            return .refused(.otherPermits(Int(count)))
         }
-        let room = isOther ? 0 : want.permits == nil ? Int.max : free.count { $0 }
-        let isBlocked = blocker(of: command, resource, room: room, wall) != nil
-        guard isBlocked || isOther || isTaken else { return nil }
-        stand(command, resource, wall)
-        callAloud(command, resource, wall)
-        let other = isBlocked ? blocker(of: command, resource, room: room, wall) : nil
-        let end = isOther ? keys[resource]?.expiresAt : room > 0 ? other?.endsAt : nil
-        let left = (end ?? others.map(\.expiresAt).min() ?? wall) - wall
-        let line = other == nil ? nil : ahead(of: command, resource, wall)
-        return .refused(line ?? (isOther ? .holder : .permitTaken(free: free)), milliseconds: left)
+        let room = want.permits.map { $0 - holders.count } ?? .max
+        let (obstacle, end, owner): (Obstacle, Int64, Token?)
+        if isOther, let key = keys[resource] {
+            (obstacle, end, owner) = (.holder, key.expiresAt, key.owner)
+        } else if room > 0, let entry = firstNotPassed(by: command, resource, room: room, wall) {
+            (obstacle, end, owner) = (.waiter, entry.expiresAt, nil)
+        } else if isTaken(permit, want, holders), let count = want.permits {
+            let free = (0..<count).map { number in !holders.contains { $0.permit.map(Int.init) == number } }
+            (obstacle, end) = (.permitTaken(free: free), holders.map(\.expiresAt).min() ?? wall)
+            owner = holders.first { $0.permit == permit }?.token
+        } else {
+            return nil
+        }
+        join(command, resource, wall)
+        serveHead(after: command, resource, mayShare: false, wall)
+        return .refused(
+            obstacle, milliseconds: end - wall, owner: owner ?? .anonymous,
+            ahead: countAhead(of: command, resource, wall))
     }
 
-    /// After a grant: calls the next waiter if it can hold the resource too. Otherwise publishes how long the resource stays taken.
-    private mutating func callNext(after command: Command, _ resource: Int, _ wall: Int64) {
-        leave(command, resource)
-        guard callAloud(command, resource, wall) == nil, command.notice != .nothing, hasWaiter(resource, wall) else {
-            return
+    /// The waiter that keeps this request out; nil if it may pass all that are ahead.
+    ///
+    /// - Parameter room: How many requests like this one can get the resource now.
+    private mutating func firstNotPassed(by command: Command, _ resource: Int, room: Int, _ wall: Int64) -> QueueEntry?
+    {
+        guard !(defects.readersPassWriters && command.mode == .shared) else { return nil }
+        for index in 0...Limits.passedWaiters {
+            guard let other = entry(at: index, of: resource, before: command.order, wall) else { return nil }
+            if other.waiter.want != Want(command.mode) || index + 1 >= room || index == Limits.passedWaiters {
+                return other
+            }
         }
-        let ends = rows[resource].map(\.expiresAt)
-        let end = (Want(command.mode).permits == nil ? ends.max() : ends.min()) ?? wall
-        published.append((resource, .taken(.milliseconds(max(end - wall, 1)))))
+        return nil
     }
 
     private mutating func store(

@@ -32,8 +32,8 @@ package struct StoredKeys: Sendable {
         case marker
         /// Rows for holders that share the resource. The token is nobody's.
         case rows(Want)
-        /// The key is kept for the first request of the line. The token is nobody's.
-        case reserved(Rank)
+        /// The key is kept for the head of the wait queue. The token is nobody's.
+        case reserved(WaitQueue.Order)
     }
 
     /// A holder of a resource that others can hold too.
@@ -100,12 +100,12 @@ package struct StoredKeys: Sendable {
         package var writersIgnoreReaders = false
         /// New readers are let in although a writer waits.
         package var readersPassWriters = false
-        /// No request gets a place in a line.
-        package var keepsNoLine = false
+        /// No request gets an entry in a wait queue.
+        package var keepsNoQueue = false
         /// A free key is not reserved for the first request.
         package var reservesNothing = false
-        /// Only a release calls a request.
-        package var callsNobody = false
+        /// The grant to a reader does not notify the next one.
+        package var notifiesNoReader = false
         /// A node counts the holders of permits, and any of them will do.
         package var countsPermits = false
         /// Every random key is free, so each permit is.
@@ -123,15 +123,9 @@ package struct StoredKeys: Sendable {
         package init() {}
     }
 
-    /// The scripts that the server knows since its start.
-    package struct KnownScripts: Sendable {
-        var release = false
-        var extend = false
-        var acquireFenced = false
-        var raise = false
-        var leave = false
-        var rows = false
-        var locks = false
+    /// The scripts of the library. Those that always come with their text are left out.
+    enum Script: Sendable {
+        case acquire, extend, raise, release, acquireShared, extendShared, releaseShared
     }
 
     /// The values of a resource, and the floor, before a change.
@@ -146,8 +140,8 @@ package struct StoredKeys: Sendable {
     package internal(set) var keys: [Entry?]
     /// The rows of each key that has them, in the order of the value.
     package internal(set) var rows: [[Row]]
-    /// The line of each resource. A change of it is not recorded: a node that loses any write loses its lines.
-    package internal(set) var lines: [Line]
+    /// The wait queue of each resource. Its changes are not recorded: a node that loses any write loses its queues.
+    package internal(set) var queues: [Queue]
     /// The fencing number that was accepted last for each resource; zero for none.
     package internal(set) var numbers: [Int64]
     /// The lower bound for a resource without a number: at or above every deleted number.
@@ -156,9 +150,11 @@ package struct StoredKeys: Sendable {
     package var record: String?
     /// The wall clock at the acceptance of each number, in milliseconds; for one defect.
     var numberedAt: [Int64]
-    var scripts = KnownScripts()
+    var scripts: Set<Script> = []
     /// Whether commands are scripts that the server must be sent once. Only Redis has them.
     package var hasScripts = true
+    /// Whether a release serves a wait queue. Otherwise it publishes that the key is free.
+    package var hasQueues = true
 
     /// Whether the server is a replica, which refuses writes.
     package var isReplica = false
@@ -176,7 +172,7 @@ package struct StoredKeys: Sendable {
     package init(resources: Int = 0) {
         keys = Array(repeating: nil, count: resources)
         rows = Array(repeating: [], count: resources)
-        lines = Array(repeating: Line(), count: resources)
+        queues = Array(repeating: Queue(), count: resources)
         numbers = Array(repeating: 0, count: resources)
         numberedAt = Array(repeating: 0, count: resources)
     }
@@ -192,7 +188,7 @@ package struct StoredKeys: Sendable {
     mutating func dropExpired(_ resource: Int, at reading: Int64) {
         let wall = Self.wall(reading)
         if keys[resource]?.expiresAt ?? wall < wall { forget(resource) }
-        if lines[resource].expiresAt < wall, !lines[resource].waiters.isEmpty { lines[resource] = Line() }
+        if queues[resource].expiresAt < wall, !queues[resource].entries.isEmpty { queues[resource] = Queue() }
     }
 
     /// The key of a resource, unless it has expired or is only reserved. Like Redis' `keyIsExpired`, a key expires after its expiry, not at it.
@@ -206,7 +202,7 @@ package struct StoredKeys: Sendable {
     package mutating func addResource() -> Int {
         keys.append(nil)
         rows.append([])
-        lines.append(Line())
+        queues.append(Queue())
         numbers.append(0)
         numberedAt.append(0)
         return keys.count - 1
@@ -233,7 +229,7 @@ extension StoredKeys {
     package mutating func undo(_ change: Change) {
         keys[change.resource] = change.before
         rows[change.resource] = change.rows
-        lines[change.resource] = Line()
+        queues[change.resource] = Queue()
         numbers[change.resource] = change.number
         floor = change.floor
         keys[change.resource]?.origin.connection = 0
@@ -246,11 +242,11 @@ extension StoredKeys {
         keys[resource] = nil
     }
 
-    /// Deletes a key, its number and its line.
+    /// Deletes a key, its number and its wait queue.
     package mutating func forgetWithNumber(_ resource: Int) {
         forget(resource)
         numbers[resource] = 0
-        lines[resource] = Line()
+        queues[resource] = Queue()
     }
 
     /// Deletes everything, as `FLUSHALL` does.
@@ -260,7 +256,7 @@ extension StoredKeys {
         record = nil
     }
 
-    package mutating func forgetLines() { lines = lines.map { _ in Line() } }
+    package mutating func forgetQueues() { queues = queues.map { _ in Queue() } }
 
     package mutating func forgetNumber(_ resource: Int) {
         recordChange(resource)
@@ -280,7 +276,7 @@ extension StoredKeys {
         return server
     }
 
-    package mutating func forgetScripts() { scripts = KnownScripts() }
+    package mutating func forgetScripts() { scripts = [] }
 
     /// Deletes expired keys. Redis looks for them ten times a second, so a key that expired before the last look is gone for
     /// good.
@@ -313,7 +309,7 @@ extension StoredKeys {
     ///
     /// - Parameters:
     ///   - resource: The number of the command's key; ignored for a command without one.
-    ///   - subscribers: How many connections are subscribed to the key's channel.
+    ///   - subscribers: How many connections are subscribed to the key's channel, for a question.
     ///   - reading: The node's wall clock, in nanoseconds since 1970.
     package mutating func execute(
         _ command: Command, on resource: Int, origin: Origin = Origin(), subscribers: Int = 0, at reading: Int64
@@ -325,56 +321,36 @@ extension StoredKeys {
             record = text
             return (.granted, .nothing)
         }
-        if command.usesLine, !command.mode.hasRows {
-            return execute(command, on: [resource], origin: origin, subscribers: subscribers, at: reading)
+        if command.verb != nil, !command.mode.hasRows {
+            return execute(command, on: [resource], origin: origin, at: reading)
         }
         dropExpired(resource, at: reading)
-        guard knows(command) else { return (Self.unknownScript, .nothing) }
-        let (current, wall) = (keys[resource], Self.wall(reading))
-        guard let verb = command.verb else {
-            precondition(command.operation != .ask(.identity), "the keys do not know their server")
-            guard command.operation == .announce else { return (.key(report(resource, wall, subscribers)), .nothing) }
-            published.append((resource, .released))
+        switch command.operation {
+        case .verb:
+            guard knows(command) else { return (Self.unknownScript, .nothing) }
+            return executeOnRows(command, origin, resource, Self.wall(reading))
+        case .requestHandOver:
+            published.append((resource, .stepDown(command.token)))
             return (.granted, .nothing)
-        }
-        if command.mode.hasRows { return executeOnRows(command, origin, resource, subscribers: subscribers, wall) }
-        func entry(_ milliseconds: Int64) -> Entry {
-            Entry(token: command.token, expiresAt: wall + milliseconds, origin: origin)
-        }
-        switch verb {
-        case .take(let milliseconds, .plain): return set(entry(milliseconds), resource, over: current)
-        case .take(_, .contended): preconditionFailure("it uses the line")
-        case .take(let milliseconds, .numbered(let number)):
-            return acquireFenced(command, entry(milliseconds), number: number, resource, over: current, wall)
-        case .raise(let number): return raise(command, to: number, resource, current, wall)
-        case .extend(let milliseconds): return extend(entry(milliseconds), resource, current)
-        case .repair(let milliseconds): return repair(entry(milliseconds), resource, held(resource))
-        case .release(.nothing): return release(command, resource, current, subscribers: subscribers)
-        case .release(.marker(0)):
-            guard current?.form == .marker, current?.token == command.token else { return (.missing, .nothing) }
-            forget(resource)
-            return (.granted, .left)
-        case .release(let remains): return leave(remains, entry(remains.milliseconds), resource, held(resource))
+        case .ask(.key): return (.key(report(resource, Self.wall(reading), subscribers)), .nothing)
+        case .ask, .replaceRecord: preconditionFailure("the keys do not know their server")
         }
     }
 
-    /// Whether the server knows the command's script. A script is known after its text was sent. A repair always comes with its
-    /// text, and other commands are no scripts.
+    /// Whether the server knows the command's script. A script is known after its text was sent.
     mutating func knows(_ command: Command) -> Bool {
-        guard hasScripts else { return true }
-        func knows(_ script: inout Bool) -> Bool {
-            if command.spelling == .source { script = true }
-            return script
+        let isShared = command.mode.hasRows
+        let script: Script
+        switch command.verb {
+        case .take(_, let take) where take != .plain: script = isShared ? .acquireShared : .acquire
+        case .extend: script = isShared ? .extendShared : .extend
+        case .repair where isShared: script = .extendShared
+        case .raise: script = .raise
+        case .release(.nothing): script = isShared ? .releaseShared : .release
+        default: return true
         }
-        if command.mode.hasRows { return knows(&scripts.rows) }
-        if command.mode == .several || command.usesLine { return knows(&scripts.locks) }
-        return switch command.verb {
-        case .take(_, .plain), .take(_, .contended), .repair, nil: true
-        case .take(_, .numbered): knows(&scripts.acquireFenced)
-        case .raise: knows(&scripts.raise)
-        case .extend: knows(&scripts.extend)
-        case .release(let remains): remains == .nothing ? knows(&scripts.release) : knows(&scripts.leave)
-        }
+        if command.spelling == .source { scripts.insert(script) }
+        return !hasScripts || scripts.contains(script)
     }
 
     /// The value is without labels, because this model stores none.
@@ -387,94 +363,11 @@ extension StoredKeys {
                 stored: value(of: entry).utf8, rows: listed, remaining: .milliseconds(entry.expiresAt - wall))
             if case .rows = report.value { report.rowCount = live.count }
         }
-        report.line = lines[resource].waiters.prefix(Limits.reportedLine).filter { $0.counts(at: wall) }.map(\.entry)
+        report.waiters = queues[resource].entries.prefix(Limits.reportedWaiters).filter { $0.counts(at: wall) }.map(
+            \.waiter)
         report.fencingNumber = numbers[resource] > 0 ? numbers[resource] : nil
         report.subscribers = subscribers
         return report
-    }
-
-    private mutating func set(
-        _ entry: Entry, _ resource: Int, over current: Entry?
-    ) -> (answer: Answer, effect: Effect) {
-        guard current == nil || defects.setsOverOthers && current?.isReserved == false else {
-            return (.refused(), .nothing)
-        }
-        recordChange(resource)
-        keys[resource] = entry
-        return (.granted, .set(over: current))
-    }
-
-    private mutating func extend(
-        _ entry: Entry, _ resource: Int, _ current: Entry?
-    ) -> (answer: Answer, effect: Effect) {
-        guard let current else {
-            guard defects.setsOnExtension else { return (.missing, .nothing) }
-            recordChange(resource)
-            keys[resource] = entry
-            return (.granted, .created)
-        }
-        if current.token != entry.token || current.form != .lock {
-            guard defects.raisesWithoutCheck else { return (.refused(), .nothing) }
-        }
-        return raiseExpiry(of: current, to: entry.expiresAt, resource)
-    }
-
-    private mutating func repair(
-        _ entry: Entry, _ resource: Int, _ current: Entry?
-    ) -> (answer: Answer, effect: Effect) {
-        if let current, current.token == entry.token, current.form == .lock {
-            return raiseExpiry(of: current, to: entry.expiresAt, resource)
-        }
-        if current != nil {
-            guard defects.repairsOverOthers else { return (.refused(), .nothing) }
-        }
-        if let error = memoryError { return (.error(error), .nothing) }
-        recordChange(resource)
-        keys[resource] = entry
-        return (.granted, .set(over: current))
-    }
-
-    /// Raises the expiry of a key. Never lowers it.
-    private mutating func raiseExpiry(
-        of current: Entry, to expiresAt: Int64, _ resource: Int
-    ) -> (answer: Answer, effect: Effect) {
-        guard current.expiresAt < expiresAt else { return (.granted, .nothing) }
-        recordChange(resource)
-        keys[resource]!.expiresAt = expiresAt
-        return (.granted, .raised(current))
-    }
-
-    private mutating func release(
-        _ command: Command, _ resource: Int, _ current: Entry?, subscribers: Int
-    ) -> (answer: Answer, effect: Effect) {
-        guard let current else { return (.missing, .nothing) }
-        if current.token != command.token || current.form != .lock {
-            guard defects.deletesWithoutCheck, !current.isReserved else { return (.missing, .nothing) }
-        }
-        forget(resource)
-        if command.notice == .node { published.append((resource, .free)) }
-        if command.notice == .everywhere { published.append((resource, .released)) }
-        return (.released(subscribers: command.notice == .nothing ? 0 : subscribers), .deleted(current))
-    }
-
-    private mutating func leave(
-        _ remains: Remains, _ entry: Entry, _ resource: Int, _ current: Entry?
-    ) -> (answer: Answer, effect: Effect) {
-        if let current {
-            guard current.token == entry.token || defects.marksOverOthers && remains.isMarker else {
-                return (.refused(), .nothing)
-            }
-            if current.form == .marker, !defects.marksOverOthers {
-                return (remains.isMarker ? .granted : .refused(), .nothing)
-            }
-        } else if !remains.isMarker {
-            return (.missing, .nothing)
-        }
-        if remains.isMarker, let error = memoryError { return (.error(error), .nothing) }
-        recordChange(resource)
-        keys[resource] = entry
-        keys[resource]!.form = remains.isMarker ? .marker : .lock
-        return (.granted, .left)
     }
 
     private static let readOnly = "READONLY You can't write against a read only replica."
@@ -550,55 +443,12 @@ extension StoredKeys {
         numbers[resource] = 0
     }
 
-    /// Sets the key if it does not exist, and accepts the number if it is higher.
-    private mutating func acquireFenced(
-        _ command: Command, _ entry: Entry, number: Int64, _ resource: Int, over current: Entry?, _ wall: Int64
-    ) -> (answer: Answer, effect: Effect) {
-        if let current {
-            guard defects.setsOverOthers, !current.isReserved else {
-                return (.refused(milliseconds: max(current.expiresAt - wall, 0)), .nothing)
-            }
-        }
-        expireNumber(resource, wall)
-        if let refusal = refusal(resource, offer: number) { return (refusal, .nothing) }
-        // Redis lets a script write without memory after its first write, so only the first write is checked.
-        if let error = memoryError { return (.error(error), .nothing) }
-        recordChange(resource)
-        keys[resource] = entry
-        if command.notice != .nothing { published.append((resource, .taken(.milliseconds(entry.expiresAt - wall)))) }
-        if defects.countsGrants { return (count(resource), .set(over: current)) }
-        guard accepts(number, resource) else { return (.tooLow(highest(resource)), .set(over: current)) }
-        store(number, resource, wall)
-        return (.granted, .set(over: current))
-    }
-
-    /// Accepts the number if the sender has the key and the number is higher.
-    private mutating func raise(
-        _ command: Command, to number: Int64, _ resource: Int, _ current: Entry?, _ wall: Int64
-    ) -> (answer: Answer, effect: Effect) {
-        if current?.token != command.token || current?.form != .lock {
-            guard defects.raisesNumbersWithoutCheck else {
-                return (current == nil ? .missing : .refused(), .nothing)
-            }
-        }
-        expireNumber(resource, wall)
-        if let refusal = refusal(resource, offer: number) { return (refusal, .nothing) }
-        guard accepts(number, resource) else { return (.tooLow(highest(resource)), .nothing) }
-        if let error = memoryError { return (.error(error), .nothing) }
-        recordChange(resource)
-        store(number, resource, wall)
-        return (.granted, .numbered(owner: current))
-    }
-
     /// For a defect.
     mutating func count(_ resource: Int) -> Answer {
         numbers[resource] += 1
         return .tooLow(numbers[resource])
     }
 
-    private func accepts(_ number: Int64, _ resource: Int) -> Bool {
-        number > highest(resource) || defects.acceptsLowerNumbers
-    }
 }
 
 extension Answer {

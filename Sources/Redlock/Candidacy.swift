@@ -1,6 +1,6 @@
 internal import Platform
 
-/// Whether a process still stands for election in ``Redlock/lead(_:ttl:priority:pause:candidacy:isolation:_:)``.
+/// Whether a process still stands for election in ``Redlock/lead(_:ttl:pause:candidacy:isolation:_:)``.
 ///
 /// Cancelling the task of `lead` also cancels a term that runs. For a graceful shutdown, withdraw the candidacy instead:
 ///

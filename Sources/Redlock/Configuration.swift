@@ -63,17 +63,10 @@ extension Redlock {
         /// 0 to 0.5. The validity is shorter than the ttl by this share and 2 ms.
         public var driftFactor: Double = 0.01
 
-        /// The pause after an attempt that found no holder: too few nodes answered, or the votes were split. Default
-        /// 100 ms; 1 ms to 1 minute. While the votes stay split, the pause doubles with every attempt, up to
-        /// ``fallbackDelay``.
-        ///
-        /// A caller that waits for a holder tries again when the nodes publish that the lock was released, and when a
-        /// quorum of the holder's keys can have expired. If it has a place in the line of only one node, it asks the
-        /// others after this pause. Until then, a new client can pass it.
+        /// The pause after an attempt that too few nodes answered. Default 100 ms; 1 ms to 1 minute.
         public var retryDelay: Duration = .milliseconds(100)
 
-        /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute. If it is 0,
-        /// contenders that split the votes may split them again and again.
+        /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
         public var retryJitter: Duration = .milliseconds(100)
 
         /// How long a waiting caller that hears nothing pauses before it asks the nodes again. Default 1 s; 1 ms to
@@ -81,10 +74,10 @@ extension Redlock {
         ///
         /// It covers releases of which this client gets no message: clients of other Redlock libraries publish none, a
         /// message can be lost with a connection, and a user may not be allowed to subscribe. It costs one command for
-        /// each node, and for each resource that a process waits for.
+        /// each node, and for each resource that a process waits for. A waiter that has died keeps its turn for twice this time and 0.5 s.
         ///
-        /// If the nodes keep no line of waiters, it is also the time after which tasks that hand a lock on among themselves pause
-        /// for 150 ms, so that other processes get it.
+        /// If the nodes keep no wait queues, it is also the time after which tasks that hand a lock on among themselves pause
+        /// for a ``retryDelay``, so that other processes get it.
         public var fallbackDelay: Duration = .seconds(1)
 
         /// The largest number of attempts in one wait; at least 1. Default nil: no limit until the wait is over.

@@ -409,9 +409,8 @@ extension Driver {
                 RedlockError(
                     .lost, loss.message, resource: client.resource, votes: votes(loss.votes, after: loss.pause)))
         case .stepsDown(let lock):
-            // To its holder it is a loss: the work has to end. But the lease is extended until the release.
             guard let client = clients[lock] else { return }
-            client.lease?.lost(RedlockError(.lost, RedlockError.steppingDown, resource: client.resource))
+            client.lease?.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: client.resource))
         case .remembered(let lock, let nodes, let isQuorum):
             clients.lease(of: lock)?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
         case .released(let lock):

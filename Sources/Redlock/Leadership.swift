@@ -8,7 +8,7 @@ public struct Term: Sendable {
     /// A number that is higher than those of all earlier terms, of any process. Send it along with what the leader does, so that
     /// others can refuse an earlier leader that was paused. From 1 to 2^53 - 1.
     public let fencingToken: Int64
-    /// Counts the terms of this call of ``Redlock/lead(_:ttl:priority:pause:candidacy:isolation:_:)``, from 1.
+    /// Counts the terms of this call of ``Redlock/lead(_:ttl:pause:candidacy:isolation:_:)``, from 1.
     public let number: Int
 }
 
@@ -37,9 +37,6 @@ extension Redlock {
     ///   - resource: What the leader does, as the name of a lock.
     ///   - ttl: How long nobody leads after the leader's machine dies: within ``Configuration/ttlLimits``. Default
     ///     10 s.
-    ///   - priority: 0 to 100; default 0. Candidates lead by priority, and then in the order in which they came. A leader steps
-    ///     down when a candidate with a higher priority waits: `body` is cancelled, as at a loss, and the lock is kept until it has ended.
-    ///     It does so only twice for a request that does not get the lock then. More than 0 needs Redis or Valkey nodes.
     ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero to 366 days;
     ///     default 1 s. A random time of up to half of it is added.
     ///   - candidacy: Ends the wait for the next term when it is withdrawn, and lets a term that runs go on. Default: one that
@@ -49,7 +46,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled; or
     ///   ``RedlockError`` with the code `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func lead(
-        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10), priority: Int = 0,
+        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10),
         pause: Duration = .seconds(1),
         candidacy: Candidacy = Candidacy(), isolation: isolated (any Actor)? = #isolation,
         _ body: (Term) async throws -> Void
@@ -62,11 +59,10 @@ extension Redlock {
         let driver = driver(for: configuration.keyPrefixBytes + resource.bytes)
         driver.candidates.withLock { $0 += 1 }
         defer { driver.candidates.withLock { $0 -= 1 } }
-        let kind = LockKind.leader(priority: priority)
         var number = 1
         var delay = Duration.zero
         while let lease = try await candidacy.standBy({ [delay] in
-            try await self.elect(resource, kind, ttl, after: delay)
+            try await self.elect(resource, ttl, after: delay)
         }) {
             guard let token = lease.fencingToken else { preconditionFailure("a leader has no fencing token") }
             let term = Term(lease: lease, fencingToken: token, number: number)
@@ -74,7 +70,7 @@ extension Redlock {
                 let ended: Void? = try await run(
                     // The candidacy may have been withdrawn while the lock was granted.
                     { _ in if !candidacy.isWithdrawn { try await body(term) } },
-                    under: lease, kind, isolation: isolation)
+                    under: lease, .leader, isolation: isolation)
                 guard ended != nil else {
                     // The lease was over before the body could begin.
                     await lease.release()
@@ -91,33 +87,51 @@ extension Redlock {
 
     /// Asks the leader to step down, so that the next candidate leads. For a rolling update, or before a machine is stopped.
     ///
-    /// The request stands first in the line. A leader, in ``lead(_:ttl:priority:pause:candidacy:isolation:_:)`` or
-    /// `redlock run --forever`, ends its work and releases the lock. This call gets the lock, and releases it at once. Unlike
-    /// ``breakLock(_:token:ifHolder:)``, it never lets two work at the same time. If no other candidate waits, or the old leader
-    /// has the highest priority, that one leads again after its pause. It needs Redis or Valkey nodes.
+    /// A leader, in ``lead(_:ttl:pause:candidacy:isolation:_:)`` or `redlock run --forever`, ends its work while its lock is renewed,
+    /// and releases it. The function returns when that holder is gone. Unlike ``breakLock(_:token:ifHolder:)``, it never lets two work
+    /// at the same time. If no other candidate waits, the old leader leads again after its pause. It needs a Redis or Valkey node.
     ///
     /// - Parameters:
     ///   - resource: What the leader does, as the name of a lock.
     ///   - wait: How long the leader may take to end its work. Default 30 s.
-    /// - Throws: ``RedlockError`` with the code `heldByAnother` if this call did not get the lock in time. Only a leader steps
-    ///   down. If this call's links are slow, the leader may have stepped down all the same, at most twice.
-    ///   Other codes are those of ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``.
+    /// - Throws: ``RedlockError`` with the code `heldByAnother` if the holder is still there after that time; only a leader steps
+    ///   down. With `unavailable` if too few nodes answer, or with `cancelled` or `invalidArgument`.
     public func handOver(_ resource: some ResourceConvertible, waitingUpTo wait: Duration = .seconds(30))
         async throws(RedlockError)
     {
-        let ttl = min(max(.seconds(10), configuration.ttlLimits.lowerBound), configuration.ttlLimits.upperBound)
-        await (try await acquire(resource, .handOver, ttl: ttl, waitingUpTo: wait)).release()
+        let resource = resource.lockResource
+        let (key, deadline) = (try configuration.key(of: resource), try self.wait(upTo: wait, for: resource).deadline)
+        guard hasRedisNode else {
+            throw RedlockError(.invalidArgument, "a hand-over needs a Redis or Valkey node", resource: resource)
+        }
+        var leader: StoredValue?
+        while true {
+            let report = LockReport(await look(at: [key])[0].map { try? $0.get() }, lists: lists)
+            leader = leader ?? (report.state == .held ? report.value : nil)
+            guard report.state == .unclear || report.state == .held && report.value == leader else { return }
+            guard !Task.isCancelled else { throw cancelled(resource) }
+            guard driver.clock.now() < deadline else {
+                throw report.state == .unclear
+                    ? RedlockError(.unavailable, "too few nodes answered", resource: resource)
+                    : RedlockError(.heldByAnother, "the holder has not stepped down", resource: resource)
+            }
+            // The request is repeated, because the leader may not have heard it.
+            if let token = leader?.owner?.token { _ = await send([Command(.requestHandOver, key: key, token: token)]) }
+            try? await Task.sleep(for: Self.handOverInterval)
+        }
     }
 
+    private static let handOverInterval = Duration.milliseconds(100)
+
     /// Pauses, and then waits for the leader's lock, however long that takes.
-    private func elect(_ resource: Resource, _ kind: LockKind, _ ttl: Duration, after delay: Duration) async throws
+    private func elect(_ resource: Resource, _ ttl: Duration, after delay: Duration) async throws
         -> Lease
     {
         let driver = driver(for: configuration.keyPrefixBytes + resource.bytes)
         if delay > .zero { await Pause(until: driver.clock.now() + Nanoseconds(delay)).wait(on: driver) }
         var wait = Wait(deadline: .distantFuture, attemptsLeft: nil)
         do throws(RedlockError) {
-            return try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: true)
+            return try await acquire(resource, .leader, ttl: ttl, &wait, extendingItself: true)
         } catch {
             throw error.code == .cancelled ? CancellationError() : error as any Error
         }
@@ -126,6 +140,5 @@ extension Redlock {
 
 extension RedlockError {
     /// The message of the loss by which a leader steps down. Its lease is extended until the release.
-    package static let steppingDown =
-        "the leader steps down: a hand-over was requested, or a candidate with a higher priority waits"
+    static let steppingDown = "the leader steps down: a hand-over was requested"
 }

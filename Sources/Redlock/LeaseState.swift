@@ -84,6 +84,8 @@ struct LeaseState: Sendable {
         /// By their numbers, because very many may be removed one by one.
         var lossHandlers: [UInt64: LossHandler] = [:]
         var lossHandlerCount: UInt64 = 0
+        /// Set by a holder that steps down by itself.
+        var stepDownRequests: AsyncStream<Void>.Continuation?
     }
 
     typealias LossHandler = @Sendable (RedlockError?) -> Void
@@ -119,6 +121,13 @@ extension LeaseState {
         }
         if let outcome { handler(outcome) }
         return id
+    }
+
+    /// Requests for a hand-over, which do not count as a loss from now on.
+    func requestsToStepDown() -> AsyncStream<Void> {
+        let (stream, continuation) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+        withLock { $0.watchers().stepDownRequests = continuation }
+        return stream
     }
 
     func removeLossHandler(_ id: UInt64) {
@@ -184,6 +193,12 @@ extension LeaseState {
 
     func risk(_ isAtRisk: Bool) {
         withLock { $0.isAtRisk = isAtRisk }
+    }
+
+    /// Passes on a request for a hand-over. Unless the holder listens for that, its body is cancelled as for a loss.
+    func stepDown(_ reason: RedlockError) {
+        let (requests, isLost) = withLock { ($0.storedWatchers?.stepDownRequests, $0.loss != nil) }
+        if let requests { requests.yield() } else if !isLost { lost(reason) }
     }
 
     func lost(_ loss: RedlockError) {

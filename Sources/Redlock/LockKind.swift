@@ -19,8 +19,7 @@ public struct LockKind: Hashable, Sendable {
         case permit(of: Int)
         case minimumHold(Duration)
         case once(rememberedFor: Duration)
-        case candidate(priority: Int, isLeader: Bool)
-        case handOver
+        case candidate(isLeader: Bool)
     }
 
     private let form: Form
@@ -66,18 +65,11 @@ public struct LockKind: Hashable, Sendable {
         LockKind(form: .once(rememberedFor: memory))
     }
 
-    /// An exclusive lock that steps down for a higher priority.
-    package static func candidate(priority: Int) -> LockKind {
-        LockKind(form: .candidate(priority: priority, isLeader: false))
-    }
+    /// An exclusive lock whose holder can be asked to step down.
+    package static var candidate: LockKind { LockKind(form: .candidate(isLeader: false)) }
 
     /// The same with a fencing token and without a maximum hold, whatever the configuration says.
-    static func leader(priority: Int) -> LockKind { LockKind(form: .candidate(priority: priority, isLeader: true)) }
-
-    /// An exclusive lock with a priority above that of all candidates.
-    static var handOver: LockKind { LockKind(form: .handOver) }
-
-    package static let priorities = 0...100
+    static var leader: LockKind { LockKind(form: .candidate(isLeader: true)) }
 
     /// The numbers of permits that a resource may have.
     package static let permits = 1...Limits.permits
@@ -105,8 +97,6 @@ extension LockKind {
             problem = "the number of permits is \(count); it must be from 1 to \(Limits.permits)"
         case .minimumHold(let minimum) where !(.zero...Self.longest).contains(minimum):
             problem = "the minimum hold is \(minimum); it must be from zero to 366 days"
-        case .candidate(let priority, _) where !Self.priorities.contains(priority):
-            problem = "the priority is \(priority); it must be from 0 to \(Self.priorities.upperBound)"
         default: return
         }
         throw RedlockError(.invalidArgument, problem, resource: resource)
@@ -121,13 +111,9 @@ extension LockKind {
         case .permit(let count): (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
         case .once: (request.mode, hasFencing) = (.once, false)
-        case .candidate(let priority, let isLeader):
-            (request.priority, request.stepsDown) = (UInt8(priority), true)
+        case .candidate(let isLeader):
+            request.stepsDown = true
             if isLeader { (request.maximumHold, hasFencing) = (nil, true) }
-        case .handOver:
-            (request.priority, hasFencing) = (.max, false)
-            // As a list of one name it does not queue behind a leader or a candidate of this process.
-            (request.mode, request.key) = (.several, NameList.joined([request.key]))
         }
     }
 

@@ -77,8 +77,6 @@ public struct LockStatus: Hashable, Sendable {
         public let name: String
         /// What it waits for: `exclusive`, `shared` or `permits`.
         public let kind: Kind
-        /// From 0 to 255. It goes before all requests with a lower one.
-        public let priority: Int
     }
 
     /// What one node says.
@@ -166,7 +164,7 @@ extension LockStatus {
         owner = report.value.map { Owner($0) }
         holders = report.holders.map { Owner($0) }
         holderCount = report.holderCount
-        line = report.line.map { Waiter($0) }
+        line = report.waiters.map { Waiter($0) }
         (kind, permits) =
             switch report.key {
             case .rows(let want, _): (Kind(want), want.permits)
@@ -207,8 +205,8 @@ extension LockStatus.Owner {
 }
 
 extension LockStatus.Waiter {
-    init(_ entry: LineEntry) {
-        self.init(name: entry.label, kind: LockStatus.Kind(entry.want), priority: Int(entry.rank.priority))
+    init(_ entry: WaitQueue.Waiter) {
+        self.init(name: entry.label, kind: LockStatus.Kind(entry.want))
     }
 }
 
@@ -238,11 +236,9 @@ extension LockStatus.Owner: CustomStringConvertible {
 }
 
 extension LockStatus.Waiter: CustomStringConvertible {
-    /// The name, and what is unusual about the request: `web-3 pid=4711 (reader, priority 2)`.
+    /// The name, and what is unusual about the request: `web-3 pid=4711 (reader)`.
     public var description: String {
-        let remarks = (kind == .shared ? ["reader"] : []) + (priority > 0 ? ["priority \(priority)"] : [])
-        return (name.isEmpty ? "a client without a name" : name.printable)
-            + (remarks.isEmpty ? "" : " (\(remarks.joined(separator: ", ")))")
+        (name.isEmpty ? "a client without a name" : name.printable) + (kind == .shared ? " (reader)" : "")
     }
 }
 

@@ -36,31 +36,28 @@ extension Refusal {
     }
 
     private var messageWithoutPause: String {
-        switch (reason, ahead, changedHands) {
-        case (.unavailable, nil, _) where votes.allSatisfy { $0 == .failed(.overloaded) }:
+        switch (reason, ahead) {
+        case (.unavailable, _) where isSplit:
+            "no client has a quorum, and the votes stay split: keys of dead clients may have to expire first"
+        case (.unavailable, nil) where votes.allSatisfy { $0 == .failed(.overloaded) }:
             "this process asks for more than the nodes answer in time, so they were not asked"
-        case (.unavailable, nil, _) where votes.contains(where: \.isInQuarantine):
+        case (.unavailable, nil) where votes.contains(where: \.isInQuarantine):
             "\(reason.message): after a start or a failover, new locks wait for the quarantine (Configuration.quarantine)"
-        case (.heldByAnother, nil, _) where aheadInLine > 0:
-            "another client holds the lock or is about to, and \(aheadInLine == 1 ? "one that came earlier waits" : "\(aheadInLine) that came earlier wait") for it"
-        case (.heldByAnother, .holder, false):
-            "this process itself holds the lock: this task or another of its tasks acquired it earlier"
-        case (.heldByAnother, .holder, true):
-            "this process itself holds the lock: another task of the process acquired it while this one waited"
-        case (.heldByAnother, .contender, false):
+        case (.heldByAnother, nil) where isReserved:
+            "the lock is reserved for a client that came earlier and waits for it"
+        case (.heldByAnother, nil) where waitersAhead > 0:
+            "another client holds the lock, and \(waitersAhead == 1 ? "one that came earlier waits" : "\(waitersAhead) that came earlier wait") for it"
+        case (.heldByAnother, .holder):
+            "this process itself holds the lock: this task or another of its tasks acquired it"
+        case (.heldByAnother, .contender):
             "another client holds the lock, and other tasks of this process are ahead in the queue"
-        case (.heldByAnother, .contender, true):
-            "another client holds the lock, and other tasks of this process are ahead in the queue; this process held it in "
-                + "between"
-        case (.heldByAnother, .lostHolder, _):
+        case (.heldByAnother, .lostHolder):
             "another client holds the lock, or this process does: it has not released a lease that it lost"
-        case (.heldByAnother, nil, true):
-            "another client holds the lock; this process held it in between"
-        case (_, .holder, _):
+        case (_, .holder):
             "\(reason.message); this process holds the lock itself"
-        case (_, .contender, _):
+        case (_, .contender):
             "\(reason.message); other tasks of this process are ahead in the queue for the lock"
-        case (_, _, _):
+        case (_, _):
             reason.message
         }
     }

@@ -10,7 +10,7 @@ internal import RedlockRedis
 /// ```swift
 /// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
 ///
-/// // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait: it makes one attempt.
+/// // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
 /// let receipt = try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(30)) { lease in
 ///     // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
 ///     try await charge()
@@ -37,6 +37,7 @@ public final class Redlock: Sendable {
     let lists: [NodeSet]
     /// What each node can do; nil if all can do everything.
     private let stores: [Capabilities]?
+    var hasRedisNode: Bool { stores?.contains(.redis) ?? true }
     /// What all requests begin with, so that they share its options.
     let plainRequest: AcquireRequest
     /// One for each partition.
@@ -189,8 +190,8 @@ extension Redlock {
     ///   - kind: What the lock excludes. Default: every other holder.
     ///   - ttl: How long the lock outlives a client that dies: within ``Configuration/ttlLimits``. Default 10 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
-    ///     The default, zero, makes one attempt and does not wait. No attempt starts after this time; the last one may
-    ///     end a node timeout later. An overloaded process throws `unavailable` at once if this time will not be enough.
+    ///     The default, zero, does not wait for a holder. After this time the request asks again only while contenders
+    ///     split the votes, ten times at most. An overloaded process throws `unavailable` at once if this time will not be enough.
     ///   - reentrant: What happens if the calling task holds the lock already, because it runs in the body of another call. If
     ///     true, `body` runs at once under that lease, which the outer call releases. That lease must be of the same kind, or
     ///     exclusive for a reader; the inner call can have no minimum hold. If false, the default, the function throws
@@ -233,7 +234,7 @@ extension Redlock {
     /// Runs `body` under the lock if no other client holds it, as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` does, and does not wait
     /// for it.
     ///
-    /// - Returns: What `body` returned; nil if another client holds the lock, or others split the votes.
+    /// - Returns: What `body` returned; nil if another client holds the lock.
     /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``, except `heldByAnother`.
     public func withLockIfAvailable<Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration = .seconds(10),
@@ -266,8 +267,8 @@ extension Redlock {
     ///   - kind: What the lock excludes. Default: every other holder.
     ///   - ttl: How long the lock lasts unless it is extended: within ``Configuration/ttlLimits``.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
-    ///     The default, zero, makes one attempt and does not wait. No attempt starts after this time; the last one may
-    ///     end a node timeout later. An overloaded process throws `unavailable` at once if this time will not be enough.
+    ///     The default, zero, does not wait for a holder. After this time the request asks again only while contenders
+    ///     split the votes, ten times at most. An overloaded process throws `unavailable` at once if this time will not be enough.
     ///   - extendingItself: Whether the lease is extended by itself, at every third of its ttl, until it is released,
     ///     lost, or held for ``Configuration/maximumHold``. Default false: call ``Lease/extend(ttl:)``.
     /// - Throws: ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `cancelled`, `shutDown`
@@ -295,7 +296,7 @@ extension Redlock {
     ///   - kind: What the lock excludes. Default: every other holder.
     ///   - ttl: How long the lock lasts unless it is extended: within ``Configuration/ttlLimits``.
     ///   - extendingItself: Whether the lease is extended by itself, as ``acquire(_:_:ttl:waitingUpTo:extendingItself:)`` has it.
-    /// - Returns: Nil if another client holds the lock, or others split the votes.
+    /// - Returns: Nil if another client holds the lock.
     /// - Throws: The same as ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``, except `heldByAnother`.
     public func tryLock(
         _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration,
@@ -379,7 +380,7 @@ extension Redlock {
         return lease
     }
 
-    private func cancelled(_ resource: Resource) -> RedlockError {
+    func cancelled(_ resource: Resource) -> RedlockError {
         RedlockError(.cancelled, Refusal.Reason.cancelled.message, resource: resource)
     }
 

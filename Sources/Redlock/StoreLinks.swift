@@ -31,10 +31,12 @@ package enum StoreLinks {
         to addresses: [NodeAddress], loop: EventLoop, _ configuration: Redlock.Configuration, _ partition: Partition
     ) -> ClientLinks {
         let knownServers = addresses.map { _ in KnownServers(loop: loop) }
+        var keys = KeySpace(prefix: configuration.keyPrefixBytes, partition: partition)
+        keys.ownChannel = String(UInt32.random(in: 0 ... .max), radix: 16)
         func links(for purpose: RedisLinks.Purpose) -> any NodeLinks {
             make(
                 to: addresses, loop: loop, identity: configuration.holder.identity,
-                keys: KeySpace(prefix: configuration.keyPrefixBytes, partition: partition), knownServers: knownServers,
+                keys: keys, knownServers: knownServers,
                 nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: purpose)
         }
         let (commands, confirmations) = (

@@ -4,7 +4,7 @@ import Redlock
 /// `redlock hand-over`: asks a leader to step down.
 enum HandOverCommand {
     static let subcommand = Subcommand(
-        "hand-over", operands: "RESOURCE", summary: "asks a leader to step down for the next in line",
+        "hand-over", operands: "RESOURCE", summary: "asks a leader to step down for the next candidate",
         options: TicketCommands.options(["wait", "nonblock"]),
         notes: """
             A leader is `redlock run --forever` with one exclusive lock, or `lead` of the
@@ -25,7 +25,6 @@ enum HandOverCommand {
         return try await TicketCommands.using(arguments, configuration, conflict: ExitCode.heldByAnother) {
             redlock, log in
             try await Acquisition(redlock, log).untilSignal {
-                log.beginWait(for: resource, heldByParent: nil)
                 try await redlock.handOver(resource, waitingUpTo: wait)
                 return 0
             }

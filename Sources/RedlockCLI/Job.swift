@@ -110,6 +110,7 @@ final class Job {
     private var isStopWanted = false
     /// The signals that came from a key. A later `kill` changes nothing, because a wrapper may pass the same key on.
     private var keySignals: Set<Int32> = []
+    private var failedAfter: Duration?
     /// A signal that came before the command was started.
     private(set) var signalBeforeStart: ReceivedSignal?
 
@@ -132,6 +133,9 @@ final class Job {
         }
     }
 
+    /// Whether the command has ended by itself with an error, within this time of its start.
+    func hasFailed(within time: Duration) -> Bool { failedAfter.map { $0 < time } ?? false }
+
     var isAskedToEnd: Bool { requests[SIGTERM] != nil || requests[SIGINT] != nil }
     var hasStarted: Bool { if case .waiting = state { false } else { true } }
     var isOver: Bool { if case .over = state { true } else { false } }
@@ -152,7 +156,7 @@ extension Job {
         MainLoop.shared.takePendingSignals()
         if signalBeforeStart != nil { throw CancellationError() }
         guard validity() > .zero else { throw LockIsOver() }
-        let child = try start(environment)
+        let (start, child) = (ContinuousClock.now, try start(environment))
         let tether = settings.diesWithParent ? cprocess_tether(child.id) : nil
         defer { if let tether { cprocess_untether(tether) } }
         log.commandStarted(child.id)
@@ -162,6 +166,7 @@ extension Job {
             childChanged()
         }
         guard case .ended(_, let status) = state else { preconditionFailure("the command has not ended") }
+        if status != .exited(0), ending == nil, requests.isEmpty { failedAfter = .now - start }
         return await finish(child, status)
     }
 
@@ -258,6 +263,14 @@ extension Job {
             await MainThread.sleep(until: now + self.settings.grace)
             if self.runningChild != nil { self.signalForEnding(SIGKILL, child, loss) }
         }
+    }
+
+    /// Asks the command to end for a hand-over, as a SIGTERM to this program does. It takes its time: the lock is renewed meanwhile.
+    func stepDown() {
+        guard let child = leader, requests[SIGTERM] == nil, ending == nil else { return }
+        requests[SIGTERM] = .now
+        log.warning("a hand-over was requested; the lock is released when the command has ended", "stepsDown")
+        for number in [SIGTERM, SIGCONT] { try? child.signalGroup(number) }
     }
 
     private func signalForEnding(_ number: Int32, _ child: ChildProcess, _ loss: String) {

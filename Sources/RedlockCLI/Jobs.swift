@@ -51,6 +51,8 @@ extension RunCommand {
     /// The pause before the command is started again, so that another machine can take over and a command that fails at once
     /// does not keep this one busy. A random time of up to half of it is added.
     private static let pause = Duration.seconds(1)
+    /// The pause doubles with each failure in a row, up to this time. A run that lasts this long counts as no failure.
+    private static let longestPause = Duration.seconds(60)
     /// How often the pause looks for a signal.
     private static let look = Duration.milliseconds(50)
 
@@ -58,7 +60,7 @@ extension RunCommand {
     /// be started ends this program too, because that is usually a mistake in the arguments.
     @MainThread
     static func runForever(_ jobs: Jobs, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog) async -> Outcome {
-        var hasRun = false
+        var (hasRun, failures) = (false, 0)
         while true {
             let outcome = await run(jobs.current, options, redlock, log)
             hasRun = hasRun || jobs.current.hasStarted
@@ -77,7 +79,9 @@ extension RunCommand {
                     "\(EventLog.words(error.description)); the command starts again when the lock is held again",
                     "startsAgain")
             }
+            failures = jobs.current.hasFailed(within: longestPause) ? failures + 1 : 0
             jobs.renew()
+            let pause = min(pause * (1 << min(max(failures - 1, 0), 16)), longestPause)
             let end = ContinuousClock.now + pause + pause / 2 * Double.random(in: 0...1)
             while ContinuousClock.now < end {
                 // A signal in the pause ends this program, as it does while it waits for the lock.

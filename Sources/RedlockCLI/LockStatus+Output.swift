@@ -124,7 +124,6 @@ extension LockStatus.Waiter {
         var object = JSONObject()
         if !name.isEmpty { object.add("holder", name) }
         object.add("kind", kind.rawValue)
-        object.add("priority", priority)
         return object
     }
 }

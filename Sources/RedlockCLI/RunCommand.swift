@@ -89,7 +89,8 @@ enum RunCommand {
         let watch = MainThread.start {
             if let loss = await lease.waitForLoss() { job.endBecauseLost(EventLog.words(loss.description)) }
         }
-        defer { watch.cancel() }
+        let handOver = MainThread.start { for await _ in lease.requestsToStepDown() { job.stepDown() } }
+        defer { for task in [watch, handOver] { task.cancel() } }
         do {
             let names = options.resource.all.map(\.bytes).joined(separator: [UInt8(ascii: "\n")])
             var environment = [[UInt8]("\(resourceVariable)=".utf8) + names]
@@ -122,12 +123,10 @@ enum RunCommand {
         let watch =
             isMarking || options.minimumHold != nil ? watchRelease(job, upTo: options.ttl, exitCode: code, log) : nil
         defer { watch?.cancel() }
-        let isValid = lease.remaining > .zero
         do {
             try await lease.finish(end, options.kind)
         } catch {
-            // A lease that ran out while its leader stepped down is reported below.
-            if isValid || error.message != RedlockError.steppingDown { return .lost(error, outcome) }
+            return .lost(error, outcome)
         }
         if lease.tooFewRemembering != nil {
             log.warning(
@@ -183,9 +182,6 @@ extension RunCommand {
                 code: "interrupted",
                 hint: options.once == nil ? "" : "the next process that asks for the slot runs it again")
             return ExitCode.signal(signal)
-        case .lost(let error, let outcome) where error.message == RedlockError.steppingDown:
-            // The lock was held to the end.
-            return outcome.exitCode
         case .lost(let error, let outcome):
             log.failure(
                 EventLog.words(error.description), code: error.code.rawValue,

@@ -21,14 +21,13 @@ struct RunOptions: Sendable {
     private let sharing: LockKind?
     /// Whether the command is started again whenever the lock is held again.
     let isForever: Bool
-    private let priority: Int
     let job: Job.Settings
 
     /// What is locked.
     var lock: Resource { once?.slot.lock(of: resource) ?? resource }
     var kind: LockKind {
         if let once { return .once(rememberedFor: once.memory) }
-        if isForever, sharing == nil, resource.all.count == 1 { return .candidate(priority: priority) }
+        if isForever, sharing == nil, resource.all.count == 1 { return .candidate }
         return sharing ?? minimumHold.map { .exclusive(holdingAtLeast: $0) } ?? .exclusive
     }
     /// The keys on the nodes: the prefix and each name.
@@ -49,7 +48,6 @@ struct RunOptions: Sendable {
         ] + OnceOptions.options + [
             .init("at-least", .text("TIME"), "hold the lock this long, even if COMMAND is quicker"),
             .init("forever", "start COMMAND again whenever the lock is held again"),
-            .init("priority", .text("NUMBER"), "with --forever: the highest takes over; 0 to 100 (0)").unlisted,
             .init("grace", .text("TIME"), "time from SIGTERM to SIGKILL after a loss (ttl / 10)"),
             .init("no-die-with-parent", "keep COMMAND running if redlock is killed").unlisted,
             .init("release-at-exit", "release when COMMAND ends, though its children run on").unlisted,
@@ -65,6 +63,7 @@ struct RunOptions: Sendable {
             // Options that flock(1) has.
             .missing("command", short: "c", "write RESOURCE -- sh -c 'COMMAND'"),
             .missing("timeout", "write --wait TIME"),
+            .missing("priority", "candidates lead in the order in which they came; `redlock hand-over` moves a leader"),
             .missing("nb", "write --nonblock"),
         ]
 
@@ -84,7 +83,6 @@ struct RunOptions: Sendable {
         ttl = try ClientOptions.ttl(
             arguments, configuration, hint: "; the lock is extended while the command runs, so a short one is enough")
         isForever = arguments.has("forever")
-        priority = try arguments.number("priority", LockKind.priorities, otherwise: 0)
         minimumHold = try arguments.time("at-least", Self.holdLimits)
         sharing = try Self.sharing(arguments)
         try Self.checkTogether(arguments)
@@ -100,7 +98,7 @@ struct RunOptions: Sendable {
         format = arguments.has("json") ? .json : arguments.has("verbose") ? .text : .quiet
         let command: [[UInt8]]
         (resource, command) = try Self.resourceAndCommand(arguments.operands)
-        for other in ["shared", "permits", "at-least", "priority"] + OnceOptions.names
+        for other in ["shared", "permits", "at-least"] + OnceOptions.names
         where resource.all.count > 1 && arguments.has(other) {
             throw UsageError("--\(other) does not go with several resources: together they have only a plain lock")
         }
@@ -130,15 +128,12 @@ struct RunOptions: Sendable {
             throw UsageError("--at-least does not go with a slot: the nodes remember it, for --once-for")
         }
         for mode in ["shared", "permits"] where arguments.has(mode) {
-            for other in ["shared", "permits", "at-least", "fencing", "priority"] + OnceOptions.names
+            for other in ["shared", "permits", "at-least", "fencing"] + OnceOptions.names
             where other != mode && arguments.has(other) {
                 throw UsageError("--\(other) does not go with --\(mode): it is for a lock with one holder")
             }
         }
         guard arguments.has("forever") else {
-            if arguments.has("priority") {
-                throw UsageError("--priority needs --forever: it chooses between candidates")
-            }
             return
         }
         for other in ["wait", "nonblock", "release-at-exit", "at-least"] + OnceOptions.names where arguments.has(other)

@@ -14,23 +14,22 @@ package enum Defect: String, Sendable, CaseIterable {
 
     // Tokens and releases
     case oneToken = "one-token"
-    case handoverKeepsToken = "handover-keeps-token"
     case noReleaseOnFailure = "no-release-on-failure"
     case releaseWhereGranted = "release-where-granted"
     case repairedNotReleased = "repaired-not-released"
 
     // Waiting
     case noJitter = "no-jitter"
+    case splitCountsAsHeld = "split-counts-as-held"
     case noFallback = "no-fallback"
     case fallbackPolls = "fallback-polls"
     case noCheckAfterSubscribing = "no-check-after-subscribing"
     case lastComeFirstServed = "last-come-first-served"
     case overdueWaitersStay = "overdue-waiters-stay"
 
-    // Lines
-    case rankOfLatestAttempt = "rank-of-latest-attempt"
-    case placeOutlivesRequest = "place-outlives-request"
-    case permitSoughtLate = "permit-sought-late"
+    // Wait queues
+    case orderOfLatestAttempt = "order-of-latest-attempt"
+    case entryOutlivesRequest = "entry-outlives-request"
 
     // Repair, risk and deadlines
     case repairWinsExtension = "repair-wins-extension"

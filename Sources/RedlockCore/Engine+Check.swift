@@ -4,33 +4,27 @@ package enum Invariant: String, CaseIterable, Sendable {
     case turns = "all turns are taken"
     case changes = "every change of a request is followed up"
     case deadline = "the timer has the deadline of each request"
-    case standing = "a request and its contention agree whether it is queued, waits, acquires or holds"
+    case standing = "a request and its contention agree whether it is queued, asks or holds"
     case contenders = "every request in a contention is being served"
-    case front = "every queue has a front"
+    case head = "every queue has a head"
     case heldCount = "the count of leases is that of the held requests"
     case lostList = "the list of lost leases is that of the lost requests"
-    case lostCount = "the contentions count every lost lease"
     case backlog = "every request in the backlog has something to send"
     case room = "nothing waits in the backlog while the nodes have room"
-    case line = "a request that must not stand in a line asks for no place there"
-    case challenge = "only a leader is challenged"
-    case rivals = "the count of contentions with rivals is right"
     case demand = "the nodes listen if and only if a resource is watched"
     case subscriptions = "every subscription has a connection"
 }
 
 /// Where a request stands in the contention for its resource.
 enum Standing {
-    case queued, waiting, acquiring, held
+    case queued, asking, held
 }
 
 /// What all contentions have, counted anew.
 struct Census {
-    /// Requests that are in front or queued.
+    /// Requests that are a head or queued.
     var contenders = 0
-    var lostLeases = 0
-    var rivalled = 0
-    var queuesWithoutFront = 0
+    var queuesWithoutHead = 0
     var subscribed = NodeSet()
 }
 
@@ -43,16 +37,15 @@ extension Engine {
         guard !waiting.hasTurns else { return .turns }
         guard !requests.locks.hasChanges else { return .changes }
         let census = waiting.census
-        guard census.queuesWithoutFront == 0 else { return .front }
-        guard census.rivalled == waiting.counts.rivalled else { return .rivals }
-        guard nodes.wantsSubscriptions == waiting.isWatching else { return .demand }
+        guard census.queuesWithoutHead == 0 else { return .head }
+        guard nodes.wantsSubscriptions == waiting.isListening else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
         guard requests.backlog.isEmpty || !nodes.hasRoom(policy, waitsForStalled: true) else { return .room }
         return checkRequests(against: census)
     }
 
     private func checkRequests(against census: Census) -> Invariant? {
-        var (contenders, held, lost, lostContenders) = (0, 0, 0, 0)
+        var (contenders, held, lost) = (0, 0, 0)
         for place in requests.locks.indices {
             var machine = requests.locks[place]
             let isUsed = requests.locks.isUsed(place)
@@ -62,35 +55,27 @@ extension Engine {
             let waitsForRoom = requests.backlog.hasAttempt(place)
             if waitsForRoom || requests.backlog.hasExtension(place), !requests.needsRoom(place) { return .backlog }
             guard isUsed else { continue }
-            if let remarks = machine.attempt?.storedRemarks?.value {
-                if let line = remarks.line, !line.mayStand, line.place.stay > 0 { return .line }
-                if remarks.challenge != nil, !machine.request.stepsDown { return .challenge }
-            }
             let contends = machine.readAttempt { $0.adoption == nil } ?? true
-            // The contention has given its turn, and does not know that the attempt waits.
-            let standing = waitsForRoom ? .acquiring : contends ? machine.standing : nil
+            let standing = contends ? machine.standing : nil
             guard standing == waiting.standing(of: place) else { return .standing }
             if standing != nil { contenders += 1 }
             if machine.isHeld { held += 1 }
             guard machine.lossReason != nil, !machine.request.mode.hasRows else { continue }
             guard requests.lostLeases.overlapping(machine.request).contains(place) else { return .lostList }
             lost += 1
-            if contends { lostContenders += 1 }
         }
         guard contenders == census.contenders else { return .contenders }
         guard held == requests.locks.heldCount else { return .heldCount }
-        guard lost == requests.lostLeases.count else { return .lostList }
-        return lostContenders == census.lostLeases ? nil : .lostCount
+        return lost == requests.lostLeases.count ? nil : .lostList
     }
 }
 
 extension LockMachine {
-    /// A holder beside others leaves the front to the next request.
+    /// A holder beside others leaves the head to the next request.
     fileprivate var standing: Standing? {
         switch state {
         case .queued: .queued
-        case .waiting: .waiting
-        case .acquiring: .acquiring
+        case .waiting, .acquiring: .asking
         case .held: request.mode.hasRows ? nil : .held
         case .lost, .releasing, .ended: nil
         }

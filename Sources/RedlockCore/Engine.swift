@@ -8,7 +8,7 @@
 /// Words: an *input* is what the engine is given. A *batch* is inputs that are handled together. An *attempt* is one
 /// try of a request at all nodes. A *broadcast* is one command to several nodes. A *vote* is what one node said to one
 /// command, and a *tally* is the votes of one attempt or extension. *Guards* of a lease are the nodes that are known to
-/// have its key. A *barred* node casts no votes for a while. The *front* is the one request of this process that asks
+/// have its key. A *barred* node casts no votes for a while. The *head* is the one request of this process that asks
 /// the nodes for a resource, or holds it. docs/architecture.md explains more words.
 package struct Engine: Sendable {
     let policy: Policy
@@ -144,9 +144,6 @@ extension Engine {
         {
             return
         }
-        if case .released(let subscribers?) = answer, subscribers > 0 || waiting.knowsRivals {
-            waiting.countRivals(subscribers, after: match.order.command, on: node, &batch)
-        }
         requests.count(match.vote, answer, of: node, for: match.order.purpose, &nodes, &waiting, &batch)
     }
 
@@ -159,24 +156,14 @@ extension Engine {
                 requests.distrust(node, quarantine, .clockJumped, &nodes, &waiting, &batch)
             case .lostData: requests.renewLeases(on: node, &nodes, &waiting, &batch)
             case .listening: waiting.subscribeAll(on: node, &nodes, &batch)
-            case .deaf: waiting.forgetSubscriptions(on: node, &batch)
-            case .subscription(let id, let isConfirmed):
-                waiting.apply(isConfirmed ? .subscribed(node: node) : .unsubscribed(node: node), to: id, &batch)
-                requests.takeTurns(&nodes, &waiting, &batch)
-                if isConfirmed, let front = id.flatMap(waiting.front) {
-                    requests.checkChallenge(to: front, by: nil, on: NodeSet(node), &nodes, &batch)
-                }
+            case .deaf: waiting.forgetSubscriptions(on: node)
+            case .subscription(let id?, isConfirmed: false): waiting.forgetSubscriptions(on: node, of: id)
+            case .subscription(let id, _):
+                guard policy.rules.checksAfterSubscribing, let head = id.flatMap(waiting.head) else { continue }
+                requests.notify(head, by: node, &nodes, &waiting, &batch)
             case .heard(let message, let name):
-                for id in waiting.audience(of: message, about: name, &batch) {
-                    let rank = waiting.front(of: id).flatMap { requests.rank(of: $0) }
-                    waiting.apply(.heard(message, node: node, ours: rank), to: id, &batch)
-                    requests.takeTurns(&nodes, &waiting, &batch)
-                    if case .wanted(let rank) = message, let front = waiting.front(of: id) {
-                        requests.checkChallenge(to: front, by: rank, on: NodeSet(node), &nodes, &batch)
-                    }
-                    if message == .free, let front = waiting.front(of: id) {
-                        requests.verifyLease(front, on: node, &nodes, &waiting, &batch)
-                    }
+                for head in waiting.heads(listeningTo: name) {
+                    requests.hear(message, from: node, head, &nodes, &waiting, &batch)
                 }
             }
         }
@@ -186,7 +173,9 @@ extension Engine {
     private mutating func finishInput(_ batch: inout Batch) {
         if nodes.hasNews { routeNews(&batch) }
         if requests.locks.hasChanges { requests.applyChanges(&waiting, &batch) }
-        while waiting.advance(&batch) || !requests.backlog.isEmpty && requests.admitNext(&nodes, &waiting, &batch) {
+        while waiting.advance(&nodes, &batch)
+            || !requests.backlog.isEmpty && requests.admitNext(&nodes, &waiting, &batch)
+        {
             requests.takeTurns(&nodes, &waiting, &batch)
             requests.applyChanges(&waiting, &batch)
         }

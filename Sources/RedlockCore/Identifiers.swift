@@ -54,8 +54,6 @@ enum Purpose: Hashable, Sendable {
     case repair(LockID, round: UInt32)
     case release(LockID)
     case survey(SurveyID)
-    /// A leader reads the line of a node.
-    case challenge(LockID)
     /// Nobody counts its vote.
     case none
 }

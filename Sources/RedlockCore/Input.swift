@@ -83,7 +83,7 @@ package enum CallerAnswer: Sendable {
     /// it is valid only until this instant, which may have come.
     case doubted(LockID, validUntil: Instant)
     case lost(LockID, Loss)
-    /// A request with a higher priority waits, so the holder is to end its work and release. The lease stays held. Sent once.
+    /// Somebody has asked for a hand-over, so the holder is to end its work and release. The lease stays held.
     case stepsDown(LockID)
     /// These nodes are known to have the marker, or the rest of the minimum hold. ``released(_:)`` follows. If it comes without
     /// this answer, the release was to leave nothing.

@@ -7,34 +7,28 @@ package enum Limits {
     /// Permits of one resource: as many clients can hold it at the same time.
     package static let permits = 256
 
-    /// Attempts that a request may make for different permits after the end of its wait.
-    package static let permitTries: UInt32 = 4
-
     /// Readers of one resource at the same time. A node refuses more, with an error.
     package static let readers = 100_000
 
-    /// Requests in the line of one resource. A process puts only its first request there. Further requests wait behind all of
+    /// Entries in the wait queue of one name. A process puts only its first request there. Further requests wait behind all of
     /// these, in no order.
-    package static let line = 4_096
+    package static let waiters = 4_096
 
-    /// Requests in a line that a reader or a request for a permit may pass, because they do not exclude it.
-    package static let passedInLine = 64
+    /// How much longer an entry lasts than two fallback delays, or than the wait of its request.
+    package static let entryMargin = Nanoseconds.milliseconds(500)
 
-    /// Readers or holders of permits, and requests in a line, that a node lists when it is asked about a key.
+    /// Attempts in a row whose votes may be split before the nodes count as unavailable.
+    package static let splitVotes: UInt8 = 10
+
+    /// For how long a request for several names keeps a free one reserved before it first gives way.
+    package static let firstReservation = Nanoseconds.seconds(2)
+
+    /// Waiters that a reader or a request for a permit may pass, because they do not exclude it.
+    package static let passedWaiters = 64
+
+    /// Readers or holders of permits, and waiters, that a node lists when it is asked about a key.
     package static let reportedRows = 256
-    package static let reportedLine = 64
-
-    /// The longest that a request stays behind the reservation of a request that waits for other names.
-    package static let longestReservation = Nanoseconds.seconds(60)
-
-    /// By how much the nodes' clocks may be set before a request takes a new rank.
-    package static let rankError = Nanoseconds.seconds(1)
-
-    /// The longest hold after which a release does not look for a line, unless this process knows of one.
-    package static let briefHold = Nanoseconds.milliseconds(100)
-
-    /// For how long after a time-out a waiter does not rely on that node to call it. It spans some retries by the fallback delay.
-    static let slowAfterTimeout = Nanoseconds.seconds(5)
+    package static let reportedWaiters = 64
 
     /// The longest time of a marker or a minimum hold that is copied from another node: a leap year and a day.
     package static let copiedRemains = Nanoseconds.seconds(367 * 86_400)
@@ -76,18 +70,6 @@ package enum Limits {
     /// Requests that an engine serves at the same time: waiting, held or being released.
     package static let locks = 1 << 24
 
-    /// Grants in a row of one process on one resource while others wait, on stores without lines. After that, it lets the others go first.
-    package static let grantsInARow = 4
-
-    /// How often leaders of one process step down for the same request. One lost message must not cost it its priority.
-    static let stepDownsPerRequest = 2
-
-    /// How many of its last step-downs a process remembers for that.
-    static let rememberedStepDowns = 1_024
-
-    /// The pause of a process that has handed a lock on for a fallback delay, on stores without lines. A waiter that polls meets it.
-    package static let handOverGap = Nanoseconds.milliseconds(150)
-
     /// Resources that one process subscribes to. Requests for further resources do not hear of releases, and retry by
     /// the clock.
     package static let watchedResources = 65_536
@@ -100,16 +82,6 @@ package enum Limits {
 
     /// How long subscription connections are kept after the last subscription.
     package static let listenerLinger = Nanoseconds.seconds(30)
-
-    /// The longest pause of a waiter that hears that a resource is free, in round trips. The pause is random. Waiters
-    /// that come at the same time all the same are kept apart by the node that they ask first.
-    package static let wakeRoundTrips: Int64 = 1
-
-    /// How often that pause is doubled at most when others were faster.
-    package static let wakeDoublings: Int64 = 3
-
-    /// Attempts in a row that the arbiter alone may refuse. The next one asks all nodes, because the arbiter may be broken.
-    package static let arbiterRefusals = 16
 
     /// The longest uptime that counts: 30 days, which is longer than any quarantine at any drift.
     package static let longestUptime = Nanoseconds.seconds(30 * 86_400)

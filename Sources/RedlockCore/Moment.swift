@@ -57,11 +57,6 @@ final class Policy: Sendable {
         rules.retryDelay(parameters.retryDelay, jitter: parameters.retryJitter, random: random)
     }
 
-    /// The longest pause of a waiter that hears nothing.
-    var longestFallbackDelay: Nanoseconds {
-        rules.fallbackDelay(parameters.fallbackDelay, random: UInt64(parameters.fallbackDelay.count / 2))
-    }
-
     func drift(of ttl: Nanoseconds) -> Nanoseconds {
         rules.drift(of: ttl, partsPerMillion: parameters.driftPartsPerMillion)
     }

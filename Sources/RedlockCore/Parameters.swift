@@ -9,8 +9,8 @@ package struct Parameters: Sendable {
     package var nodeTimeout: Nanoseconds = .milliseconds(100)
     /// Nodes whose links send a command only after the answers to earlier ones. See ``Capabilities/isPipelined``.
     package var unpipelined = NodeSet()
-    /// The nodes that are asked to keep a line of the requests that wait; see ``Rank``.
-    package var lines = NodeSet()
+    /// Whether every quorum has a node with a ``WaitQueue``.
+    package var hasQueues = false
     /// How long a node may take to be connected and greeted.
     package var connectTimeout: Nanoseconds = .seconds(1)
     /// How long a connection with unanswered commands may stay silent before it is closed and dialled again.
@@ -39,9 +39,6 @@ package struct Parameters: Sendable {
     package init(nodes: Int) {
         self.nodes = nodes
     }
-
-    /// Whether lines decide the order between processes.
-    var hasLines: Bool { !lines.isEmpty }
 
     /// The least number of nodes that make a quorum.
     package var quorum: Int {

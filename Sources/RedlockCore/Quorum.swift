@@ -120,12 +120,6 @@ package struct Quorum: Hashable, Sendable {
         share.count(nodes) >= share.needed || other.needed > 0 && other.count(nodes) >= other.needed
     }
 
-    /// The list that the node is not in; nil if it is in every list.
-    func listWithout(_ node: Int) -> NodeSet? {
-        if !share.nodes.contains(node) { return share.nodes }
-        return other.needed > 0 && !other.nodes.contains(node) ? other.nodes : nil
-    }
-
     /// Whether all nodes but these cannot make a quorum.
     func isOutOfReach(without nodes: NodeSet) -> Bool {
         !isMet(by: share.nodes.union(other.nodes).subtracting(nodes))
@@ -145,13 +139,4 @@ package struct Quorum: Hashable, Sendable {
         return max(other.needed > 0 ? min(spare, other.count(nodes) - other.needed) : spare, 0)
     }
 
-    /// The instant from which a quorum is free, by the instant from which each node is.
-    func freeAt(_ instants: [Instant]) -> Instant {
-        let free = freeAt(share, instants)
-        return other.needed > 0 ? max(free, freeAt(other, instants)) : free
-    }
-
-    private func freeAt(_ share: Share, _ instants: [Instant]) -> Instant {
-        share.nodes.map { instants[$0] }.sorted()[share.needed - 1]
-    }
 }

@@ -16,9 +16,7 @@ package struct AcquireRequest: Hashable, Sendable {
     package var mode: Mode
     /// Whether the lease extends itself, every third of its ttl, until it is released.
     package var extendsItself: Bool
-    /// In a line it goes before all requests with a lower priority.
-    package var priority: UInt8 = 0
-    /// Whether its holder is asked to release when a request with a higher priority waits.
+    /// Whether its holder listens for a request to step down.
     package var stepsDown = false
 
     package init(
@@ -125,9 +123,9 @@ package struct Grant: Hashable, Sendable {
 /// Why a request got no lease.
 package struct Refusal: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
-        /// Enough nodes answered. Others hold the resource, or the votes were split.
+        /// Another client holds the resource, or is next.
         case heldByAnother
-        /// Too few nodes answered.
+        /// Too few nodes answered, or the votes stayed split.
         case unavailable
         /// Validity was over before a quorum had granted, or by the time that it had.
         case expired
@@ -149,28 +147,18 @@ package struct Refusal: Hashable, Sendable {
         case lostHolder
     }
 
-    /// Where a request that will try again stands in the nodes' lines.
-    struct Presence: Hashable, Sendable {
-        /// Whether it has no place, and no reservation keeps it out. Then nobody calls it, and new clients can pass it.
-        let isOutside: Bool
-        /// The latest instant of its next attempt: to take or renew its places, or to pass a reservation.
-        let nextAttempt: Instant
-    }
-
     package var reason: Reason
     package var attempts: Int
     /// The votes of the last attempt. If the request made no attempt, those of the attempt ahead of it.
     package var votes: [Vote]
     /// Nil if no other request of this process is in the way.
     package var ahead: Ahead?
-    /// Whether this process acquired the lock for another request after this one had come.
-    package var changedHands = false
-    /// Nil if the attempt did not consult the lines.
-    var presence: Presence?
-    /// How many requests of other processes are ahead in the lines.
-    package var aheadInLine = 0
-    /// Whether another permit of the resource is free.
-    package var hasFreePermit = false
+    /// How many requests of other processes are ahead in the wait queues.
+    package var waitersAhead = 0
+    /// Whether nobody holds the lock, and the nodes keep it for one of these.
+    package var isReserved = false
+    /// Whether no client was seen to have a quorum.
+    package var isSplit = false
     /// The position of the name that another client holds, if the request was for several; nil if it is not known.
     package var takenName: UInt8?
     /// The shortest time for which this process did not run during the attempt; nil if that did not matter. If such an

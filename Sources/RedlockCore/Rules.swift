@@ -77,13 +77,6 @@ package struct Rules: Sendable {
         return fresh
     }
 
-    /// The token of an attempt that takes over from a holder in the same process: a fresh one too, because the release
-    /// of the old token may arrive late at some node.
-    package func handoverToken(released: Token, fresh: Token) -> Token {
-        if defect == .handoverKeepsToken { return released }
-        return fresh
-    }
-
     /// The nodes to release after a failed attempt, and at the end of a lock: all that were asked, including those that
     /// refused or never answered. A reply may be lost although the SET was applied.
     package func nodesToRelease(asked: NodeSet, granted: NodeSet, repaired: NodeSet) -> NodeSet {
@@ -142,18 +135,20 @@ package struct Rules: Sendable {
         }
     }
 
-    /// How long a waiter holds back when the resource becomes free. Random, so that processes that are woken together
-    /// do not split the votes.
-    package func wakeDelay(_ window: Nanoseconds, random: UInt64) -> Nanoseconds {
-        if defect == .noJitter { return .zero }
-        return Nanoseconds(Int64(random % UInt64(window.count + 1)))
+    /// The pause after so many attempts in a row whose votes were split: none after the first, and then a random one whose range
+    /// grows exponentially from the round trip, as in Ethernet (IEEE 802.3). So one of the contenders soon asks alone.
+    func splitDelay(after splits: UInt8, roundTrip: Nanoseconds, atMost limit: Nanoseconds, random: UInt64)
+        -> Nanoseconds
+    {
+        let range = min(min(roundTrip, limit) * (1 << Int64(2 * splits - 2) - 1), limit)
+        return defect == .noJitter ? min(range, .milliseconds(1)) : Nanoseconds(Int64(random % UInt64(range.count + 1)))
     }
 
-    /// Whether to try once more after a subscription is confirmed: as soon as a quorum can be heard, and again with each
-    /// further node. A release that a node announced before its confirmation was not heard.
-    package func checksAgain(isQuorumHeard: Bool) -> Bool {
-        defect != .noCheckAfterSubscribing && isQuorumHeard
-    }
+    /// Whether an attempt that found no holder is repeated, even after the end of the wait.
+    var repeatsSplitVotes: Bool { defect != .splitCountsAsHeld }
+
+    /// Whether to try again when a subscription is confirmed. A notification before that was not heard.
+    var checksAfterSubscribing: Bool { defect != .noCheckAfterSubscribing }
 
     /// The next waiter in a process: first come, first served.
     package func next(oldest: Int, newest: Int) -> Int {
@@ -164,32 +159,18 @@ package struct Rules: Sendable {
     /// Whether queued requests whose wait is over get their answer as soon as no attempt is under way.
     package var answersOverdueWaiters: Bool { defect != .overdueWaitersStay }
 
-    // MARK: Lines
+    // MARK: Wait queues
 
-    /// The arrival by which a request is ranked: when it was made, however often it was refused since.
-    func arrival(_ made: Nanoseconds, waited: Nanoseconds) -> Nanoseconds {
-        defect == .rankOfLatestAttempt ? made + waited : made
+    /// How long a node keeps an entry: for any pause between two attempts, but not for longer than the rest of the wait.
+    func lifetimeOfEntry(fallback: Nanoseconds, waitLeft: Nanoseconds) -> Nanoseconds {
+        min(fallback * 2, waitLeft) + Limits.entryMargin
     }
 
-    /// How long a node keeps a place in its line. That covers any pause between two attempts and the next attempt, but not more
-    /// than the rest of the wait. One grace time is added, so that more than a grace time remains at a renewal: see ``Obstacle/line``.
-    func stay(fallback: Nanoseconds, grace: Nanoseconds, left: Nanoseconds) -> Nanoseconds {
-        min(fallback * 2 + grace, left) + grace
-    }
+    /// Whether a request keeps its order from one attempt to the next.
+    var keepsOrder: Bool { defect != .orderOfLatestAttempt }
 
-    /// How long a node waits for a request that it has called: one node timeout for the message, and one for the take.
-    func grace(nodeTimeout: Nanoseconds) -> Nanoseconds { nodeTimeout * 2 }
-
-    /// The range of the pause before a request asks for a permit that a node has called free. The first time it asks at once, however
-    /// long it has waited. Then the range doubles, because others may go for the same permit.
-    ///
-    /// - Parameter missed: Refusals in a row that named a free permit, from 1.
-    func permitWindow(roundTrip: Nanoseconds, missed: UInt8) -> Nanoseconds {
-        roundTrip * (defect == .permitSoughtLate ? 1_023 : (1 << Int64(missed - 1)) - 1)
-    }
-
-    /// Whether a request that ends without the lock leaves the lines at once.
-    var leavesLineAtEnd: Bool { defect != .placeOutlivesRequest }
+    /// Whether a request that ends without the lock leaves the queues at once.
+    var leavesQueuesAtEnd: Bool { defect != .entryOutlivesRequest }
 
     // MARK: Repair
 

@@ -95,7 +95,8 @@ package struct NumberRemoval: Sendable {
         let names = [keys.lowWaterMark] + page.filter { Self.isCounter($0, of: keys) }
         let arguments = [String(cutoff), String(age.count / 1_000), isDry ? "1" : "0"]
         let reply = try Probe.ask(
-            [["EVAL", Script.forgetNumbers, String(names.count)].words + names + arguments.words], &connection)[0]
+            [["EVAL", Script.forgetNumbers.source, String(names.count)].words + names + arguments.words], &connection)[
+                0]
         guard case .list(let elements) = reply, elements.count == 5, case .text(let text) = elements[0],
             let floor = Int64(text)
         else {

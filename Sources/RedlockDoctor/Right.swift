@@ -46,19 +46,16 @@ package struct Right: Hashable, Sendable {
         Right("+pttl", .vote, "read a lock's remaining time", failedVote, ["PTTL", key]),
         Right("+pexpire", .vote, "extend", failedVote, ["PEXPIRE", key, "1"]),
         Right("+mget", .comfort, "check the owners of many locks at once", oneByOne, ["MGET", key]),
-        Right("+exists", .comfort, "look for the lines of many locks at once", oneByOne, ["EXISTS", key]),
+        Right("+exists", .comfort, "look for the wait queues of many locks at once", oneByOne, ["EXISTS", key]),
         Right("+eval", .vote, "send a new script", failedVote, ["EVAL", script, "1", key]),
         Right("+evalsha", .vote, "run a script by its digest", failedVote, ["EVALSHA", scriptDigest, "1", key]),
         Right(
-            "+@sortedset", .comfort, "keep a line of the clients that wait, and the ends of readers and permits",
+            "+@sortedset", .comfort, "keep the wait queues, and the readers and holders of permits",
             "Clients get locks in no order and can starve, and readers and permits fail.", ["ZCARD", key]),
-        Right(
-            "+@hash", .comfort, "keep the names of readers and holders of permits", "Readers and permits fail.",
-            ["HGET", key, "doctor"]),
-        Right("+publish", .comfort, "announce a release", byTheClock, ["PUBLISH", channel, "0"]),
+        Right("+publish", .comfort, "notify a waiter", byTheClock, ["PUBLISH", channel, "0"]),
         Right(
             "+pubsub|numsub", .comfort, "ask whether clients wait",
-            "The status of a lock does not count them. If other stores make a quorum, clients may starve.",
+            "The status of a lock does not count them.",
             ["PUBSUB", "NUMSUB", channel]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
         Right("+subscribe", .comfort, "subscribe to releases", byTheClock, ["SUBSCRIBE", channel]),

@@ -17,6 +17,13 @@ extension SetFindings {
     }
 
     private static func finding(_ key: [UInt8], _ report: LockReport, on nodes: [String]) -> Finding? {
+        guard report.state != .reserved else {
+            return Finding(
+                .note, .lockHeld,
+                seen:
+                    "nobody holds '\(key.printable)'; it is reserved for \(report.waiters.first?.label.printable ?? "a waiter")",
+                risk: "Others get it after that client, which may be waiting for another name too.", change: "Wait.")
+        }
         guard let value = report.value else { return nil }
         let (resource, holder, ending) = (key.printable, holder(value, report), ending(value, key))
         guard report.remaining < .forever else {

@@ -66,7 +66,7 @@ extension EtcdScript {
                 old.map { EtcdRequest.value(of: place, is: .equal, [UInt8]($0.utf8)) } ?? EtcdRequest.isMissing(place)
             let request = EtcdRequest.transaction(if: [isExpected], [EtcdRequest.put(place, [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
-        case (.ask(.clock), nil), (.announce, nil): preconditionFailure("etcd has no wall clock and no channels")
+        case (.ask(.clock), nil), (.requestHandOver, nil): preconditionFailure("etcd has no wall clock and no channels")
         }
     }
 
@@ -94,7 +94,7 @@ extension EtcdScript {
             self.init(key) { _ in
                 EtcdRequest.transaction(if: Self.isHeld(place, by: token), [EtcdRequest.delete(place)])
             } answer: {
-                $0.succeeded ? .released(subscribers: command.notice == .nothing ? 0 : nil) : .missing
+                $0.succeeded ? .released : .missing
             }
         case .release(let remains):
             self.init(key, seconds: Self.seconds(remains.milliseconds)) { context in
@@ -146,8 +146,9 @@ extension EtcdScript {
         } outcome: { result, _ in
             let responses = result.responses
             guard result.succeeded else {
-                return take == .plain
-                    ? .answer(.refused()) : Self.remaining(of: responses.first?.pair) { .refused(remaining: $0) }
+                guard take != .plain else { return .answer(.refused()) }
+                let owner = responses.first?.pair.flatMap { Token($0.value.prefix(Token.digits)) } ?? .anonymous
+                return Self.remaining(of: responses.first?.pair) { .refused(remaining: $0, owner: owner) }
             }
             guard responses.count == 1 + raise.count else { return .answer(Self.tooFewResponses) }
             return .answer(raise.isEmpty ? .granted : Self.raised(responses[1]))

@@ -1,60 +1,48 @@
 package import RedlockCore
 
-// The only place that knows what the codes of the scripts and the error words of Redis mean for a lock.
+// The only place that knows what the results of the scripts and the error words of Redis mean for a lock.
 
 extension Answer {
     /// Reads the reply to a verb.
     package init(_ reply: Reply, to verb: Verb) {
         switch (verb, reply) {
-        case (.take(_, .plain), .ok), (.take(_, .contended), .ok): self = .granted
+        case (.take, .ok), (.raise, .ok): self = .granted
         case (.take(_, .plain), .null): self = .refused()
-        case (.take(_, .contended), _): self = Self.refusal(reply) ?? .failed(NodeError(reply))
-        case (.take(_, .numbered(let offer)), .pair(1, let number)) where number == offer: self = .granted
-        case (.raise(let offer), .pair(1, let number)) where number == offer: self = .granted
-        case (.take(_, .numbered), .pair(2, let highest)), (.raise, .pair(2, let highest)): self = .tooLow(highest)
-        case (.take(_, .numbered), .pair(let code, _)) where code != Reply.done:
-            self = Self.refusal(reply) ?? .failed(NodeError(reply))
-        case (.raise, .pair(0, -2)), (.extend, .integer(0)), (.release, .integer(0)): self = .missing
-        case (.raise, .pair(0, _)): self = .refused()
-        // The number of subscribers plus 1, or -1 if the node does not report it.
-        case (.release(.nothing), .integer(let number)) where number >= -1:
-            self = .released(subscribers: number > 0 ? Int(number - 1) : nil)
+        case (.take(_, .plain), _): self = .failed(NodeError(reply))
+        case (.take, .list(let parts)), (.raise, .list(let parts)):
+            self = Self.refusal(parts) ?? .failed(NodeError(reply))
+        case (.take, _): self = .failed(NodeError(reply))
+        case (.release(.nothing), .integer(1)): self = .released
         case (.extend, .integer(1)), (.repair, .integer(1)), (.release, .integer(1)): self = .granted
-        case (.extend, .integer(-1)), (.repair, .integer(-1)), (.release, .integer(-1)): self = .refused()
+        case (.extend, .integer(0)), (.raise, .integer(0)), (.release, .integer(0)): self = .missing
+        case (_, .integer(-1)) where verb != .release(): self = .refused()
         default: self = .failed(NodeError(reply))
         }
     }
 
-    /// Reads why a script did not take a key; nil if the reply does not say that.
-    private static func refusal(_ reply: Reply) -> Answer? {
-        switch reply {
-        case .pair(Reply.done, let time): return .refused(.done, milliseconds: time)
-        case .pair(let code, let time) where code <= 0 || code == Reply.readers || code > Reply.line + 1:
-            return taken(code, time)
-        case .list(let parts):
-            guard parts.count == 2, case .integer(let time) = parts[0], case .text(let free) = parts[1],
-                free.allSatisfy({ $0 == "0" || $0 == "1" })
-            else { return nil }
-            return .refused(.permitTaken(free: free.map { $0 == "1" }), milliseconds: time)
-        case .error(let text) where text.hasPrefix("PERMITS "):
-            return text.split(separator: " ").lazy.compactMap { Int($0) }.first.map { .refused(.otherPermits($0)) }
+    /// Reads a tuple that says why a script did not grant; nil if it is malformed.
+    private static func refusal(_ parts: [Reply]) -> Answer? {
+        func integer(_ index: Int) -> Int64? {
+            if index < parts.count, case .integer(let value) = parts[index] { value } else { nil }
+        }
+        func text(_ index: Int) -> String? {
+            if index < parts.count, case .text(let value) = parts[index] { value } else { nil }
+        }
+        let obstacle: Obstacle
+        switch text(0) {
+        case "low": return integer(1).map { .tooLow($0) }
+        case "permits": return integer(1).map { .refused(.otherPermits(Int($0))) }
+        case "held": obstacle = .holder
+        case "done": obstacle = .done
+        case "waiter": obstacle = .waiter
+        case "name": obstacle = .name(UInt8(clamping: integer(4) ?? 0), blocksWaiter: integer(5) == 1)
+        case "permit": obstacle = .permitTaken(free: (text(4) ?? "").utf8.map { $0 == UInt8(ascii: "1") })
         default: return nil
         }
-    }
-
-    /// - Parameters:
-    ///   - code: 0 for a lock of one name; -1 for the first of several; or a code of ``Reply``.
-    ///   - time: What `PTTL` returned.
-    private static func taken(_ code: Int64, _ time: Int64) -> Answer {
-        let obstacle: Obstacle =
-            switch code {
-            case -Int64(Limits.names)..<0: .name(UInt8(-1 - code))
-            case Reply.readers: .readers
-            case Reply.line...:
-                .line(ahead: Int(min((code - Reply.line) / 2, Int64(Limits.line))), isReserved: code % 2 == 1)
-            default: .holder
-            }
-        return time == -1 ? .refused(obstacle, remaining: .forever) : .refused(obstacle, milliseconds: time)
+        guard let time = integer(1), let owner = text(2), let ahead = integer(3) else { return nil }
+        return .refused(
+            obstacle, remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time),
+            owner: Token(owner.utf8) ?? .anonymous, ahead: min(Int(UInt16(clamping: ahead)), Limits.waiters))
     }
 
     /// Reads the replies to a question: ``Question/replies`` of them.
@@ -97,7 +85,7 @@ extension Answer {
                 remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time))
             if case .rows = report.value { report.rowCount = beside.count }
         }
-        report.line = beside.line
+        report.waiters = beside.waiters
         if case .text(let text) = replies[2] { report.fencingNumber = Int64(text) }
         if case .list(let pair) = replies[3], pair.count == 2, case .integer(let count) = pair[1] {
             report.subscribers = Int(count)
@@ -106,15 +94,15 @@ extension Answer {
     }
 
     /// Reads the reply of ``Script/report``, and skips what is malformed.
-    private static func beside(_ reply: Reply) -> (count: Int, rows: [StoredValue.Row], line: [LineEntry]) {
+    private static func beside(_ reply: Reply) -> (count: Int, rows: [StoredValue.Row], waiters: [WaitQueue.Waiter]) {
         guard case .list(let parts) = reply, parts.count == 3, case .integer(let count) = parts[0],
-            case .text(let rows) = parts[1], case .text(let line) = parts[2]
+            case .text(let rows) = parts[1], case .text(let waiters) = parts[2]
         else { return (0, [], []) }
         let holders = rows.utf8.split(separator: 0x0a).compactMap { StoredValue([UInt8]($0)).owner }
-        let entries = line.utf8.split(separator: 0x0a).compactMap { text -> LineEntry? in
+        let entries = waiters.utf8.split(separator: 0x0a).compactMap { text -> WaitQueue.Waiter? in
             let words = text.split(separator: 0x20, maxSplits: 2).map { StoredValue.cut($0) }
-            guard words.count >= 2, let rank = Rank(words[0]) else { return nil }
-            return LineEntry(rank: rank, want: Want(words[1]), label: words.count > 2 ? words[2] : "")
+            guard words.count >= 2, let order = WaitQueue.Order(words[0]) else { return nil }
+            return WaitQueue.Waiter(order: order, want: Want(words[1]), label: words.count > 2 ? words[2] : "")
         }
         return (Int(clamping: count), holders.map { StoredValue.Row(token: $0.token, label: $0.label) }, entries)
     }
@@ -144,7 +132,6 @@ extension NodeError {
         case .text: self.init(.invalid, "a string")
         case .list: self.init(.invalid, "an array")
         case .integer(let number): self.init(.invalid, "the number \(number)")
-        case .pair(let one, let other): self.init(.invalid, "the numbers \(one) and \(other)")
         }
     }
 

@@ -21,15 +21,8 @@ struct AnswerReader {
     private var gathered: [Reply] = []
     /// How many answers come before a reply that answers no command; negative if there is no such reply.
     private var answersBeforeSkip = -1
-    /// Whether a release may have been sent as a ``DeleteCommand``.
-    private let expectsDeletes: Bool
-    /// Those that have not failed.
-    private(set) var shortcuts: Shortcuts
-
-    init(_ shortcuts: Shortcuts = Shortcuts()) {
-        self.shortcuts = shortcuts
-        expectsDeletes = shortcuts.delete != nil
-    }
+    /// Whether no ``Run`` has failed. A proxy may refuse a script whose keys are on several of its servers.
+    private(set) var takesRuns = true
 
     /// Drops the reply that follows those of all expected commands. False if an earlier one is still to be dropped.
     mutating func skipNextExpected() -> Bool {
@@ -66,11 +59,9 @@ struct AnswerReader {
         switch expected[oldest].operation {
         case .verb(let verb) where expected[oldest].count > 1:
             readRun(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
-        case .verb(.release(.nothing)) where expectsDeletes:
-            answers.append(readRelease(reply))
         case .verb(let verb):
             answers.append(Answer(reply, to: verb))
-        case .announce:
+        case .requestHandOver:
             if case .integer(0...) = reply {
                 answers.append(.granted)
             } else {
@@ -92,23 +83,13 @@ struct AnswerReader {
 
     /// Asks for the plain script of each command that the run has not done. If there is an error, that script reports it.
     private mutating func readRun(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
-        let isSplit = Run.split(reply, count: count) { reply in
-            answers.append(reply.map { Answer($0, to: verb) } ?? .failed(.unknownScript, "the resource has a line"))
+        guard case .list(let results) = reply, results.count == count else {
+            takesRuns = false
+            return answers += repeatElement(.failed(.unknownScript, NodeError(reply).text), count: count)
         }
-        guard !isSplit else { return }
-        shortcuts.takesRuns = false
-        answers += repeatElement(.failed(.unknownScript, NodeError(reply).text), count: count)
-    }
-
-    /// Asks for the script if a release fails. The user may lack the right to the delete command, or a proxy may not know
-    /// it, and each has its own words for that. If the cause is another, the script reports it. An error that names a
-    /// line of a script is not one of the delete command.
-    private mutating func readRelease(_ reply: Reply) -> Answer {
-        let answer = Answer(reply, to: .release())
-        guard case .failed(let error) = answer, error.kind != .replica, error.kind != .unknownScript,
-            !error.text.contains("@user_script")
-        else { return answer }
-        shortcuts.delete = nil
-        return .failed(.unknownScript, error.text)
+        for result in results {
+            answers.append(
+                result == .integer(2) ? .failed(.unknownScript, "the lock has waiters") : Answer(result, to: verb))
+        }
     }
 }

@@ -3,14 +3,12 @@ package import RedlockCore
 extension Command {
     /// What a node keeps beside the key of a lock.
     package enum SideKey: String, CaseIterable, Sendable {
-        /// A sorted set of the requests that wait.
-        case line
-        /// A sorted set of the tokens of readers, or of holders of permits, by the end of their locks.
-        case ends
-        /// A hash with the permit and the label of each of these tokens.
+        /// The ``WaitQueue``.
+        case queue
+        /// The readers, or the holders of permits.
         case holders
 
-        /// `r{r}:redlock-line` for the resource `r`. It begins with the lock's key, so an ACL pattern for that covers it. The braces put
+        /// `r{r}:redlock-queue` for the resource `r`. It begins with the lock's key, so an ACL pattern for that covers it. The braces put
         /// it into the same hash slot, for proxies that spread keys. A key with braces of its own gets `/` instead.
         package func beside(_ key: [UInt8]) -> [UInt8] {
             key + (key.contains(UInt8(ascii: "}")) ? [UInt8]("/".utf8) : "{".utf8 + key + "}:".utf8) + suffix.utf8

@@ -3,7 +3,7 @@ package import RedlockCore
 
 /// Formats commands for the wire. It reuses its buffers: each event loop has its own formatter.
 package struct CommandFormatter {
-    /// Most layouts that are kept. Releases need five, and each ttl needs four more.
+    /// Most layouts that are kept. Each TTL needs two.
     static let maximumLayouts = 16
 
     private var text: [UInt8] = []
@@ -29,23 +29,21 @@ package struct CommandFormatter {
     }
 
     /// Formats a command of the lock.
-    ///
-    /// - Parameter delete: The command that takes the place of the release script; see ``DeleteCommand/canReplace(_:)``.
-    package mutating func format(_ command: Command, as delete: DeleteCommand? = nil) -> WireCommand {
-        guard let form = CommandLayout.Form(command, as: delete) else { return spell(command) }
+    package mutating func format(_ command: Command) -> WireCommand {
+        guard let form = CommandLayout.Form(command) else { return spell(command) }
         for index in layouts.indices where layouts[index].form == form {
             layouts[index].layout.write(command, to: &written)
             return WireCommand(bytes: written)
         }
-        return layOut(command, as: delete, form)
+        return layOut(command, form)
     }
 
     /// Spells the first command of a form, and keeps its layout. Inlined, it would make `format` copy every command.
     @inline(never)
-    private mutating func layOut(_ command: Command, as delete: DeleteCommand?, _ form: CommandLayout.Form)
+    private mutating func layOut(_ command: Command, _ form: CommandLayout.Form)
         -> WireCommand
     {
-        let bytes = delete.map { spell($0, of: command) } ?? spell(command)
+        let bytes = spell(command)
         let layout = CommandLayout(bytes, lengths: lengths, keyWord: keyWord, tokenWord: tokenWord)
         if layouts.count < Self.maximumLayouts {
             layouts.append((form, layout))
@@ -57,61 +55,95 @@ package struct CommandFormatter {
     }
 
     private mutating func spell(_ command: Command) -> WireCommand {
-        begin()
-        guard !command.usesLine, !command.mode.hasRows, command.mode != .several else { return spellWithLine(command) }
         switch command.operation {
-        case .verb(let verb): return spell(verb, of: command)
+        case .verb(let verb):
+            begin()
+            if command.mode.hasRows { addShared(verb, of: command) } else { addExclusive(verb, of: command) }
+            return end()
         case .ask: return WireCommand(bytes: parts(of: command).flatMap(\.bytes))
         case .replaceRecord(let text, let old):
-            let head = ["EVAL", Script.replaceRecord, "1"].map { [UInt8]($0.utf8) }
-            return format(head + [keys.record] + [text, old].compactMap { $0.map { [UInt8]($0.utf8) } })
-        case .announce:
-            return format([[UInt8]("PUBLISH".utf8), Channel.name(of: command.key), Channel.Message.released.payload])
+            return format(
+                ["EVAL", Script.replaceRecord.source, "1"].words + [keys.record] + [text, old].compactMap { $0 }.words)
+        case .requestHandOver:
+            return format(
+                ["PUBLISH"].words + [Channel.name(of: command.key), Channel.Message.stepDown(command.token).payload])
         }
     }
 
-    private mutating func spell(_ verb: Verb, of command: Command) -> WireCommand {
+    private mutating func addExclusive(_ verb: Verb, of command: Command) {
+        let names = command.names
+        var queues: [[UInt8]] { names.map(Command.SideKey.queue.beside) }
+        var counters: [[UInt8]] { names.map(Command.numberKey) + [keys.lowWaterMark] }
         switch verb {
         case .take(let milliseconds, .plain):
             add("SET")
             add(key: command.key)
             addValue(command)
-            add("NX")
-            add("PX")
-            add(String(milliseconds))
-        case .take(let milliseconds, .numbered(let number)):
-            addScript(Script.acquireFenced, Script.acquireFencedDigest, command, withNumber: true)
-            add(String(milliseconds))
-            add(String(number))
-            if command.notice == .nothing { add("quietly") }
-        case .raise(let number):
-            addScript(Script.raise, Script.raiseDigest, command, withNumber: true)
-            add(String(number))
-        case .take(_, .contended): preconditionFailure("it uses the line")
+            add(["NX", "PX", String(milliseconds)])
+        case .take(let milliseconds, let take):
+            add(Script.acquire, keys: names + queues + (take.number == nil ? [] : counters), for: command)
+            addRequest(command)
+            add([milliseconds, take.number].compactMap { $0.map(String.init) })
+        case .release(.nothing):
+            add(Script.release, keys: names + queues, for: command)
+            addRequest(command)
+        case .release(let remains):
+            add(Script.leave, keys: names, for: command)
+            add(command.token)
+            add([String(remains.milliseconds)] + (remains.isMarker ? ["done"] : []))
         case .extend(let milliseconds):
-            addScript(Script.extend, Script.extendDigest, command)
+            add(Script.extend, keys: names, for: command)
+            add(command.token)
             add(String(milliseconds))
         case .repair(let milliseconds):
-            addScript("EVAL", Script.repair, of: command)
+            add(Script.repair, keys: names, for: command)
+            addValue(command)
             add(String(milliseconds))
-        case .release(.nothing):
-            addScript(Script.release, Script.releaseDigest, command)
-            addNoticeOfRelease(command)
-        case .release(let remains):
-            addScript(Script.leave, Script.leaveDigest, command)
-            add(String(remains.milliseconds))
-            if remains.isMarker { add("done") }
+        case .raise(let number):
+            add(Script.raise, keys: names + counters, for: command)
+            add(command.token)
+            add(String(number))
         }
-        return end()
     }
 
-    private mutating func spell(_ delete: DeleteCommand, of command: Command) -> WireCommand {
-        begin()
-        add(delete == .delifeq ? "DELIFEQ" : "DELEX")
-        add(key: command.key)
-        if delete == .delex { add("IFEQ") }
+    private mutating func addShared(_ verb: Verb, of command: Command) {
+        let names = [
+            command.key, Command.SideKey.holders.beside(command.key), Command.SideKey.queue.beside(command.key),
+        ]
+        let permit = if case .permit(let permit, _) = command.mode { String(permit) } else { "r" }
+        switch verb {
+        case .take(let milliseconds, _):
+            add(Script.acquireShared, keys: names, for: command)
+            addRequest(command)
+            add([String(milliseconds), permit])
+        case .release(.nothing):
+            add(Script.releaseShared, keys: names, for: command)
+            addRequest(command)
+            add(command.isForeign ? "?" : permit)
+        case .extend(let milliseconds), .repair(let milliseconds):
+            // Without the queue: while its slot is being moved, a cluster refuses a script if one of its keys does not exist.
+            add(Script.extendShared, keys: names.dropLast(), for: command)
+            addValue(command)
+            add([Want(command.mode).description, String(milliseconds), permit] + (command.setsKey ? ["repair"] : []))
+        case .raise, .release: preconditionFailure("\(verb) has no form for \(command.mode)")
+        }
+    }
+
+    /// Adds the arguments of ``Script/queueHelpers``.
+    private mutating func addRequest(_ command: Command) {
+        let entry = command.entry ?? WaitQueue.Entry()
         addValue(command)
-        return end()
+        add([Want(command.mode).description, entry.order.description, String(entry.milliseconds), keys.ownChannel])
+    }
+
+    private mutating func add(_ script: Script, keys: [[UInt8]], for command: Command) {
+        add(command.spelling == .digest ? ["EVALSHA", script.digest] : ["EVAL", script.source])
+        add(String(keys.count))
+        for key in keys { add(key: key) }
+    }
+
+    private mutating func add(_ words: [String]) {
+        for word in words { add(word) }
     }
 
     /// Formats a command of the lock as commands of Redis, each of which gets one reply.
@@ -131,69 +163,14 @@ package struct CommandFormatter {
         [
             ["GET"].words + [key], ["PTTL"].words + [key], ["GET"].words + [Command.numberKey(of: key)],
             ["PUBSUB", "NUMSUB"].words + [Channel.name(of: key)],
-            ["EVAL", Script.report, "4"].words + [key] + Command.SideKey.allCases.map { $0.beside(key) },
+            ["EVAL", Script.report.source, "3"].words + [key] + Command.SideKey.allCases.map { $0.beside(key) },
         ]
     }
 
-    /// Formats a command for one of the scripts that begin with ``Script/line``.
-    private mutating func spellWithLine(_ command: Command) -> WireCommand {
-        let (verb, milliseconds, number): (String, Int64, Int64?) =
-            switch command.operation {
-            case .verb(.take(let ttl, let take)): (command.mode == .once ? "once" : "acquire", ttl, take.number)
-            case .verb(.raise(let number)): ("raise", 0, number)
-            case .verb(.extend(let ttl)): ("extend", ttl, nil)
-            case .verb(.repair(let ttl)): ("repair", ttl, nil)
-            case .verb(.release(.nothing)): ("release", 0, nil)
-            case .announce: ("announce", 0, nil)
-            case .verb(.release), .ask, .replaceRecord:
-                preconditionFailure("\(command.operation) has no form for \(command.mode)")
-            }
-        addScriptAndKeys(command, withNumbers: number != nil)
-        let line = command.line ?? LinePlace()
-        if command.setsKey || line.stay > 0 { addValue(command) } else { add(command.token) }
-        // So the release of a lock that nobody waited for is no longer than a plain one.
-        guard !command.isBareRelease else {
-            addNoticeOfRelease(command)
-            return end()
-        }
-        if command.notice == .nothing { add("") } else { addNoticeOfRelease(command) }
-        add(verb)
-        add(String(milliseconds))
-        if case .permit(let permit, _) = command.mode {
-            add(String(permit))
-        } else {
-            add(number.map { String($0) } ?? "")
-        }
-        for word in ["\(Want(command.mode))", "\(line.rank)", "\(line.stay)"] { add(word) }
-        add("\(line.grace)\(line.isCutOff ? "!" : "")")
-        if let admission = line.admission { add(admission.rawValue) }
-        return end()
-    }
-
-    private mutating func addScriptAndKeys(_ command: Command, withNumbers: Bool) {
-        let (source, digest) =
-            command.mode.hasRows ? (Script.rows, Script.rowsDigest) : (Script.locks, Script.locksDigest)
-        var keys = command.names
-        if withNumbers { keys += keys.map(Command.numberKey) + [self.keys.lowWaterMark] }
-        if command.mode.hasRows { keys += [Command.SideKey.ends, .holders].map { $0.beside(command.key) } }
-        // While its slot is being moved, a cluster refuses a script if one of its keys does not exist.
-        if !command.isExtension { keys += command.names.map(Command.SideKey.line.beside) }
-        add(command.spelling == .digest ? "EVALSHA" : "EVAL")
-        add(command.spelling == .digest ? digest : source)
-        add(String(keys.count))
-        for key in keys { add(key: key) }
-    }
-
-    private mutating func addNoticeOfRelease(_ command: Command) {
-        if let argument = command.notice.argument { add(argument) }
-    }
-
-    /// Formats a subscription to a key's channel, or the end of one.
+    /// Formats a subscription to a key's channels, or the end of one: the channel of this process, and that of all.
     package mutating func format(subscription isWanted: Bool, to key: [UInt8]) -> WireCommand {
-        begin()
-        add(isWanted ? "SUBSCRIBE" : "UNSUBSCRIBE")
-        add(Channel.name(of: key))
-        return end()
+        let shared = Channel.name(of: key)
+        return format([isWanted ? "SUBSCRIBE" : "UNSUBSCRIBE"].words + [shared + " \(keys.ownChannel)".utf8, shared])
     }
 
     /// Formats any other command.
@@ -203,26 +180,6 @@ package struct CommandFormatter {
         begin()
         for word in words { add(word) }
         return end()
-    }
-
-    private mutating func addScript(
-        _ source: String, _ digest: String, _ command: Command, withNumber: Bool = false
-    ) {
-        switch command.spelling {
-        case .digest: addScript("EVALSHA", digest, of: command, withNumber: withNumber)
-        case .source: addScript("EVAL", source, of: command, withNumber: withNumber)
-        }
-    }
-
-    private mutating func addScript(
-        _ verb: String, _ script: String, of command: Command, withNumber: Bool = false
-    ) {
-        add(verb)
-        add(script)
-        add(withNumber ? "3" : "1")
-        add(key: command.key)
-        for key in withNumber ? [Command.numberKey(of: command.key), keys.lowWaterMark] : [] { add(key) }
-        if command.setsKey { addValue(command) } else { add(command.token) }
     }
 
     private mutating func begin() {
@@ -285,22 +242,5 @@ package struct WireCommand {
 
     package func append(to buffer: inout [UInt8]) {
         buffer.append(copying: bytes)
-    }
-}
-
-extension Command {
-    /// Whether it releases an exclusive lock and looks for a line, in which its request never stood.
-    var isBareRelease: Bool { isRelease && line == LinePlace() && !mode.hasRows }
-}
-
-extension Command.Notice {
-    /// What the script of a release gets for it.
-    var argument: String? {
-        switch self {
-        case .nothing: nil
-        case .count: "?"
-        case .node: "0"
-        case .everywhere: Channel.released
-        }
     }
 }

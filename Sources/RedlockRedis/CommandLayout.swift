@@ -16,25 +16,17 @@ final class CommandLayout {
 
     /// The properties that commands with the same layout share.
     struct Form: Equatable {
-        private enum Shape {
-            case set, extend, release, delifeq, delex
-        }
-
-        private let shape: Shape
+        private let isExtension: Bool
         private let milliseconds: Int64
-        private let notice: Command.Notice
 
         /// Nil unless the command is frequent, and contains key and token exactly once.
-        init?(_ command: Command, as delete: DeleteCommand? = nil) {
+        init?(_ command: Command) {
             guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
-            switch command.operation {
-            case .verb(.take(let time, .plain)): (shape, milliseconds) = (.set, time)
-            case .verb(.extend(let time)): (shape, milliseconds) = (.extend, time)
-            case .verb(.release(.nothing)) where command.line == nil:
-                (shape, milliseconds) = (delete.map { $0 == .delifeq ? .delifeq : .delex } ?? .release, 0)
-            case .verb, .announce, .ask, .replaceRecord: return nil
+            switch command.verb {
+            case .take(let time, .plain): (isExtension, milliseconds) = (false, time)
+            case .extend(let time): (isExtension, milliseconds) = (true, time)
+            default: return nil
             }
-            notice = command.notice
         }
     }
 

@@ -25,12 +25,11 @@ final class NodeConnection {
     private let identity: ClientIdentity
     private var formatter: CommandFormatter
     private let handler: (LinkEvent) -> Void
-    /// Called before the connection opens, and again if the node refuses one of them.
-    private let use: (Shortcuts) -> Void
-    private let mayRun: Bool
+    private let onFailedRun: () -> Void
     private var answerReader = AnswerReader()
     /// Whether it is for subscriptions.
     private let isListener: Bool
+    private var confirmedChannels = 0
     /// Nil once the connection takes commands.
     private var handshake: Handshake? = Handshake()
     /// Always empty. Kept for its capacity.
@@ -38,11 +37,12 @@ final class NodeConnection {
 
     init(
         to address: NodeAddress, keys: KeySpace, by connectors: Connectors, identity: ClientIdentity,
-        addressOfMember: ((NodeAddress.Endpoint) -> NodeAddress)? = nil, isListener: Bool = false, mayRun: Bool = false, use: @escaping (Shortcuts) -> Void = { _ in },
+        addressOfMember: ((NodeAddress.Endpoint) -> NodeAddress)? = nil, isListener: Bool = false,
+        onFailedRun: @escaping () -> Void = {},
         handler: @escaping (LinkEvent) -> Void
     ) {
         (self.address, self.keys, self.identity, self.isListener) = (address, keys, identity, isListener)
-        (self.mayRun, self.use, self.handler) = (mayRun, use, handler)
+        (self.onFailedRun, self.handler) = (onFailedRun, handler)
         formatter = CommandFormatter(label: identity.label, keys: keys)
         socket = RedisSocket(to: address, by: connectors)
         if keys.isOnCluster, let addressOfMember {
@@ -137,10 +137,6 @@ extension NodeConnection {
         isCluster = (handshake.facts + [reply]).contains(where: \.showsCluster)
         do throws(NodeFactsReader.NotReady) {
             let greeting = try NodeFactsReader.greeting(handshake.facts)
-            if !isCluster, !keys.isOnCluster {
-                answerReader = AnswerReader(Shortcuts(delete: DeleteCommand(handshake.facts[0]), takesRuns: mayRun))
-                use(answerReader.shortcuts)
-            }
             self.handshake = nil
             handler(.connected(greeting))
         } catch {
@@ -180,11 +176,15 @@ extension NodeConnection {
                 } else if isListener {
                     // A refusal would last as long as the connection. The next connection subscribes again.
                     if let text = reply.passingError { throw ReplyReader.ProtocolError(description: text) }
-                    if let push = reply.push { pushes.append(keys.untagged(push)) }
+                    if reply.push == .subscribed { confirmedChannels += 1 }
+                    // Each subscription has two channels.
+                    guard let push = reply.push, push != .subscribed || confirmedChannels.isMultiple(of: 2) else {
+                        continue
+                    }
+                    pushes.append(keys.untagged(push))
                 } else {
-                    let shortcuts = answerReader.shortcuts
                     try answerReader.read(reply, andAllOf: source, into: &answers)
-                    if answerReader.shortcuts != shortcuts { use(answerReader.shortcuts) }
+                    if !answerReader.takesRuns { onFailedRun() }
                 }
             }
         } catch {

@@ -38,10 +38,9 @@ struct Outbox {
     /// Buffers that were handed out, kept for their capacity. There are as many as streams in one turn: at most one
     /// for each node.
     private var spare: [Stream] = []
-    /// The nodes that have each ``DeleteCommand``.
-    private var deleting = (delifeq: NodeSet(), delex: NodeSet())
-    /// The nodes that get a ``Run``.
-    private var running = NodeSet()
+    /// The nodes that have refused a ``Run``. They never get another: a new connection begins with the releases that are owed, and
+    /// a run of them that fails would come after the next acquires.
+    var refusingRuns = NodeSet()
     /// The nodes whose last command, a question for their clock, is in no stream yet. The engine asks them one by one. That would
     /// split their stream, and each later command of the turn would be formatted for each of them.
     private var askedForClock = NodeSet()
@@ -60,10 +59,9 @@ struct Outbox {
             return
         }
         addClockQuestions()
-        let rest = command.isRelease ? addDeletes(for: command, targets) : targets
-        guard let form = Run.Form(command) else { return addAlone(command, for: rest) }
-        addAlone(command, for: addToRuns(command, form, rest.intersection(running)))
-        addAlone(command, for: rest.subtracting(running))
+        guard let form = Run.Form(command) else { return addAlone(command, for: targets) }
+        addAlone(command, for: addToRuns(command, form, targets.subtracting(refusingRuns)))
+        addAlone(command, for: targets.intersection(refusingRuns))
     }
 
     @inline(__always)
@@ -88,22 +86,6 @@ struct Outbox {
             others = others.subtracting(streams[index].nodes)
         }
         return others
-    }
-
-    /// Adds a release for the nodes that need no script for it. Returns the others.
-    private mutating func addDeletes(for release: borrowing Command, _ targets: NodeSet) -> NodeSet {
-        guard DeleteCommand.canReplace(release) else { return targets }
-        let (delifeq, delex) = (targets.intersection(deleting.delifeq), targets.intersection(deleting.delex))
-        if !delifeq.isEmpty { add(formatter.format(release, as: .delifeq), release.operation, for: delifeq) }
-        if !delex.isEmpty { add(formatter.format(release, as: .delex), release.operation, for: delex) }
-        return targets.subtracting(delifeq).subtracting(delex)
-    }
-
-    /// Sets what a node is sent from now on.
-    mutating func use(_ shortcuts: Shortcuts, at node: Int) {
-        if shortcuts.delete == .delifeq { deleting.delifeq.insert(node) } else { deleting.delifeq.remove(node) }
-        if shortcuts.delete == .delex { deleting.delex.insert(node) } else { deleting.delex.remove(node) }
-        if shortcuts.takesRuns { running.insert(node) } else { running.remove(node) }
     }
 
     private mutating func add(_ words: WireCommand, _ operation: Command.Operation, for targets: NodeSet) {

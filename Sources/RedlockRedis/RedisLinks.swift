@@ -16,9 +16,6 @@ package final class RedisLinks: NodeLinks {
         let known: KnownServers
         var link: RedisLink?
         var listener: NodeConnection?
-        /// False for good once a connection took no runs. A new connection begins with the releases that are owed, and a run of
-        /// them that fails would come after the next acquires.
-        var mayRun = true
     }
 
     private var nodes: [Node]
@@ -52,10 +49,6 @@ package final class RedisLinks: NodeLinks {
     // MARK: Opening and closing
 
     package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
-        func use(_ shortcuts: Shortcuts) {
-            outbox.use(shortcuts, at: node)
-            nodes[node].mayRun = shortcuts.takesRuns
-        }
         let known = nodes[node].known
         let link = RedisLink(to: nodes[node].address, keys: keys, known, for: purpose) {
             [self] server, keys, handler in
@@ -64,8 +57,9 @@ package final class RedisLinks: NodeLinks {
             return NodeConnection(
                 to: signingIn(server, as: node), keys: keys, by: known.connectors, identity: identity,
                 addressOfMember: { [self] endpoint in
-                    nodes[node].address.server(endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
-                }, mayRun: nodes[node].mayRun, use: use, handler: handler)
+                    nodes[node].address.server(
+                        endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
+                }, onFailedRun: { [self] in outbox.refusingRuns.insert(node) }, handler: handler)
         }
         nodes[node].link = link
         link.open(handler)

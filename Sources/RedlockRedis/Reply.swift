@@ -7,8 +7,6 @@ package enum Reply: Hashable, Sendable {
     case status(String)
     case null
     case integer(Int64)
-    /// An array of two integers, as the scripts with fencing numbers answer.
-    case pair(Int64, Int64)
     /// A message or an answer on a subscription connection.
     case push(Push)
     /// A string that is not a status.
@@ -23,13 +21,6 @@ package enum Reply: Hashable, Sendable {
 extension Reply {
     /// The placeholder for a string that is too long to be read.
     package static let tooLong = Reply.unexpected(NodeError.tooLong.text)
-
-    /// The first number of a script's reply that says that the work is done.
-    static let done: Int64 = 3
-    /// The same for readers that hold the resource.
-    static let readers: Int64 = 4
-    /// The same for requests that are ahead in the line. Twice their number is added to it, and 1 for a lasting reservation.
-    static let line: Int64 = 16
 
     /// The text of an error that ends by itself. Redis 8 refuses a subscription while it has no free memory.
     var passingError: String? {
@@ -52,7 +43,7 @@ extension Reply {
         switch self {
         case .push(let push): push
         case .error(let text): .refused(text)
-        case .ok, .status, .null, .integer, .pair, .text, .list, .unexpected: nil
+        case .ok, .status, .null, .integer, .text, .list, .unexpected: nil
         }
     }
 }

@@ -232,8 +232,7 @@ extension Reply {
             self = unsafe .text(Reply.string(reply, isKey: content == .keys))
         case REDIS_REPLY_ARRAY:
             self =
-                unsafe Reply.pair(in: reply)
-                ?? (content == .keys ? nil : Push(reply)).map { .push($0) }
+                unsafe (content == .keys ? nil : Push(reply)).map { .push($0) }
                 ?? .list(
                     (0..<Int(reply.elements)).map { index in
                         guard let element = unsafe reply.element[index] else { return .null }
@@ -242,15 +241,6 @@ extension Reply {
         default:
             self = .unexpected("a reply of an unknown type")
         }
-    }
-
-    /// The fencing scripts return two integers.
-    private static func pair(in reply: redisReply) -> Reply? {
-        guard unsafe reply.elements == 2, let elements = unsafe reply.element, let one = unsafe elements[0],
-            let other = unsafe elements[1], unsafe one.pointee.type == REDIS_REPLY_INTEGER,
-            unsafe other.pointee.type == REDIS_REPLY_INTEGER
-        else { return nil }
-        return unsafe .pair(one.pointee.integer, other.pointee.integer)
     }
 
     private static func string(_ reply: redisReply, isKey: Bool) -> String {

@@ -10,19 +10,14 @@ package struct Run {
     package struct Form: Equatable {
         /// The ttl of extensions; nil for releases.
         fileprivate let milliseconds: Int64?
-        fileprivate let notice: Command.Notice
-        fileprivate let looksForLine: Bool
 
         /// Nil if the command is never part of a run. A command that is sent again is not, because its run may have failed.
         package init?(_ command: borrowing Command) {
             guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
-            switch command.operation {
-            case .verb(.extend(let time)):
-                (milliseconds, notice, looksForLine) = (time, .nothing, false)
-            case .verb(.release(.nothing)) where command.line == nil || command.isBareRelease:
-                (milliseconds, notice, looksForLine) = (nil, command.notice, command.line != nil)
-            case .verb, .announce, .ask, .replaceRecord:
-                return nil
+            switch command.verb {
+            case .extend(let time): milliseconds = time
+            case .release(.nothing) where command.entry == nil: milliseconds = nil
+            default: return nil
             }
         }
     }
@@ -44,10 +39,10 @@ package struct Run {
     /// Appends the script for all commands. hiredis would take longer to format it than the node takes to run it.
     func write(to buffer: inout [UInt8]) {
         guard let form else { preconditionFailure("a run has commands") }
-        let release = form.looksForLine ? Script.releaseRunWithoutLines : Script.releaseRun
-        let script = form.milliseconds == nil ? release : Script.extendRun
-        let argument = form.milliseconds.map { String($0) } ?? form.notice.argument ?? ""
-        let keys = commands.map(\.key) + (form.looksForLine ? commands.map { Command.SideKey.line.beside($0.key) } : [])
+        let isRelease = form.milliseconds == nil
+        let script = (isRelease ? Script.releaseRun : Script.extendRun).source
+        let argument = form.milliseconds.map { String($0) } ?? ""
+        let keys = commands.map(\.key) + (isRelease ? commands.map { Command.SideKey.queue.beside($0.key) } : [])
         buffer += "*\(5 + keys.count)\r\n".utf8
         for word in ["EVAL", script, String(keys.count)].words + keys { buffer.append(word: word) }
         unsafe buffer.appendWord(length: commands.count * Token.digits) { bytes in
@@ -56,13 +51,6 @@ package struct Run {
         buffer.append(word: [UInt8](argument.utf8))
     }
 
-    /// Passes the reply to each of so many commands; nil for one that was not done. False if the whole script has failed.
-    @inline(__always)
-    static func split(_ reply: Reply, count: Int, _ body: (Reply?) -> Void) -> Bool {
-        guard case .text(let text) = reply, text.utf8.count == count else { return false }
-        for code in text.utf8 { body(code == Script.notDone ? nil : .integer(Int64(code) - Script.zero)) }
-        return true
-    }
 }
 
 extension [UInt8] {

@@ -82,17 +82,17 @@ enum MySQLStatements {
                 (SELECT number FROM (SELECT number FROM redlock WHERE resource = '') AS line), 0)) < \(number)
                 """
             ]
-        case .state(let key, let token):
+        case .state(let key):
             [
                 """
-                SELECT token = '\(token)', \(remaining),
+                SELECT token, \(remaining),
                 IF(number > 0, number, COALESCE((SELECT number FROM redlock WHERE resource = ''), 0))
                 FROM redlock WHERE resource = \(literal(key)) AND expires > UTC_TIMESTAMP(6)
                 """
             ]
         case .clear(let key, let token):
             ["\(freeing) WHERE resource = \(literal(key)) AND token = '\(token)'"]
-        case .free(let key, let token, _):
+        case .free(let key, let token):
             // A DELETE would cause deadlocks with clients that insert the same key.
             ["\(freeing) WHERE \(own(key, token))"]
         case .holder(let key):
@@ -118,7 +118,7 @@ enum MySQLStatements {
                 findPage(after: place),
                 deletePage(after: place, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
             ].map { limited($0, dialect) } + ["SELECT HEX(@last)"]
-        case .announceTaken, .announce, .subscribers, .subscribe, .unsubscribe:
+        case .subscribers, .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
         }
     }

@@ -19,17 +19,6 @@ extension SQLStatement {
         {
             [.prepared(statement, [.bytes(key), .text(token.description), .text(String(number))])]
         }
-        func notifying(
-            _ statement: PostgreSQLStatements.Name, _ key: [UInt8], _ token: String, channel: String?,
-            _ message: [UInt8]
-        ) -> [PostgreSQLCall] {
-            let message = String(decoding: message, as: UTF8.self)
-            let parameters: [PostgreSQLCall.Parameter] = [
-                .bytes(key), .text(token), .text(channel ?? ""), .text(message),
-                .text(String(PostgreSQLChannel(key).number)),
-            ]
-            return [.prepared(statement, parameters)]
-        }
         switch self {
         case .take(let key, let token, let milliseconds, let label, _):
             let parameters: [PostgreSQLCall.Parameter] = [
@@ -39,13 +28,15 @@ extension SQLStatement {
         case .extend(let key, let token, let milliseconds): return own(.extend, key, token, milliseconds)
         case .shorten(let key, let token, let milliseconds): return own(.shorten, key, token, milliseconds)
         case .raise(let key, let token, let number): return own(.raise, key, token, number)
-        case .state(let key, let token):
-            return [.prepared(.state, [.bytes(key), .text(token.description)])]
+        case .state(let key): return [.prepared(.state, [.bytes(key)])]
         case .clear(let key, let token):
             return [.prepared(.clear, [.bytes(key), .text(token.description)])]
-        case .free(let key, let token, let notice):
-            let channel = notice == .nothing ? nil : PostgreSQLChannel(key).name
-            return notifying(.free, key, token.description, channel: channel, notice.message)
+        case .free(let key, let token):
+            let channel = PostgreSQLChannel(key)
+            return [
+                .prepared(
+                    .free, [.bytes(key), .text(token.description), .text(channel.name), .text(String(channel.number))])
+            ]
         case .together(let changes):
             // No element needs an escape: keys and labels are hexadecimal digits.
             func array(_ element: (SQLChange) -> String) -> PostgreSQLCall.Parameter {
@@ -54,15 +45,10 @@ extension SQLStatement {
             let parameters = [
                 array { #"\\x"# + $0.key.hexadecimal }, array(\.token.description), array { String($0.milliseconds) },
                 array { $0.label.utf8.hexadecimal },
-                array { $0.notice == .nothing ? "" : PostgreSQLChannel($0.key).name },
-                array { String(decoding: $0.notice.message, as: UTF8.self) },
+                array { PostgreSQLChannel($0.key).name },
                 array { String(PostgreSQLChannel($0.key).number) },
             ]
             return [.prepared(.together, parameters)]
-        case .announceTaken(let key, let token, let message):
-            return notifying(.announceTaken, key, token.description, channel: PostgreSQLChannel(key).name, message)
-        case .announce(let key, let message):
-            return notifying(.announce, key, "", channel: PostgreSQLChannel(key).name, message)
         case .holder(let key): return [.prepared(.holder, [.bytes(key)])]
         case .number(let key): return [.prepared(.number, [.bytes(key)])]
         case .subscribers(let key):

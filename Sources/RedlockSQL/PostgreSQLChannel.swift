@@ -1,12 +1,11 @@
+internal import RedlockCore
+
 /// The channel on which clients hear what becomes of a key, and the advisory locks that show who listens to it.
 ///
-/// NOTIFY makes all commits of a server wait for each other, so it is used only if somebody listens. A subscriber has two shared
-/// advisory locks: one on the number of the channel, and one on a seat beside it. Others find out by trying to get these locks.
-/// That is cheap, whereas `pg_locks` copies every lock of the server.
+/// NOTIFY makes all commits of a server wait for each other, so it is used only if somebody listens. A subscriber has a shared
+/// advisory lock on the number of the channel. Others find out by trying to get that lock. That is cheap, whereas `pg_locks` copies
+/// every lock of the server.
 package struct PostgreSQLChannel {
-    /// A connection has the seat that follows from its process ID. Two subscribers with one seat count as one, so they do not
-    /// give way to each other.
-    static let seats = 31
     /// The number that a subscriber locks in place of all channels beyond ``PostgreSQLSubscriptions/counted``.
     static let anyChannel = Int64(bitPattern: "redlock: any channel".utf8.digest)
 
@@ -15,21 +14,17 @@ package struct PostgreSQLChannel {
     /// A name has 63 bytes at most, so it is made from a hash. If two keys share a channel, a client asks for its lock too early,
     /// and no more.
     package init(_ key: [UInt8]) {
-        // Similar keys have similar hashes. The lowest bits are left to the seats.
-        number = Int64(bitPattern: key.digest << 5)
+        number = Int64(bitPattern: key.digest)
     }
 
     var name: String { "redlock:" + String(UInt64(bitPattern: number), radix: 16) }
 
-    /// Sends a message to a channel, unless the message is empty or nobody listens. Its value is 0, 1, or 2 for more subscribers
-    /// than one. The arguments are expressions of SQL.
-    static func notification(name: String = "$3", message: String = "$4", number: String = "$5") -> String {
-        let send = "CASE WHEN \(message)::text = '' THEN 0 ELSE length(pg_notify(\(name)::text, \(message))::text) END"
-        return """
-            CASE WHEN NOT \(isFree("\(number)::bigint")) THEN \(send) + greatest(1, (SELECT count(*) FROM
-            (SELECT FROM generate_series(1, \(seats)) seat WHERE NOT \(isFree("\(number) | seat")) LIMIT 2) taken))
-            WHEN NOT \(isFree("(\(anyChannel))::bigint")) THEN \(send) ELSE 0 END
-            """
+    /// Notifies a channel that its key is free, unless nobody listens. Its value is 0. The arguments are expressions of SQL.
+    static func notification(name: String, number: String) -> String {
+        """
+        CASE WHEN \(isFree("\(number)::bigint")) AND \(isFree("(\(anyChannel))::bigint")) THEN 0
+        ELSE length(pg_notify(\(name)::text, '\(String(decoding: Channel.Message.free.payload, as: UTF8.self))')::text) END
+        """
     }
 
     /// Counts the subscribers of the channel with the number `$1`, for people.
@@ -45,7 +40,7 @@ package struct PostgreSQLChannel {
 
 /// The subscriptions of one connection.
 struct PostgreSQLSubscriptions {
-    /// Subscriptions with advisory locks of their own. A connection then has at most 49 locks, and the server has room for 64 for
+    /// Subscriptions with advisory locks of their own. A connection then has at most 25 locks, and the server has room for 64 for
     /// each (`max_locks_per_transaction`). More would take the room of other programs.
     static let counted = 24
 
@@ -70,9 +65,8 @@ struct PostgreSQLSubscriptions {
 
     /// The server counts how often a connection has locked a number, in one entry of its table.
     private func locks(_ verb: String, _ channel: PostgreSQLChannel, isCounted: Bool) -> PostgreSQLCall {
-        let own =
-            isCounted ? ["$1::bigint", "$1 | (1 + pg_backend_pid() % \(PostgreSQLChannel.seats))"] : ["$1::bigint"]
-        let calls = own.map { "pg_advisory_\(verb)_shared(\($0))" }.joined(separator: ", ")
-        return .text("SELECT \(calls)", [.text(String(isCounted ? channel.number : PostgreSQLChannel.anyChannel))])
+        return .text(
+            "SELECT pg_advisory_\(verb)_shared($1::bigint)",
+            [.text(String(isCounted ? channel.number : PostgreSQLChannel.anyChannel))])
     }
 }

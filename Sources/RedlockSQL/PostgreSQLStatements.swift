@@ -17,8 +17,6 @@ struct PostgreSQLStatements {
         case clear
         case free
         case together
-        case announceTaken
-        case announce
         case holder
         case number
         case subscribers
@@ -62,7 +60,7 @@ struct PostgreSQLStatements {
             changeOwn("number = $3::bigint", if: "\(Self.lasts) AND \(highest) < $3") + "TABLE changed"
         case .state:
             """
-            SELECT (token = $2)::int,
+            SELECT token,
             least(ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint, \(Self.changing)),
             \(highest)
             FROM \(table) WHERE \(isOfKey) AND expires > clock_timestamp()
@@ -70,12 +68,7 @@ struct PostgreSQLStatements {
         case .clear:
             changeOwn(Self.freed, if: "true") + "TABLE changed"
         case .free:
-            changeOwn(Self.freed)
-                + "SELECT CASE WHEN $3 = '' THEN 0 ELSE \(PostgreSQLChannel.notification()) END FROM changed"
-        case .announceTaken:
-            "SELECT \(PostgreSQLChannel.notification()) FROM \(table) WHERE \(isOfKey) AND token = $2"
-        case .announce:
-            "SELECT \(PostgreSQLChannel.notification()) WHERE $1::bytea IS NOT NULL AND $2::text IS NOT NULL"
+            changeOwn(Self.freed) + "SELECT \(PostgreSQLChannel.notification(name: "$3", number: "$4")) FROM changed"
         case .holder:
             """
             SELECT rtrim(token || ' ' || holder), ceil(extract(epoch FROM expires - clock_timestamp()) * 1000)::bigint
@@ -140,8 +133,8 @@ struct PostgreSQLStatements {
         """
         WITH asked AS MATERIALIZED (
         SELECT *, convert_from(decode(digits, 'hex'), 'UTF8') AS label, \(place(of: "key")) AS place
-        FROM unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bigint[])
-        AS asked (key, ours, ttl, digits, channel, message, channel_number)),
+        FROM unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::bigint[])
+        AS asked (key, ours, ttl, digits, channel, channel_number)),
         taken AS (
         UPDATE \(table) SET token = ours, holder = label, expires = \(end("ttl"))
         FROM asked WHERE ttl > 0 AND \(isTakeable) RETURNING resource, token),
@@ -156,8 +149,7 @@ struct PostgreSQLStatements {
         moved AS (UPDATE \(table) SET \(Self.freed) FROM missed WHERE resource BETWEEN key AND key
         AND token = ours AND expires > clock_timestamp() RETURNING missed.*)
         SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
-        UNION ALL SELECT encode(key, 'hex'), ours, CASE WHEN channel = '' THEN 0
-        ELSE \(PostgreSQLChannel.notification(name: "channel", message: "message", number: "channel_number")) END
+        UNION ALL SELECT encode(key, 'hex'), ours, \(PostgreSQLChannel.notification(name: "channel", number: "channel_number"))
         FROM (TABLE gone UNION ALL TABLE moved) freed
         """
     }

@@ -7,7 +7,6 @@ struct SQLChange: Hashable, Sendable {
     /// The ttl of a take; zero for a release.
     var milliseconds: Int64 = 0
     var label = ""
-    var notice = SQLStatement.Notice.nothing
 
     var isTake: Bool { milliseconds > 0 }
 
@@ -16,8 +15,8 @@ struct SQLChange: Hashable, Sendable {
         switch statement {
         case .take(let key, let token, let milliseconds, let label, isContended: false):
             (self.key, self.token, self.milliseconds, self.label) = (key, token, milliseconds, label)
-        case .free(let key, let token, let notice):
-            (self.key, self.token, self.notice) = (key, token, notice)
+        case .free(let key, let token):
+            (self.key, self.token) = (key, token)
         default:
             return nil
         }

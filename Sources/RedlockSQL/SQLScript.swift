@@ -28,13 +28,10 @@ extension SQLScript {
         }
         switch command.operation {
         case .verb(let verb):
-            self.init(verb, of: command, notifies: store.hasChannels, label)
+            self.init(verb, of: command, label)
             newKey = command.setsKey ? command.key : nil
             isRelease = command.isRelease
-        case .announce:
-            self.init(command.key, [.announce(key: command.key, message: Channel.Message.released.payload)]) { _ in
-                .granted
-            }
+        case .requestHandOver: preconditionFailure("the store refuses it")
         case .ask(.clock): self.init(statements: [.clock]) { .clock(microseconds: $0[0][0]) }
         case .replaceRecord(let text, let old):
             self.init(statements: [.replaceRecord(text, insteadOf: old ?? "")]) {
@@ -45,24 +42,22 @@ extension SQLScript {
         }
     }
 
-    private init(_ verb: Verb, of command: Command, notifies: Bool, _ label: String) {
+    private init(_ verb: Verb, of command: Command, _ label: String) {
         let (key, token) = (command.key, command.token)
-        let state = SQLStatement.state(key: key, token: token)
+        let state = SQLStatement.state(key: key)
         switch verb {
         case .take(let milliseconds, .plain):
             // Most keys are free, and one statement takes them. Only a refusal needs to know more.
             let take = SQLStatement.take(
                 key: key, token: token, milliseconds: milliseconds, label: label, isContended: false)
             self.init(key, [take]) { $0[0].isTaken ? .granted : .refused() }
-            sequel = { $0[0].isTaken ? nil : SQLScript(taking: key, token, milliseconds, .plain, label, nil) }
+            sequel = { $0[0].isTaken ? nil : SQLScript(taking: key, token, milliseconds, .plain, label) }
         case .take(let milliseconds, let take):
-            let isAnnounced = notifies && command.notice != .nothing
-            let message = isAnnounced ? Channel.Message.taken(.milliseconds(milliseconds)) : nil
-            self.init(taking: key, token, milliseconds, take, label, message)
+            self.init(taking: key, token, milliseconds, take, label)
         case .raise(let number):
             self.init(key, [.raise(key: key, token: token, number: number), state]) { results in
                 guard let state = KeyState(results[1]) else { return .missing }
-                guard state.isOurs else { return .refused() }
+                guard state.owner == token else { return .refused() }
                 return results[0].changed > 0 ? .granted : .tooLow(state.number)
             }
         case .extend(let milliseconds):
@@ -72,14 +67,9 @@ extension SQLScript {
                 key: key, token: token, milliseconds: milliseconds, label: label, isContended: true)
             self.init(extending: key, token, milliseconds, after: [take], without: .refused())
         case .release(.nothing):
-            let notice = SQLStatement.Notice(command.notice)
             // While another process with the same ticket commits an extension, the key may look expired.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, token: token)] : []
-            self.init(key, [.free(key: key, token: token, notifies ? notice : .nothing)] + last) { results in
-                guard results[0].changed > 0 else { return .missing }
-                guard notifies else { return .released(subscribers: notice == .nothing ? 0 : nil) }
-                return .released(subscribers: Int(UInt32(clamping: results[0][0] ?? 0)))
-            }
+            self.init(key, [.free(key: key, token: token)] + last) { $0[0].changed > 0 ? .released : .missing }
         case .release(let remains):
             self.init(key, [.shorten(key: key, token: token, milliseconds: remains.milliseconds), state]) {
                 $0[0].changed > 0 ? .granted : KeyState($0[1]) == nil ? .missing : .refused()
@@ -88,27 +78,27 @@ extension SQLScript {
     }
 
     private init(
-        taking key: [UInt8], _ token: Token, _ milliseconds: Int64, _ take: Verb.Take, _ label: String,
-        _ message: Channel.Message?
+        taking key: [UInt8], _ token: Token, _ milliseconds: Int64, _ take: Verb.Take, _ label: String
     ) {
         var statements: [SQLStatement] = [
             .take(key: key, token: token, milliseconds: milliseconds, label: label, isContended: true)
         ]
         if let number = take.number { statements.append(.raise(key: key, token: token, number: number)) }
         let last = statements.count
-        statements.append(.state(key: key, token: token))
-        if let message { statements.append(.announceTaken(key: key, token: token, message: message.payload)) }
+        statements.append(.state(key: key))
         self.init(key, statements) { results in
             let state = KeyState(results[last])
             guard results[0].isTaken else {
-                return take == .plain ? .refused() : .refused(milliseconds: state?.milliseconds ?? Self.undecidedTime)
+                guard take != .plain else { return .refused() }
+                return .refused(
+                    milliseconds: state?.milliseconds ?? Self.undecidedTime, owner: state?.owner ?? .anonymous)
             }
             return take.number == nil || results[1].changed > 0
                 ? .granted : .tooLow(state?.number ?? Limits.fencingNumber)
         }
         sequel = { results in
             guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
-            return SQLScript(taking: key, token, milliseconds, take, label, message)
+            return SQLScript(taking: key, token, milliseconds, take, label)
         }
     }
 
@@ -123,11 +113,11 @@ extension SQLScript {
         let extend = SQLStatement.extend(key: key, token: token, milliseconds: milliseconds)
         let answer: @Sendable ([SQLResult]) -> Answer? = { results in
             guard let state = KeyState(results[first.count + 1]) else { return absent }
-            guard state.isOurs else { return .refused() }
+            guard state.owner == token else { return .refused() }
             // MariaDB counts no row that lasts long enough already.
             return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
         }
-        self.init(key, first + [extend, .state(key: key, token: token)]) {
+        self.init(key, first + [extend, .state(key: key)]) {
             answer($0) ?? .failed(.other, "another process was extending the key")
         }
         sequel = {
@@ -183,27 +173,18 @@ extension LinkEvent {
     }
 }
 
-extension SQLStatement.Notice {
-    fileprivate init(_ notice: Command.Notice) {
-        switch notice {
-        case .nothing: self = .nothing
-        case .count: self = .count
-        case .node: self = .message(Channel.Message.free.payload)
-        case .everywhere: self = .message(Channel.Message.released.payload)
-        }
-    }
-}
-
-/// A key that has not expired, as ``SQLStatement/state(key:token:)`` reads it.
+/// A key that has not expired, as ``SQLStatement/state(key:)`` reads it.
 private struct KeyState {
-    var isOurs: Bool
+    var owner: Token
     var milliseconds: Int64
     /// The highest fencing number that the node accepted.
     var number: Int64
 
     init?(_ result: SQLResult) {
-        guard let isOurs = result[0], let milliseconds = result[1], let number = result[2] else { return nil }
-        self.isOurs = isOurs == 1
+        guard case let token?? = result.row.first, let milliseconds = result[1], let number = result[2] else {
+            return nil
+        }
+        owner = Token(token.utf8) ?? .anonymous
         self.milliseconds = max(milliseconds, 0)
         self.number = number
     }

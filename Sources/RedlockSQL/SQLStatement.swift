@@ -13,21 +13,16 @@ enum SQLStatement: Hashable, Sendable {
     case shorten(key: [UInt8], token: Token, milliseconds: Int64)
     /// Raises the fencing number of the key, if it holds the token and has a lower number. Changes a row if so.
     case raise(key: [UInt8], token: Token, number: Int64)
-    /// Reads a key: whether it holds the token, for how many more milliseconds, and the highest fencing number. No row if the key
+    /// Reads a key: its token, for how many more milliseconds, and the highest fencing number. No row if the key
     /// is free.
-    case state(key: [UInt8], token: Token)
+    case state(key: [UInt8])
     /// Takes the token out of the row of the key, whether or not it has expired. No extension can succeed after that.
     case clear(key: [UInt8], token: Token)
-    /// Frees the key if it holds the token. Returns or changes a row if so, and returns whether no client, one or more (2) are
-    /// subscribed to the key, if the server knows. They get the message, if there is one.
-    case free(key: [UInt8], token: Token, Notice)
+    /// Frees the key if it holds the token, and notifies its subscribers. Returns or changes a row if so.
+    case free(key: [UInt8], token: Token)
     /// Takes and frees different keys, in their order. Reads three columns for each key that it changed: the key in hexadecimal
-    /// digits, the token, and the subscribers. It may also read other keys, with their own tokens.
+    /// digits, the token, and a zero. It may also read other keys, with their own tokens.
     case together([SQLChange])
-    /// Sends a message to the clients that are subscribed to the key, if it holds the token.
-    case announceTaken(key: [UInt8], token: Token, message: [UInt8])
-    /// Sends a message to the clients that are subscribed to the key.
-    case announce(key: [UInt8], message: [UInt8])
     /// Reads who holds a key, as ``StoredValue`` has it, and for how many more milliseconds. No row if the key is free.
     case holder(key: [UInt8])
     /// Reads the fencing number of a key. No row if it has none.
@@ -46,14 +41,6 @@ enum SQLStatement: Hashable, Sendable {
     case subscribe(key: [UInt8])
     case unsubscribe(key: [UInt8])
 
-    enum Notice: Hashable, Sendable {
-        case nothing
-        case count
-        case message([UInt8])
-
-        /// Empty if there is none.
-        var message: [UInt8] { if case .message(let message) = self { message } else { [] } }
-    }
 }
 
 /// What a statement did.

@@ -115,7 +115,7 @@ extension InMemoryNodes {
     public func hasKey(_ key: some ResourceConvertible) -> Bool { keys(of: key).contains { $0 != nil } }
 
     /// How many instances of `Redlock` are subscribed to the key on at least one node: their callers wait for its release. A leader
-    /// counts too. To test an order, use ``lineLength(of:)``.
+    /// counts too. To test an order, use ``queueLength(of:)``.
     public func waiters(for key: some ResourceConvertible) -> Int {
         let channel = Channel.name(of: key.lockResource.bytes)
         return state.withLock { state in
@@ -127,12 +127,12 @@ extension InMemoryNodes {
         }
     }
 
-    /// How many requests have their place in the line of a key on every node that works. Only the first request of an instance of
+    /// How many requests have an entry in the wait queue of a key on every node that works. Only the first request of an instance of
     /// `Redlock` has one, and none while that instance holds the lock exclusively: its other tasks queue in the process. Requests that were made
     /// at the same instant of a ``ManualClock`` have no order.
-    public func lineLength(of key: some ResourceConvertible) -> Int {
+    public func queueLength(of key: some ResourceConvertible) -> Int {
         let refusing = state.withLock { $0.nodes.map { !$0.stored.errors.isEmpty } }
-        return indices.filter { self[$0].answers && !refusing[$0] }.map { self[$0].lineLength(of: key.lockResource) }
+        return indices.filter { self[$0].answers && !refusing[$0] }.map { self[$0].queueLength(of: key.lockResource) }
             .min() ?? 0
     }
 
@@ -229,7 +229,7 @@ extension InMemoryNodes.Node {
         _ key: [UInt8], _ token: Token, for time: Duration, _ now: InMemoryNodes.Moment
     ) {
         let milliseconds = Nanoseconds(time.limitedNanoseconds).millisecondsRoundedUp
-        let command = Command(.verb(.take(milliseconds: milliseconds)), key: key, token: token, notice: .nothing)
+        let command = Command(.verb(.take(milliseconds: milliseconds)), key: key, token: token)
         _ = execute(command, on: ResourceKey(bytes: key), now)
     }
 }
@@ -255,13 +255,13 @@ extension InMemoryNode {
         read { $0.subscribers[Channel.name(of: key.bytes)]?.count { $0.links != nil } ?? 0 }
     }
 
-    /// The number of requests in the line of a key. Places that have ended do not count, although the node may still store them.
-    package func lineLength(of key: Resource) -> Int {
+    /// The number of requests in the wait queue of a key. Entries that have ended do not count, although the node may still store them.
+    package func queueLength(of key: Resource) -> Int {
         let now = nodes.now
         return read { node in
             guard let resource = node.resources[ResourceKey(bytes: key.bytes)] else { return 0 }
             let wall = StoredKeys.wall(now.wall + node.clockLead)
-            return node.stored.lines[resource].waiters.count { $0.counts(at: wall) }
+            return node.stored.queues[resource].entries.count { $0.counts(at: wall) }
         }
     }
 
@@ -433,7 +433,7 @@ extension InMemoryNodes.Node {
         }
         guard command.mode == .several else {
             let resource = resource(of: key)
-            let counts = !subscribers.isEmpty && (command.isRelease || command.verb == nil)
+            let counts = !subscribers.isEmpty && command.verb == nil
             let listening = counts ? listening(to: command.key) : 0
             let answer = stored.execute(command, on: resource, origin: origin, subscribers: listening, at: reading)
                 .answer
@@ -443,8 +443,7 @@ extension InMemoryNodes.Node {
         }
         let names = command.names
         let resources = names.map { resource(of: ResourceKey(bytes: $0)) }
-        let listening = names.reduce(0) { $0 + self.listening(to: $1) }
-        let answer = stored.execute(command, on: resources, origin: origin, subscribers: listening, at: reading).answer
+        let answer = stored.execute(command, on: resources, origin: origin, at: reading).answer
         for (name, resource) in zip(names, resources) {
             for (about, message) in stored.published where about == resource { publish(message, name) }
             tidy(resource, ResourceKey(bytes: name))
@@ -472,9 +471,10 @@ extension InMemoryNodes.Node {
         return resource
     }
 
-    /// A resource without key, number and line is forgotten.
+    /// A resource without key, number and wait queue is forgotten.
     mutating func tidy(_ resource: Int, _ key: ResourceKey) {
-        guard stored.keys[resource] == nil, stored.numbers[resource] == 0, stored.lines[resource].waiters.isEmpty else {
+        guard stored.keys[resource] == nil, stored.numbers[resource] == 0, stored.queues[resource].entries.isEmpty
+        else {
             return
         }
         resources[key] = nil

@@ -111,7 +111,7 @@ struct AccessTests {
         await redlock.shutdown()
     }
 
-    @Test("Readers need sorted sets and hashes, and exclusive locks do not", arguments: ["", "-@sortedset", "-@hash"])
+    @Test("Readers need sorted sets , and exclusive locks do not", arguments: ["", "-@sortedset"])
     func beside(rule: String) async throws {
         let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
         #expect(try await works(cluster, urls))

@@ -71,18 +71,16 @@ struct OperatorTests {
         let other = String(repeating: "b", count: 40)
         let end = (time(nil) + 600) * 1_000
         let values = [
-            "redlock:readers", "redlock:permits 2 10", token, "redlock:done \(token)",
+            "redlock:readers", "redlock:permits 2", token, "redlock:done \(token)",
         ]
         for (key, row) in [("k0", "r"), ("k1", "1")] {
-            cluster.onAll("ZADD", "\(key){\(key)}:redlock-ends", "\(end)", token)
-            cluster.onAll("HSET", "\(key){\(key)}:redlock-holders", token, row)
+            cluster.onAll("ZADD", "\(key){\(key)}:redlock-holders", "\(end)", "\(row) \(token)")
         }
         for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
         // A client has passed the marker on, and the first node is wrong about the kind of lock and its holder.
         cluster.nodes[0].command("SET", "k3", "redlock:done \(other)")
         cluster.nodes[0].command("SET", "k2", values[0], "PX", "600000")
-        cluster.nodes[0].command("ZADD", "k2{k2}:redlock-ends", "\(end)", token)
-        cluster.nodes[0].command("HSET", "k2{k2}:redlock-holders", token, "r liar")
+        cluster.nodes[0].command("ZADD", "k2{k2}:redlock-holders", "\(end)", "r \(token) liar")
         try await cluster.expect("$R status $LOOK k3", saying: "3 of 3 nodes remember")
         try await cluster.expect("$R status $LOOK k2", saying: "is held by a client without a name")
         let command = "$R break $LOOK --token \(token.prefix(12))"
@@ -91,7 +89,7 @@ struct OperatorTests {
         cluster.onAll("ACL", "SETUSER", "default", "-del")
         try await cluster.expect("\(command) k2", exits: 69)
         cluster.onAll("ACL", "SETUSER", "default", "+del")
-        cluster.nodes[0].command("ZADD", "k2{k2}:redlock-ends", "\(end)", token)
+        cluster.nodes[0].command("ZADD", "k2{k2}:redlock-holders", "\(end)", "r \(token) liar")
         try await cluster.expect("\(command) k0 k1 k2 k3")
         #expect(TestNodes(cluster).map(\.keyCount) == [0, 0, 0])
     }
@@ -104,33 +102,44 @@ struct OperatorTests {
         for entry in [
             "ff00000000000010 \(end) 700000 200 r web-4\n\u{1b}", "fd00000000000020 \(end) 700000 200 x web-3", "junk",
         ] {
-            cluster.onAll("ZADD", "r{r}:redlock-line", "0", entry)
+            cluster.onAll("ZADD", "r{r}:redlock-queue", "0", entry)
         }
         try await cluster.expect(
-            "$R status $LOOK r", exits: 2, saying: "1      web-3 (priority 2)", "2      web-4 \\u{1b} (reader)",
+            "$R status $LOOK r", exits: 2, saying: "1      web-3", "2      web-4 \\u{1b} (reader)",
             "reserved for web-3")
         try await cluster.expect(
             "$R status $LOOK --json r", exits: 2,
-            saying: #""line":[{"holder":"web-3","kind":"exclusive","priority":2},"#)
+            saying: #""line":[{"holder":"web-3","kind":"exclusive"},"#)
     }
 
-    @Test("A command that runs forever steps down for a higher priority, and on request")
+    @Test("A command that runs forever steps down on request, and has longer than its TTL to stop")
     func handOver() async throws {
         let cluster = try await startCluster(nodes: 3)
         try await cluster.expect(
             """
             log=$(mktemp)
-            lead() { exec $R run --forever --quarantine off --node-timeout 10s $2 r -- sh -c "echo $1 >>$log; exec sleep 600"; }
+            work='trap "sleep 3; echo stopped >>$0; exit" TERM; echo $1 >>$0; while :; do sleep 0.1; done'
+            lead() { exec $R run --forever --quarantine off --node-timeout 10s --ttl 2s r -- sh -c "$work" $log $1; }
             await() { for _ in $(seq 600); do eval "$1" && return; sleep 0.1; done; echo "never: $1"; }
-            lead abroad & one=$!; await 'grep -q abroad $log'
-            lead home --priority=1 & two=$!; await 'grep -q home $log'
-            await '$R status $LOOK r | grep -q "in line"'
+            lead one & one=$!; await 'grep -q one $log'
+            lead two & two=$!; await '$R status $LOOK r | grep -q "in line"'
             $R hand-over --quarantine off --node-timeout 10s r; code=$?
-            await '[ $(wc -l <$log) = 4 ]'; kill $one $two; wait; echo $(cat $log); rm $log; exit $code
-            """, saying: "the leader steps down", "abroad home abroad home")
+            await 'grep -q two $log'; echo $(cat $log); kill $one $two; wait; rm $log; exit $code
+            """, saying: "a hand-over was requested", "one stopped two")
         try await cluster.expect(
             "$ACQUIRE --ttl 60s s; $R hand-over --quarantine off --node-timeout 10s --wait 100ms s", exits: 75)
-        try await cluster.expect("$R run --priority 1 r -- true", exits: 64, saying: "needs --forever")
+    }
+
+    @Test("A command that runs forever pauses for longer after each failure")
+    func backOff() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            """
+            log=$(mktemp)
+            $R run --forever --quarantine off r -- sh -c 'date +%s%3N >>$0; exit 1' $log & job=$!
+            until [ $(wc -l <$log) -ge 4 ]; do sleep 0.1; done; kill $job; wait
+            set -- $(cat $log); rm $log; [ $(($4 - $3)) -ge 3900 ]
+            """)
     }
 
     @Test("release deletes by token, also on nodes in quarantine, with other settings, and twice")

@@ -94,7 +94,7 @@ struct PoolerTests {
         }
         try await eventually("all wait") { waiting.events.count { $0.kind == .retry && $0.attempt == 1 } == 100 }
         try await eventually("all listen") {
-            try server.administrate("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'") == "49"
+            try server.administrate("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'") == "25"
         }
         for lease in leases { await lease.release() }
         for task in waiters { try await task.value }

@@ -87,7 +87,7 @@ struct RepairTests {
         let (redlock, events) = try Redlock.observed(cluster.urls)
         await events.nodesConnected(5)
         // A first lock would not teach them to every node: a command is not sent again after its lease has ended.
-        for script in [Script.extend, Script.release, Script.locks] { cluster.onAll("SCRIPT", "LOAD", script) }
+        for script in [Script.extend, Script.release, Script.acquire] { cluster.onAll("SCRIPT", "LOAD", script.source) }
         for node in cluster.nodes { node.command("CONFIG", "RESETSTAT") }
 
         for turn in 0..<50 {

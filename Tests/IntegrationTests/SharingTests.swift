@@ -107,7 +107,8 @@ struct SharedLockTests {
         let cluster = try await startCluster(nodes: 3)
         // A reader that died: its row has a second left.
         cluster.onAll("SET", "r", "redlock:readers", "PX", "600000")
-        cluster.onAll("ZADD", "r{r}:redlock-ends", "\((time(nil) + 2) * 1_000)", String(repeating: "d", count: 40))
+        cluster.onAll(
+            "ZADD", "r{r}:redlock-holders", "\((time(nil) + 2) * 1_000)", "r " + String(repeating: "d", count: 40))
         let redlock = try Redlock.patient(cluster.urls)
         let lease = try await redlock.withLock("r", .shared, ttl: .seconds(10)) { lease in
             try await Task.sleep(for: .seconds(3))

@@ -285,9 +285,9 @@ struct SQLNodeTests {
         let state = try server.administrate(
             """
             BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT dblink_exec('\(server.url)', $$\(during)$$);
-            PREPARE state AS \(Self.statements.text(.state)); EXECUTE state('resource', 'mine')
+            PREPARE state AS \(Self.statements.text(.state)); EXECUTE state('resource')
             """)
-        #expect(state.hasSuffix("0|5|0") == asksSoon, "\(state)")
+        #expect(state.hasSuffix("|5|0") == asksSoon, "\(state)")
     }
 
     @Test("While an old transaction keeps every version of a row, a statement reads only a few pages")
@@ -299,10 +299,10 @@ struct SQLNodeTests {
         let own = "'resource', 'other'"
         let calls: [PostgreSQLStatements.Name: String] = [
             .take: "(\(own), 1000, '')", .extend: "(\(own), 1000)", .shorten: "(\(own), 1000)", .raise: "(\(own), 7)",
-            .state: "(\(own))", .free: "(\(own), '', '', 0)", .holder: "('resource')", .number: "('resource')",
+            .state: "('resource')", .free: "(\(own), '', 0)", .holder: "('resource')", .number: "('resource')",
             .facts: "",
         ]
-        let refused = [(PostgreSQLStatements.Name.free, "('resource', 'mine', '', '', 0)")]
+        let refused = [(PostgreSQLStatements.Name.free, "('resource', 'mine', '', 0)")]
         for (statement, arguments) in calls.map({ ($0, $1) }) + refused {
             let count = "pg_stat_get_xact_blocks_fetched('redlock'::regclass)"
             let output = try server.administrate(

@@ -277,7 +277,7 @@ struct WaitingTests {
                 "ACL", "SETUSER", "limited", "on", ">secret", "~*", "resetchannels", "+@all", "-publish", "-subscribe")
         }
         let urls = cluster.urls.map { $0.replacing("redis://", with: "redis://limited:secret@") }
-        let (holder, holderEvents) = try Redlock.observed(urls)
+        let (holder, _) = try Redlock.observed(urls)
         let (redlock, events) = try Redlock.observed(urls) { $0.fallbackDelay = .milliseconds(50) }
         for _ in 1...2 {
             let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
@@ -289,10 +289,7 @@ struct WaitingTests {
         await holder.shutdown()
         await redlock.shutdown()
         #expect(!cluster.hasKey("resource"))
-        for events in [events, holderEvents] {
-            let denied = events.events.filter { $0.kind == .notificationsDenied }.compactMap(\.node)
-            #expect(denied.count == Set(denied).count)
-            #expect(!denied.isEmpty)
-        }
+        let denied = events.events.filter { $0.kind == .notificationsDenied }.compactMap(\.node)
+        #expect(!denied.isEmpty && denied.count == Set(denied).count)
     }
 }

@@ -86,11 +86,7 @@ final class Comparison {
         let commands = commands.map { story.send($0, from: client) }
         let answers = try ask(commands, over: links[client])
         let after = wall
-        let expected = zip(commands, answers).map { command, real in
-            // Only the link knows whether its server needs a script for this command.
-            let needsScript = !DeleteCommand.canReplace(command) || real.errorKind == .unknownScript
-            return story.execute(command, needsScript: needsScript, at: before)
-        }
+        let expected = commands.map { story.execute($0, needsScript: true, at: before) }
         slowest = max(slowest, after - before)
         let slack = slowest * 2 + .milliseconds(3)
         for expiry in (expiries + story.expiries).map(Nanoseconds.milliseconds) where expiry <= after + slack {
@@ -102,7 +98,7 @@ final class Comparison {
         for (command, (real, model)) in zip(commands, zip(answers, expected.map(\.answer))) {
             let names = command.names.map { String(decoding: $0, as: UTF8.self) }
             let words =
-                "\(command.operation) \(command.mode) \(command.notice) \(command.line.map { "\($0)" } ?? "") \(names) \(command.token.description.dropFirst(16).prefix(4))"
+                "\(command.operation) \(command.mode) \(command.entry.map { "\($0)" } ?? "") \(names) \(command.token.description.dropFirst(16).prefix(4))"
             // A key of etcd may get a lease that is a second old.
             let earliest = model.time - slack - min(overtime, .seconds(1))
             let isInTime = (earliest...model.time + slack + overtime + renewal).contains(real.time)
@@ -111,10 +107,10 @@ final class Comparison {
                 "\(words): the server says \(real), and the model \(model)")
             log.append("\(words): \(real.comparable)")
             let name = command.verb.map { "\($0)" } ?? "\(command.operation)"
-            if case .refused(let obstacle, _) = real { seen.insert(String("\(obstacle)".prefix { $0 != "(" })) }
+            if case .refused(let obstacle, _, _, _) = real { seen.insert(String("\(obstacle)".prefix { $0 != "(" })) }
             seen.insert("\(name.prefix { $0 != "(" }) \(real.comparable.prefix { $0 != "(" })")
         }
-        try hear(expected.flatMap(\.messages), slack: slack)
+        try hear(expected.flatMap(\.messages))
         return true
     }
 
@@ -149,7 +145,7 @@ extension Comparison {
                     try require(real.comparable == model.answer.comparable, "\(command): \(real), not \(model.answer)")
                     let tolerance = wall - storyBegan + overtime + .seconds(1)
                     try require(abs((real.time - model.answer.time).count) <= tolerance.count, "\(command): \(real)")
-                    try hear(model.messages, slack: tolerance)
+                    try hear(model.messages)
                 }
                 open = again
             }
@@ -165,8 +161,8 @@ extension Comparison {
         guard let setClock = subject.setClock, wall + amount > lastExpiry + slowest * 2 + .seconds(1) else { return }
         let expiries = story.expiries.map(Nanoseconds.milliseconds)
         guard amount > .zero || expiries.allSatisfy({ $0 > wall + .seconds(1) }) else { return }
-        // A place counts again when the clock reaches the time at which it was written. That must not be in doubt.
-        guard amount != .seconds(-1) || story.model.lines.allSatisfy(\.waiters.isEmpty) else { return }
+        // An entry counts again when the clock reaches the time at which it was written. That must not be in doubt.
+        guard amount != .seconds(-1) || story.model.queues.allSatisfy(\.entries.isEmpty) else { return }
         skew = skew + amount
         setClock(amount)
         log.append("the clock is set by \(amount.millisecondsRoundedUp) ms")
@@ -247,7 +243,7 @@ extension Comparison {
     }
 
     /// Waits for the messages of one batch. One that should not have been sent shows with the next.
-    private func hear(_ messages: [Channel.Message], slack: Nanoseconds) throws {
+    private func hear(_ messages: [Channel.Message]) throws {
         // PostgreSQL sends equal messages of one transaction once.
         var distinct: Set<Channel.Message> = []
         let expected = messages.filter { distinct.insert($0).inserted || subject.capabilities != .postgreSQL }
@@ -256,9 +252,6 @@ extension Comparison {
             guard case .pushes(let pushes) = try next(of: links[2]) else { continue }
             for case .message(let message, story.names[0]) in pushes { heard.append(message) }
         }
-        let isSame = heard.elementsEqual(expected) {
-            $0.withoutTime == $1.withoutTime && abs(($0.time - $1.time).count) <= slack.count
-        }
-        try require(isSame, "the subscriber hears \(heard), and by the model \(expected)")
+        try require(heard == expected, "the subscriber hears \(heard), and by the model \(expected)")
     }
 }

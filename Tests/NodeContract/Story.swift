@@ -21,12 +21,10 @@ struct Story {
         for _ in names { _ = model.addResource() }
     }
 
-    /// When keys, rows and places in lines end, in milliseconds of the server's clock.
+    /// When keys, shared holders and entries of queues end, in milliseconds of the server's clock.
     var expiries: [Int64] {
-        model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt)
-            + model.lines.flatMap { $0.waiters.map(\.endsAt) + [$0.expiresAt] }.filter { $0 > 0 }
-            // From then on, its reservation is no longer than that for a call.
-            + model.lines.flatMap(\.waiters).filter { $0.length > $0.grace }.map { $0.endsAt - $0.grace }
+        let queued: [Int64] = model.queues.flatMap { $0.entries.map(\.expiresAt) + [$0.expiresAt] }
+        return model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt) + queued.filter { $0 > 0 }
     }
 
     /// Returns the command as this client sends it.
@@ -41,16 +39,19 @@ struct Story {
     mutating func execute(_ command: Command, needsScript: Bool, at wall: Nanoseconds) -> (
         answer: Answer, messages: [Channel.Message]
     ) {
-        model.hasScripts = store == .redis && needsScript
+        (model.hasScripts, model.hasQueues) = (store == .redis && needsScript, store == .redis)
         if let refusal = store.refusal(of: command) { return (refusal, []) }
         let command = store.received(command)
         let resources = command.names.map { names.firstIndex(of: $0) ?? -1 }
-        let subscribers = resources.contains(0) ? 1 : 0
         model.forgetMessages()
-        let (answer, _) =
+        var (answer, _) =
             command.mode == .several
-            ? model.execute(command, on: resources, subscribers: subscribers, at: wall.count)
-            : model.execute(command, on: resources[0], subscribers: subscribers, at: wall.count)
+            ? model.execute(command, on: resources, at: wall.count)
+            : model.execute(command, on: resources[0], at: wall.count)
+        if case .key(var report) = answer {
+            report.subscribers = resources == [0] ? 1 : 0
+            answer = .key(report)
+        }
         let messages = model.published.filter { $0.resource == 0 && store.hasChannels }.map(\.message)
         return (store.reported(answer, to: command), messages)
     }
@@ -66,7 +67,7 @@ extension Story {
         guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
         var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
         if Bool.random(using: &random) { command.spelling = .source }
-        if command.isTake || command.verb == .release() { command.line = place(&random) }
+        if command.isTake || command.verb == .release() { command.entry = entry(&random) }
         return command
     }
 
@@ -76,20 +77,20 @@ extension Story {
             .take(milliseconds: 600_000), .take(milliseconds: 600_000), .extend(milliseconds: 900_000), .release(),
             .release(),
         ]
-        var (verb, notice, line) = (verbs[0], Command.Notice.nothing, LinePlace?.none)
+        var (verb, entry) = (verbs[0], WaitQueue.Entry?.none)
         return names.indices.compactMap { index in
             if index == 0 || random.next() % 25 == 0 {
-                (verb, notice) = (random.choose(verbs), random.choose([.nothing, .count, .node, .everywhere]))
-                line = verb == .release() ? random.choose([nil, LinePlace()]) : nil
+                verb = random.choose(verbs)
+                entry = verb == .release() ? random.choose([nil, WaitQueue.Entry()]) : nil
             }
             let fresh = Token(number: random.next())
-            var command = Command(.verb(verb), key: names[index], token: fresh, notice: notice, line: line)
+            var command = Command(.verb(verb), key: names[index], token: fresh, entry: entry)
             switch random.next() % 60 {
             case 0...3: return nil
             case 4...5: return Command(asking: .key, key: names[index])
             case 6 where store.hasAllModes && model.keys[index]?.form == .lock:
                 command = Command(.verb(.take(milliseconds: 600_000, .contended)), key: names[index], token: fresh)
-                command.line = LinePlace(rank: Rank(arrival: .seconds(1)), stay: 600_000, grace: 600_000)
+                command.entry = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 600_000)
             case 15... where !command.isTake && model.keys[index]?.form == .lock:
                 command.token = model.keys[index]?.token ?? fresh
             default: break
@@ -98,15 +99,12 @@ extension Story {
         }
     }
 
-    /// One of a few ranks, so that requests come again.
-    private func place(_ random: inout SplitMix64) -> LinePlace? {
+    /// One of a few orders, so that requests come again.
+    private func entry(_ random: inout SplitMix64) -> WaitQueue.Entry? {
         let number = Int64.random(in: 0..<8, using: &random)
-        guard number > 1 else { return number == 0 ? nil : LinePlace() }
-        return LinePlace(
-            rank: Rank(priority: number == 7 ? 1 : 0, arrival: .seconds(number)),
-            stay: random.choose([0, 6_500, 30_500, 30_500]),
-            grace: 2_500, admission: random.choose([nil, nil, nil, nil, .arbiter, .arbiter, .patience]),
-            isCutOff: random.next() % 3 == 0)
+        guard number > 1 else { return number == 0 ? nil : WaitQueue.Entry() }
+        return WaitQueue.Entry(
+            order: WaitQueue.Order(arrival: .seconds(number)), milliseconds: random.choose([0, 6_500, 30_500, 30_500]))
     }
 
     /// A take has a fresh token, as each attempt has.
@@ -123,7 +121,7 @@ extension Story {
         let verb = Verb.take(milliseconds: number == 1 ? 4_999 : ttl, take)
         takes.append(
             Command(
-                .verb(verb), key: key, token: Token(number: random.next()), notice: random.choose([.node, .nothing]),
+                .verb(verb), key: key, token: Token(number: random.next()),
                 mode: mode))
         return takes[takes.count - 1]
     }
@@ -140,11 +138,11 @@ extension Story {
             let remains: [Remains] = [.lock(milliseconds: ttl), .marker(milliseconds: ttl), .marker(milliseconds: 0)]
             verbs += remains.map { .release(leaving: $0) }
         }
-        let operation = random.choose(verbs.map { .verb($0) } + (take.mode.hasRows ? [] : [Command.Operation.announce]))
-        let notices: [Command.Notice] = take.mode.hasRows ? [.nothing, .node] : [.nothing, .count, .node, .everywhere]
+        let operation = random.choose(
+            verbs.map { .verb($0) } + (take.mode.hasRows ? [] : [Command.Operation.requestHandOver]))
         return Command(
             operation, key: take.key, token: take.token,
-            notice: operation == .announce ? .everywhere : random.choose(notices), mode: take.mode)
+            mode: take.mode)
     }
 }
 

@@ -11,7 +11,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
 @Suite struct AcquireTests {
     @Test(
         "The answer to another verb grants nothing",
-        arguments: [Answer.released(subscribers: 0), .tooLow(1), .clock(.zero)])
+        arguments: [Answer.released, .tooLow(1), .clock(.zero)])
     func otherAnswer(answer: Answer) {
         play(nodes: 1) { script in
             let lock = script.acquire()
@@ -40,7 +40,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
     func refusal(nodes: Int) throws {
         let vetoes = try #require(vetoes[nodes])
         play(nodes: nodes) { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.reply(0..<vetoes - 1, .refused())
             #expect(script.news() == [])
             script.reply(vetoes - 1, .refused())
@@ -185,13 +185,4 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         }
     }
 
-    @Test("An attempt that was answered during a pause counts as one node timeout in the usual round trip")
-    func roundTripAfterPause() {
-        play(nodes: 1) { script in
-            script.acquire()
-            script.pause(for: .seconds(5))
-            script.reply(0, .granted)
-            #expect(script.engine.waiting.roundTrip == .milliseconds(1) + .milliseconds(99) / 8)
-        }
-    }
 }

@@ -8,21 +8,6 @@ import Testing
     private let rules = Rules()
     private let origin = Instant(nanoseconds: 0)
 
-    @Test("A message and a want are read as they are written")
-    func words() {
-        let rank = Rank(arrival: .seconds(1))
-        let longest = Nanoseconds(clampingMilliseconds: .max)
-        let messages: [Channel.Message] = [.released, .free, .taken(longest), .wanted(rank)]
-        #expect(messages.map { Channel.Message($0.payload) } == messages)
-        #expect(Nanoseconds.forever - longest < .milliseconds(1))
-        #expect([Want.whole, .share, .permit(of: 2)].map { Want($0.description) } == [.whole, .share, .permit(of: 2)])
-    }
-
-    @Test("A rank keeps its arrival in steps of 16 µs")
-    func arrival() {
-        #expect(Rank(arrival: .microseconds(31)).arrival == .microseconds(16))
-    }
-
     @Test("A number after another prefix is no count of permits")
     func foreignPermits() {
         let bytes = [UInt8]("another:permits 5".utf8)
@@ -53,7 +38,7 @@ import Testing
     @Test("A new list of one node counts like any other")
     func listOfOne() {
         let quorum = Quorum(nodes: 4, lists: [NodeSet(first: 3), NodeSet(3)])
-        #expect(quorum.isMetInOneList(by: NodeSet(3)) && quorum.listWithout(0) == NodeSet(3))
+        #expect(quorum.isMetInOneList(by: NodeSet(3)))
         #expect(quorum.spare(among: NodeSet(first: 4)) == 0)
         #expect(Quorum(nodes: 3, lists: []).spare(among: NodeSet(first: 3)) == 1)
         #expect(Tally(nodes: 2).unanimous.votes == [.granted, .granted])
@@ -63,7 +48,6 @@ import Testing
     func pauses() {
         let fallbacks = [500_000_000, 500_000_001].map { rules.fallbackDelay(.seconds(1), random: $0) }
         #expect(fallbacks == [.milliseconds(1_500), .seconds(1)])
-        #expect(Policy(Parameters(nodes: 1)).longestFallbackDelay == .milliseconds(1_500))
         #expect(rules.repairDelay(ttl: Nanoseconds(40), repairs: 0, random: 2) == Nanoseconds(1))
     }
 

@@ -10,10 +10,6 @@ import Testing
         script.reports.map { String("\($0)".prefix { $0 != "(" }) }.filter { $0 != "connected" }
     }
 
-    private func announcements(_ script: Script) -> [Command] {
-        (0..<script.nodeCount).flatMap(script.sent).filter { $0.operation == .announce }
-    }
-
     // MARK: Reports
 
     @Test("Observers learn of each step of a lock, and only if they ask")
@@ -35,20 +31,6 @@ import Testing
         }
     }
 
-    @Test("A stall is reported once, and the node is prompt again 5 s after its time-out")
-    func stall() {
-        play(nodes: 2) { script in
-            script.acquire()
-            script.reply(0, .granted)
-            script.advance(by: .milliseconds(100))
-            script.timer()
-            #expect(reports(script).count { $0 == "stalled" } == 1)
-            script.serve(1)
-            let end = script.now + Limits.slowAfterTimeout
-            #expect([end - Nanoseconds(1), end].map { script.engine.nodes.isPrompt(1, at: $0) } == [false, true])
-        }
-    }
-
     @Test("A refused subscription is reported")
     func refusedSubscription() {
         play(nodes: 1) { script in
@@ -67,33 +49,6 @@ import Testing
             _ = script.hold()
             #expect(script.engine.health(at: script.now).commands == 3)
             #expect(script.engine.requests.isHolding && script.engine.waiting.counts.all == 1)
-        }
-    }
-
-    @Test("Only a resource with subscribers is remembered for its rivals, and its end is due as a queue")
-    func rivals() {
-        play(nodes: 1) { script in
-            for subscribers in [1, 0] {
-                let lock = script.acquire("\(subscribers)")
-                script.reply(0, .granted)
-                script.release(lock)
-                script.reply(0, .released(subscribers: subscribers))
-            }
-            var engine = script.engine
-            #expect(engine.waiting.counts.rivalled == 1)
-            #expect(engine.dueParts(at: script.now + Limits.contentionLinger) == ["a queue"])
-        }
-    }
-
-    @Test(
-        "Grants and refusals move the estimate of the round trip, and outages do not",
-        arguments: [(Answer.granted, 2), (.refused(), 2), (.error("ERR busy"), 1)] as [(Answer, Int64)])
-    func roundTrip(answer: Answer, milliseconds: Int64) {
-        play(nodes: 1) { script in
-            script.acquire(wait: .seconds(1))
-            script.advance(by: .milliseconds(9))
-            script.reply(0, answer)
-            #expect(script.engine.waiting.roundTrip == .milliseconds(milliseconds))
         }
     }
 
@@ -180,64 +135,16 @@ import Testing
         }
     }
 
-    @Test("An owed release announces its own key")
-    func owedNotice() {
-        play { script in
-            let lock = script.hold()
-            script.disconnect(0)
-            script.release(lock)
-            script.advance(by: .milliseconds(10))
-            script.connected(0)
-            #expect(script.unanswered(0).map(\.notice) == [.node])
-        }
-    }
-
-    @Test("A release is announced elsewhere once, for all of its names", arguments: [[], ["a", "b"]])
-    func announcedOnce(names: [String]) {
-        play { script in
-            let lock = script.acquire(names: names)
-            script.reply(0..<3, .granted)
-            script.release(lock)
-            script.reply(0..<2, .granted)
-            script.advance(by: .milliseconds(100))
-            script.reply(2, .released(subscribers: nil))
-            #expect(announcements(script).map(\.mode) == [names.isEmpty ? .exclusive : .several])
-        }
-    }
-
-    @Test("A release is not announced elsewhere by a node that has too many commands")
-    func announcerOverloaded() {
-        play(nodes: 2) { script in
-            script.release(script.hold())
-            script.fill(0, with: .ask(.key), times: Limits.commandsPerNode)
-            script.disconnect(1)
-            #expect(announcements(script) == [])
-        }
-    }
-
-    @Test("Each node announces a take if the arbiter is away")
-    func arbiterAway() {
-        playWaiter { script, _ in
-            script.tell(4, .released)
-            script.advance(by: .milliseconds(20))
-            script.refuse(4)
-            script.disconnect(4)
-            script.tell(0, .free)
-            script.advance(by: .milliseconds(20))
-            #expect(script.unanswered(0).first?.notice == .node)
-        }
-    }
-
     @Test("A node that has lost its scripts gets the source again", arguments: [Mode.exclusive, .shared])
     func lostScripts(mode: Mode) throws {
         try play(nodes: 1) { script in
             var nodes = script.engine.nodes
             var batch = Batch(moment: script.moment)
-            var spellings = [0, 1].map { _ in nodes.spelling(ofPlaceFor: mode, on: NodeSet(0), at: script.now) }
+            var spellings = [0, 1].map { _ in nodes.spelling(ofAcquireFor: mode, on: NodeSet(0), at: script.now) }
             nodes.broadcast(Command(asking: .key), to: NodeSet(0), purpose: .none, &batch)
             _ = nodes.match(
                 .error("NOSCRIPT"), of: 0, try #require(script.connection(0)), isWanted: { _ in false }, &batch)
-            spellings.append(nodes.spelling(ofPlaceFor: mode, on: NodeSet(0), at: script.now))
+            spellings.append(nodes.spelling(ofAcquireFor: mode, on: NodeSet(0), at: script.now))
             #expect(spellings == [.source, .digest, .source])
         }
     }

@@ -224,17 +224,6 @@ import Testing
         }
     }
 
-    @Test("The check of a lease asks for a whole ttl only if the lease extends itself", arguments: [false, true])
-    func checkedLease(extendsItself: Bool) throws {
-        try play { script in
-            let lock = script.hold(extendsItself: extendsItself)
-            script.advance(by: .seconds(1))
-            var lease = try #require(script.machine(of: lock).hold).value
-            let step = lease.check(0, at: script.moment)
-            #expect(step == .broadcast(round: 1, ttl: .seconds(extendsItself ? 10 : 9)))
-        }
-    }
-
     @Test("A request does not extend itself unless it asks for that")
     func notByDefault() {
         #expect(!AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture).extendsItself)

@@ -167,7 +167,7 @@ import Testing
                 if case .verb(.take(_, .numbered(let number))) = $0 { number } else { nil }
             }
             try #require(numbers.count == 2)
-            #expect((101_000...201_000).contains(numbers[1] - 5_000))
+            #expect(numbers[1] - 5_000 == 203_000)
         }
     }
 
@@ -294,7 +294,7 @@ import Testing
     @Test("The number of raises is limited")
     func raiseLimit() {
         play(nodes: 3) { script in
-            script.acquire(wallClock: 5_000)
+            script.acquire(attempts: 1, wallClock: 5_000)
             var rounds: UInt32 = 0
             var highest: Int64 = 9_000
             while case .verb(.take(_, .numbered))? = script.unanswered(0).first?.operation {
@@ -465,18 +465,20 @@ import Testing
     @Test(
         "If no quorum accepts a raised number, the lock is refused and released on every node",
         arguments: [
-            (Answer.missing, Vote.missing, Refusal.Reason.heldByAnother),
-            (.refused(milliseconds: 90), .heldByAnother, .heldByAnother),
+            (Answer.missing, Vote.missing, Refusal.Reason.unavailable),
+            (.refused(milliseconds: 90), .heldByAnother, .unavailable),
             (.error("OOM"), .error("OOM"), .unavailable),
         ])
     func failedRaise(
         reply: Answer, vote: Vote, reason: Refusal.Reason
     ) {
         play(nodes: 3) { script in
-            script.acquire(wallClock: 5_000)
+            script.acquire(attempts: 1, wallClock: 5_000)
             script.reply(0...1, .tooLow(9_000))
             script.reply(0...1, reply)
-            #expect(refusal(script.news()) == Refusal(reason: reason, attempts: 1, votes: [vote, vote, .pending]))
+            script.reply(2, .failed(.other, "late"))
+            let refusal = refusal(script.news())
+            #expect(refusal?.reason == reason && refusal?.votes.prefix(2) == [vote, vote])
             for node in 0..<3 { #expect(script.sent(node).last?.isRelease == true) }
         }
     }

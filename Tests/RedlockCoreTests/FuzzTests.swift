@@ -232,7 +232,7 @@ private struct Fuzzer {
         case 1: script.push(node, .refused("NOPERM"))
         case 2: script.push(node, .unsubscribed)
         case 3: script.confirm(node)
-        default: script.tell(node, chance(50) ? 0 : Int64.random(in: 1..<2_000, using: &random), key: key)
+        default: script.tell(node, key: key)
         }
     }
 

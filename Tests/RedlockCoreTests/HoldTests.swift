@@ -47,49 +47,6 @@ import Testing
 
     // MARK: Rounds that take time
 
-    /// All nodes but the arbiter.
-    private let others = NodeSet(1).union(NodeSet(2))
-
-    /// A request that asked the arbiter at the start, and the other nodes when it granted, after 40 ms.
-    private func afterArbiter(_ change: (inout AcquireRequest) -> Void = { _ in }) -> LockMachine {
-        var request = AcquireRequest(key: [1], ttl: .seconds(9), deadline: Self.start + .seconds(1))
-        change(&request)
-        var machine = LockMachine(request: request)
-        var start = at(0)
-        var later = at(40)
-        machine.beginAttempt(at: &start, fresh: Token(number: 1), heldBack: others)
-        _ = machine.count(.granted, of: 0, attempt: 1, at: &later)
-        return machine
-    }
-
-    @Test("All times of a lease count from when the arbiter was asked, because its key is the oldest")
-    func timesAfterArbiter() throws {
-        func hold(atMost seconds: Int64) throws -> Hold {
-            var machine = afterArbiter { ($0.extendsItself, $0.maximumHold) = (true, .seconds(seconds)) }
-            #expect(machine.attemptGranted(by: 0, endingBefore: at(9_000).now) == 1)
-            var now = at(80)
-            _ = machine.count(.granted, of: 1, attempt: 1, at: &now)
-            let hold = machine.hold
-            return try #require(hold).value
-        }
-        let long = try hold(atMost: 60)
-        #expect([long.end, long.guarding.keys.until, long.nextExtension] == [60_000, 9_000, 3_000].map { at($0).now })
-        #expect(long.votesAskedAt == at(40).now)
-        var worked = long
-        worked.hasWorked = true
-        let leaving = Leaving(worked, minimumHold: .seconds(20), isValid: true, remembered: nil, at: at(80))
-        #expect(leaving?.expiry == at(20_000).now)
-        #expect(try hold(atMost: 1).lossInstant(policy) == at(500).now)
-    }
-
-    @Test("An arbiter that says that the work is done does not decide alone")
-    func arbiterObjects() {
-        var attempt = Attempt(
-            number: 1, token: Token(number: 1), start: Self.start, tally: Tally(nodes: 3), heldBack: others)
-        attempt.record(.done, remaining: .seconds(60), of: 0, .once)
-        #expect(attempt.count(.heldByAnother, of: 0, at: at(1)) == .ask(others))
-    }
-
     @Test("A node that fails an extension is still known to have its older key, and one that extended is not")
     func keysOfUnheard() throws {
         var hold = try hold()
@@ -170,14 +127,6 @@ import Testing
         #expect(machine.attemptGranted(by: 1, endingBefore: end) == nil)
     }
 
-    @Test("An attempt asks twice only with more than a node timeout and one more attempt left")
-    func askingTwice() {
-        let answers = [(899, 3), (900, 3), (0, 2)].map { time, attempts in
-            machine(grants: 0) { $0.maximumAttempts = attempts }.mayAskTwice(at: at(Int64(time)))
-        }
-        #expect(answers == [true, false, false])
-    }
-
     @Test("A gain of the clock does not move the start of an attempt that is won")
     func wonAttempt() {
         var machine = machine(grants: 2)
@@ -224,18 +173,6 @@ import Testing
         tally.record(.missing, of: 0)
         _ = fencing.hear(fencing.judge(.numberTooLow(high), of: 1, policy), of: 1, &tally, policy)
         #expect(tally[0] == .missing)
-    }
-
-    @Test("A first attempt asks for the permit that was just released, and a later one for a free one")
-    func permits() {
-        var now = at(0)
-        let first = LockMachine(request: AcquireRequest(key: [1], ttl: .seconds(1), deadline: Self.start))
-        var later = machine(grants: 0)
-        later.changeAttempt { $0.countFreePermits((0..<200).map { $0 == 9 }) }
-        let chosen = [
-            first.choosePermit(of: 200, released: 7, at: &now), later.choosePermit(of: 200, released: 7, at: &now),
-        ]
-        #expect(chosen == [7, 9])
     }
 
     // MARK: Extensions

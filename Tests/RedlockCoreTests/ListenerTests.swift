@@ -53,7 +53,7 @@ import Testing
     @Test("A connection for subscriptions is given up after the connect timeout")
     func connectTimeout() {
         playWaiter(listening: 0..<4) { script, _ in
-            script.advance(by: .milliseconds(997))
+            script.advance(by: .milliseconds(999))
             #expect(script.isBeingListenedTo(4))
             script.advance(by: .milliseconds(1))
             #expect(!script.isBeingListenedTo(4))

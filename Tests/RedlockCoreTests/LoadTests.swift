@@ -513,38 +513,16 @@ import Testing
         }
     }
 
-    @Test("An attempt that waited for room asks the nodes as it was planned, and not as an earlier one in its place")
-    func approachInBacklog() {
-        var backlog = Backlog()
-        for approach in [Waiting.Approach(isContended: true, asksFirst: 2), .plain] {
-            backlog.addAttempt(0, approach, requestedAt: Instant(nanoseconds: 0))
-            #expect(backlog.remove(0) == approach)
-            #expect(backlog.remove(0) == nil)
-        }
-    }
-
     @Test("The pace is measured until no attempt waits any more")
     func paceOfBacklog() {
         var backlog = Backlog()
         let start = Instant(nanoseconds: 0)
-        for place in 0..<2 { backlog.addAttempt(place, .plain, requestedAt: start) }
+        for place in 0..<2 { backlog.addAttempt(place, requestedAt: start) }
         for instant in [start, start + .seconds(1)] { backlog.pace.advance(to: instant, nodeTimeout: .seconds(1)) }
         backlog.remove(0)
         #expect(backlog.pace.takesLonger(2, than: .seconds(1)))
         backlog.remove(1)
         #expect(!backlog.pace.takesLonger(2, than: .seconds(1)))
-    }
-
-    @Test("An extension that waited for room begins anew only if the lease extends itself", arguments: [false, true])
-    func startAfterWait(extendsItself: Bool) throws {
-        try play(nodes: 1) { script in
-            var lease = try #require(script.machine(of: hold("a", extendsItself: extendsItself, script)).hold).value
-            _ = lease.check(0, at: script.moment)
-            let later = script.now + .seconds(1)
-            let round = lease.admitExtension(at: later)
-            #expect(round?.start == (extendsItself ? later : script.now))
-            #expect(lease.activity.extending == round)
-        }
     }
 
     @Test("An empty backlog admits nothing")

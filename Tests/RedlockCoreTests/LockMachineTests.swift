@@ -97,16 +97,6 @@ import Testing
         #expect(stage.phase == .held)
     }
 
-    @Test("A refusal without time for a retry moves the machine from acquiring to ended")
-    func refused() {
-        let stage = Stage(wait: .zero)
-        let refusal = Refusal(
-            reason: .heldByAnother, attempts: 1, votes: [.heldByAnother, .heldByAnother, .pending])
-        #expect(stage.refuse() == .refused(refusal))
-        #expect(stage.phase == .ended)
-        #expect(stage.deadline == .distantFuture)
-    }
-
     @Test("A refusal before the deadline moves the machine to waiting, and then to acquiring again")
     func retried() {
         let stage = Stage(wait: .seconds(60))
@@ -116,7 +106,7 @@ import Testing
         }
         #expect(stage.phase == .waiting(until: stage.machine.request.deadline))
         let again = start + .milliseconds(150)
-        stage.machine.wait(until: again)
+        stage.machine.wait(until: again, at: again)
         #expect(stage.phase == .waiting(until: again))
         #expect(stage.deadline == again)
         #expect(stage.timer(at: again - Nanoseconds(1)) == nil)

@@ -52,7 +52,9 @@ import Testing
 
     private func readers(_ labels: [String] = ["r"], waiting: [Want] = [], count: Int = 0) -> KeyReport {
         var key = KeyReport(value: .rows(.share, labels.map { .init(token: Token(number: 1), label: $0) }))
-        key.line = waiting.enumerated().map { LineEntry(rank: Rank(arrival: .seconds(Int64($0))), want: $1) }
+        key.waiters = waiting.enumerated().map {
+            WaitQueue.Waiter(order: WaitQueue.Order(arrival: .seconds(Int64($0))), want: $1)
+        }
         key.rowCount = count
         return key
     }
@@ -72,8 +74,8 @@ import Testing
     func cutLists() {
         let counts = [0, 1].map { LockReport([readers(count: Limits.reportedRows + $0)]).holderCount }
         #expect(counts == [1, Limits.reportedRows + 1])
-        let long = readers(waiting: Array(repeating: .share, count: Limits.reportedLine + 1))
-        #expect(LockReport([long]).line.count == Limits.reportedLine)
+        let long = readers(waiting: Array(repeating: .share, count: Limits.reportedWaiters + 1))
+        #expect(LockReport([long]).waiters.count == Limits.reportedWaiters)
     }
 
     @Test("a node has one say in the label of a holder, and the first of two equal clients is named")

@@ -537,21 +537,6 @@ struct LostKeyTests {
         }
     }
 
-    @Test("A key that refused an earlier attempt of a successor may have been deleted since, and bars no node")
-    func refusalOfEarlierAttempt() {
-        Self.play(lossMargin: .seconds(5)) { script in
-            _ = Self.hold(script, [0, 1, 2, 3, 4])
-            Self.serve(script, tenths: 50)
-            script.acquire(wait: .seconds(4))
-            for node in [0, 1, 2, 3, 0, 1] { script.serve(node) }
-            script.advance(by: .milliseconds(200))
-            #expect(script.asked[0] == 3)
-            Self.reply(script, 4, .refused(milliseconds: 1_000))
-            Self.reply(script, 0, .granted)
-            #expect(script.barred == [])
-        }
-    }
-
     @Test("A node that restarts between its grant and the raise is not barred for a lost key")
     func restartBeforeRaise() {
         Self.play(nodes: 3) { script in

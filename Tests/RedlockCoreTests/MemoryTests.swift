@@ -29,7 +29,7 @@ import Testing
     @Test("A request that has ended keeps neither its name nor its attempt")
     func ended() {
         play(nodes: 1) { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.refuse(0)
             script.serve(0)
             #expect(script.machine(of: lock).request.key.isEmpty && script.machine(of: lock).attempt == nil)
@@ -52,22 +52,11 @@ import Testing
         var waiters = WaiterQueue()
         let indices = (0..<Limits.keptElements + above).map { place in
             deque.append(place)
-            return waiters.append(Waiter(place: place, deadline: .distantFuture, grantsBefore: 0, hasRows: false))
+            return waiters.append(Waiter(place: place))
         }
         for index in indices { _ = (deque.removeFirst(), waiters.remove(index)) }
         #expect(Heap(of: deque).largestBuffer == (above == 0 ? Limits.keptElements : 0))
         #expect(Heap(of: waiters).largestBuffer <= Limits.keptElements)
-    }
-
-    @Test("The steps that refuse very many requests at once are not kept")
-    func steps() throws {
-        try play(nodes: 1) { script in
-            script.together { for _ in 0...Limits.keptElements + 1 { script.acquire() } }
-            script.refuse(0)
-            #expect(script.told.count == Limits.keptElements + 2)
-            let steps = try #require(Mirror(reflecting: script.engine.waiting).descendant("steps"))
-            #expect(Heap(of: steps).largestBuffer <= Limits.keptElements)
-        }
     }
 
     @Test("A boxed value with one owner is changed in place")

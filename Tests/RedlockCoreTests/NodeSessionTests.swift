@@ -204,7 +204,7 @@ import Testing
     @Test("Replies that arrive together answer the oldest commands in order")
     func batchedReplies() throws {
         try play(nodes: 1) { script in
-            let locks = [script.acquire("one"), script.acquire("two"), script.acquire("three")]
+            let locks = [script.acquire("one"), script.acquire("two", attempts: 1), script.acquire("three")]
             script.reply(0, together: [.granted, .refused()])
             let news = script.news()
             try #require(news.count == 2)
@@ -464,7 +464,7 @@ import Testing
         play(nodes: 3, connected: false) { script in
             script.connected(0)
             script.connected(1)
-            script.acquire()
+            script.acquire(attempts: 1)
             script.reply(0...1, .refused())
             script.connected(2)
             #expect(script.operations(2) == [.verb(.release())])

@@ -105,7 +105,6 @@ import Testing
             script.serve(0)
             var refusal = Refusal(reason: .cancelled, attempts: 0, votes: [.notAsked])
             refusal.ahead = .holder
-            refusal.changedHands = true
             #expect(script.told.filter { $0 == .refused(locks[1], refusal) }.count == 1)
         }
     }
@@ -171,14 +170,16 @@ import Testing
 
     @Test("A lost lease does not block the next request")
     func lostLease() {
-        play(nodes: 1) { script in
+        play(nodes: 1) {
+            $0.hasQueues = true
+        } script: { script in
             let lost = script.acquire(ttl: .seconds(10))
             script.serve(0)
             let next = script.acquire(wait: .seconds(60))
             script.advance(by: .milliseconds(8_897))
-            #expect(script.operations(0).count == 1)
+            #expect(script.asked[0] == 1)
             script.advance(by: .milliseconds(10))
-            #expect(script.operations(0).count == 2, "the nodes decide")
+            #expect(script.asked[0] == 2, "the nodes decide")
             script.serve(0)
             #expect(!isGranted(next, script))
             script.release(lost)
@@ -190,104 +191,7 @@ import Testing
         }
     }
 
-    @Test("When the first request times out, the next one continues the wait without an attempt of its own")
-    func replacedContender() {
-        play(nodes: 1) {
-            $0.fallbackDelay = .seconds(20)
-        } script: { script in
-            let first = script.acquire(wait: .seconds(1))
-            for _ in 0..<1_000 { script.acquire(wait: .seconds(60)) }
-            for _ in 0..<20 {
-                if !script.unanswered(0).isEmpty {
-                    if script.unanswered(0)[0].isRelease { script.reply(0, .missing) } else { script.refuse(0) }
-                }
-                script.advance(by: .milliseconds(100))
-            }
-            #expect(script.told.contains { if case .refused(first, _) = $0 { true } else { false } })
-            #expect(
-                script.operations(0).filter { $0 != .verb(.release()) }.count == 3,
-                "at once, once more, at the deadline")
-        }
-    }
-
-    @Test("After several grants in a row, a process lets other processes go first")
-    func fairness() {
-        play(nodes: 1) { script in
-            let locks = (0...Limits.grantsInARow).map { _ in script.acquire(wait: .seconds(60)) }
-            for (turn, lock) in locks.enumerated() {
-                if turn < Limits.grantsInARow {
-                    script.reply(0, .granted)
-                    #expect(isGranted(lock, script))
-                    script.release(lock)
-                    // Another client is subscribed.
-                    script.reply(0, .released(subscribers: 1))
-                }
-            }
-            #expect(script.operations(0).last == .verb(.release()), "it is announced")
-            script.advance(by: .milliseconds(1))
-            #expect(script.operations(0).last == .verb(.release()))
-            // If no other process takes the lock, it is this process's turn again.
-            script.advance(by: .milliseconds(50))
-            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000, .contended)))
-            script.serve(0)
-            #expect(isGranted(locks.last!, script))
-        }
-    }
-
-    @Test("When no other process waits any more, the number of grants in a row is unlimited")
-    func noMoreRivals() {
-        play(nodes: 1) { script in
-            let locks = (0...2 * Limits.grantsInARow).map { _ in script.acquire(wait: .seconds(60)) }
-            for (turn, lock) in locks.enumerated() {
-                script.reply(0, .granted)
-                #expect(isGranted(lock, script))
-                script.release(lock)
-                // Another client is subscribed at first; later there is none.
-                script.reply(0, .released(subscribers: turn < 2 ? 1 : 0))
-                #expect(script.engine.waiting.counts.rivalled == (turn < 2 ? 1 : 0))
-            }
-        }
-    }
-
-    @Test("Only the node that counts subscribers says whether other processes wait")
-    func silentNodes() {
-        play { script in
-            for _ in 0..<Limits.grantsInARow {
-                script.release(script.hold())
-                script.reply(2, .released(subscribers: 1))
-                script.reply(0..<2, .released(subscribers: 0))
-            }
-            script.acquire(wait: .seconds(60))
-            #expect(script.unanswered(0).isEmpty, "it lets the others go first")
-        }
-    }
-
-    @Test("Other waiting processes are forgotten together with the resource")
-    func forgottenRivals() {
-        play(nodes: 1) { script in
-            script.release(script.hold())
-            script.reply(0, .released(subscribers: 1))
-            #expect(script.engine.waiting.counts.rivalled == 1)
-            script.advance(by: Limits.contentionLinger)
-            #expect(script.engine.waiting.counts.all == 0)
-            #expect(script.engine.waiting.counts.rivalled == 0)
-        }
-    }
-
-    @Test("Without other waiting processes, the number of grants in a row is unlimited")
-    func noRivals() {
-        play(nodes: 1) { script in
-            let locks = (0..<5 * Limits.grantsInARow).map { _ in script.acquire(wait: .seconds(60)) }
-            for lock in locks {
-                script.serve(0)
-                #expect(isGranted(lock, script))
-                script.release(lock)
-            }
-            script.serve(0)
-        }
-    }
-
-    @Test("10,000 waiters make one attempt together, and leave no state behind")
+    @Test("10,000 waiters make their attempts together, and leave no state behind")
     func manyWaiters() {
         play(nodes: 3) { script in
             let locks = (0..<10_000).map { _ in script.acquire(wait: .seconds(600)) }
@@ -300,10 +204,10 @@ import Testing
             }
             #expect(script.news().count == 10_000)
             #expect(script.engine.requests.locks.count == 0)
-            for node in 0..<3 { #expect(script.operations(node).count { $0 != .verb(.release()) } == 1) }
+            for node in 0..<3 { #expect(script.asked[node] == 2) }
             script.advance(by: Limits.contentionLinger)
             #expect(script.engine.waiting.counts.all == 0)
-            #expect(script.engine.waiting.counts.watched == 0)
+            #expect(script.engine.waiting.counts.listening == 0)
         }
     }
 
@@ -354,22 +258,6 @@ extension OneContenderTests {
             script.advance(by: .seconds(1))
             #expect(refusal(of: lock, script)?.reason == .heldByAnother)
             #expect(refusal(of: lock, script)?.ahead == .holder)
-            #expect(refusal(of: lock, script)?.changedHands == false)
-        }
-    }
-
-    @Test("A refusal says that the holder within this process has changed")
-    func changedHolder() {
-        play(nodes: 1) { script in
-            let first = script.hold(ttl: .seconds(60))
-            let second = script.acquire(ttl: .seconds(60), wait: .seconds(60))
-            let third = script.acquire(wait: .seconds(1))
-            script.release(first)
-            script.serve(0)
-            #expect(isGranted(second, script))
-            script.advance(by: .seconds(1))
-            #expect(refusal(of: third, script)?.ahead == .holder)
-            #expect(refusal(of: third, script)?.changedHands == true)
         }
     }
 
@@ -385,7 +273,6 @@ extension OneContenderTests {
             }
             #expect(refusal(of: second, script)?.reason == .heldByAnother)
             #expect(refusal(of: second, script)?.ahead == .contender)
-            #expect(refusal(of: second, script)?.changedHands == false)
             script.cancel(first)
             #expect(refusal(of: first, script)?.ahead == nil, "nobody of this process is ahead of it")
         }
@@ -394,11 +281,10 @@ extension OneContenderTests {
     @Test("A request that the nodes refuse has no request of its own process ahead")
     func refusedByNodes() {
         play(nodes: 3) { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.reply(0..<3, .refused())
             #expect(refusal(of: lock, script)?.reason == .heldByAnother)
             #expect(refusal(of: lock, script)?.ahead == nil)
-            #expect(refusal(of: lock, script)?.changedHands == false)
         }
     }
 
@@ -407,26 +293,15 @@ extension OneContenderTests {
         play(nodes: 1) { script in
             let lost = script.hold(ttl: .seconds(10), maximumHold: .seconds(5))
             script.advance(by: .seconds(5))
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.reply(0, .refused())
             #expect(refusal(of: lock, script)?.ahead == .lostHolder)
             script.release(lost)
             script.reply(0, .missing)
             script.reply(0, .granted)
-            let later = script.acquire()
+            let later = script.acquire(attempts: 1)
             script.reply(0, .refused())
             #expect(refusal(of: later, script)?.ahead == nil)
-            #expect(script.engine.waiting.counts.all == 0)
-        }
-    }
-
-    @Test("A resource with a lost lease is kept until the release")
-    func unreleasedLoss() {
-        play(nodes: 1) { script in
-            let lost = script.hold(ttl: .seconds(10))
-            script.advance(by: .seconds(20))
-            #expect(script.engine.waiting.counts.all == 1)
-            script.release(lost)
             #expect(script.engine.waiting.counts.all == 0)
         }
     }

@@ -311,19 +311,4 @@ import Testing
         }
     }
 
-    @Test(
-        "A pause while only the arbiter is asked explains the refusal too",
-        arguments: [(.unavailable, 300, 0, 200), (.expired, 5_000, 5_000, 9_800)]
-            as [(Refusal.Reason, Int64, Int64, Int64)])
-    func pauseAtArbiter(reason: Refusal.Reason, before: Int64, after: Int64, explained: Int64) {
-        playWaiter { script, _ in
-            script.tell(0, .released)
-            script.advance(to: script.nextDeadline)
-            script.pause(for: .milliseconds(before))
-            script.reply(0, .granted)
-            script.pause(for: .milliseconds(after))
-            script.reply(1..<4, reason == .expired ? .granted : .error("OOM"))
-            #expect(script.lastRefusal?.reason == reason && script.lastRefusal?.pause == .milliseconds(explained))
-        }
-    }
 }

@@ -20,9 +20,6 @@ import Testing
         var all: [String: (Parts) -> Void] = [:]
         all["only a node of the list votes"] = { $0.attempt.tally.record(.granted, of: 1) }
         all["only an attempt with fencing raises"] = { _ = $0.attempt.countRaise(.granted, of: 0, $0.policy) }
-        all["the number of permits stays"] = {
-            for count in 1...2 { $0.attempt.countFreePermits(Array(repeating: true, count: count)) }
-        }
         all["a proposal is a number that nodes store"] = { _ in _ = Fencing(proposing: 0) }
         all["no number above the limit is remembered"] = { $0.requests.numbers.remember(.max, of: [1]) }
         all["a lease needs a quorum"] = { _ = Hold($0.attempt, $0.request, wonAt: $0.batch.now, $0.policy) }
@@ -34,25 +31,17 @@ import Testing
             _ = $0.hold.admitExtension(at: $0.batch.now)
         }
         all["a request waits for room for one thing"] = {
-            $0.requests.backlog.addAttempt(0, .init(isContended: false), requestedAt: $0.batch.now)
+            $0.requests.backlog.addAttempt(0, requestedAt: $0.batch.now)
             $0.requests.backlog.addExtension(0, due: $0.batch.now)
         }
         all["a lease makes no attempt"] = {
             $0.requests.backlog.addExtension(0, due: $0.batch.now)
-            $0.requests.backlog.addAttempt(0, .init(isContended: false), requestedAt: $0.batch.now)
+            $0.requests.backlog.addAttempt(0, requestedAt: $0.batch.now)
         }
         all["only a lost lease leaves the list"] = { $0.requests.lostLeases.remove(0, $0.request) }
         all["only an undecided request fails for lack of room"] = {
             $0.requests.locks[0] = $0.ended
             $0.requests.failWithoutRoom(0, &$0.nodes, &$0.waiting, &$0.batch)
-        }
-        all["a request has a rank only if nodes keep lines"] = {
-            _ = $0.requests.line(forAttemptOf: 0, &$0.nodes, &$0.batch)
-        }
-        all["only a request that tries again stays in the lines"] = {
-            var refusal = Refusal(reason: .heldByAnother, attempts: 1, votes: [])
-            $0.requests.locks[0] = $0.ended
-            $0.requests.keepPlace(after: &refusal, 0, &$0.batch)
         }
         all["a window has room for a command"] = { _ in _ = Window(0...1) }
         all["a command is written after its batch"] = {
@@ -83,9 +72,6 @@ import Testing
             _ = Leaving($0.hold, isValid: true, remembered: .seconds(1), at: $0.batch.moment)?.remains(
                 at: .distantFuture)
         }
-        all["the front does not queue behind itself"] = { $0.apply(.joined(place: 0, deadline: .distantFuture)) }
-        all["only a watched resource is subscribed to"] = { $0.contentions.markSubscribing(0, 0) }
-        all["only an idle contention lingers"] = { $0.contentions.linger(0, until: .distantFuture) }
         all["a node has one subscription connection"] = {
             for _ in 1...2 { $0.listener.connect($0.connection, at: $0.batch.moment) }
         }
@@ -123,29 +109,23 @@ import Testing
             $0.requests.refuse(0, Refusal(reason: .expired, attempts: 0, votes: []), &$0.nodes, &$0.batch)
         }
         all["only a lost lease is reported as lost"] = {
-            $0.requests.reportLoss($0.hold.loss(.taken), 0, &$0.waiting, &$0.batch)
+            $0.requests.reportLoss($0.hold.loss(.taken), 0, &$0.batch)
         }
         all["a survey has a name of its own"] = {
             $0.nodes.connect(0, &$0.batch)
             for _ in 1...2 { $0.requests.surveys.begin(.look([[1]]), SurveyID(number: 1), &$0.nodes, &$0.batch) }
         }
-        all["only a lost lease is released as one"] = { $0.apply(.lostLeaseReleased(NodeSet())) }
         all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
-        all["a request leaves the queue once"] = {
+        all["a request leaves the queue once"] = { _ in
             var queue = WaiterQueue()
             for place in 0...1 {
-                _ = queue.append(Waiter(place: place, deadline: $0.batch.now, grantsBefore: 0, hasRows: false))
+                _ = queue.append(Waiter(place: place))
             }
-            for _ in 1...2 { _ = queue.remove(0) }
+            for _ in 1...2 { _ = queue.remove(WaiterQueue.Index(0)) }
         }
         all["only a request that is served changes"] = { $0.requests.locks.scheduleFollowUp(of: 1) }
-        all["all turns are taken"] = {
-            for place in 0...2 {
-                _ = $0.waiting.join(place, $0.key, deadline: .distantFuture, hasRows: false, &$0.batch)
-            }
-        }
         all["a request joins once"] = {
-            for _ in 1...2 { _ = $0.waiting.join(0, $0.key, deadline: .distantFuture, hasRows: false, &$0.batch) }
+            for _ in 1...2 { _ = $0.waiting.join(0, $0.key, deadline: .distantFuture, at: $0.batch.moment) }
         }
         all["a contention is left idle"] = { $0.contentions.remove(0) }
         all["a lock's number is used once"] = { $0.requests.locks.begin($0.used, $0.machine) }
@@ -153,7 +133,7 @@ import Testing
             $0.requests.surveys.begin(.send([]), SurveyID(number: 1), &$0.nodes, &$0.batch)
         }
         all["has no token"] = { _ = $0.machine.command(.release()) }
-        all["cannot wait"] = { $0.ended.wait(until: .distantFuture) }
+        all["cannot wait"] = { $0.ended.wait(until: .distantFuture, at: .distantPast) }
         all["is not in the queue"] = { $0.ended.endInQueue() }
         all["an attempt cannot begin"] = { $0.ended.beginAttempt(at: &$0.batch.moment, fresh: $0.attempt.token) }
         all["cannot be extended"] = {
@@ -206,18 +186,12 @@ private final class Parts {
         for _ in 1...2 { _ = requests.locks.newLock() }
         requests.locks.begin(used, machine)
         ended.endInQueue()
-        _ = contentions.add(Contention(key: key))
-        apply(.joined(place: 0, deadline: .distantFuture))
+        _ = contentions.add(Contention(key: key, head: 0))
     }
 
     func round(_ tally: Tally) -> ExtensionRound {
         ExtensionRound(number: 0, start: attempt.start, ttl: request.ttl, tally: tally, callers: [])
     }
 
-    func apply(_ input: Contention.Input) {
-        var steps: [Contention.Step] = []
-        let context = Contention.Context(roundTrip: .zero, mayWatch: false, isShuttingDown: false)
-        contentions.apply(input, to: 0, context, at: &batch.moment, into: &steps)
-    }
 }
 #endif

@@ -173,18 +173,4 @@ import Testing
         }
     }
 
-    @Test("Nodes that may not publish are reported: the first by its release, the next by its announcement")
-    func deniedPublish() throws {
-        try play(nodes: 2) { script in
-            script.release(script.hold())
-            let first = try #require((0..<2).first { script.unanswered($0).first?.notice == .everywhere })
-            script.reply(first, .released(subscribers: nil))
-            script.reply(1 - first, .released(subscribers: 1))
-            script.reply(1 - first, .failed(.denied, "NOPERM"))
-            let denied = script.reports.compactMap {
-                if case .notificationsDenied(let node, _) = $0 { node } else { nil }
-            }
-            #expect(denied == [first, 1 - first])
-        }
-    }
 }

@@ -328,19 +328,4 @@ import Testing
         }
     }
 
-    @Test("A waiter does not plan by the expiry of a marker that one node has")
-    func markerIsNoForecast() {
-        play(nodes: 3, { ($0.retryDelay, $0.fallbackDelay) = (.seconds(1_000), .seconds(3_000)) }) { script in
-            script.acquire(wait: .seconds(100_000), mode: .once)
-            // The takes, and their releases.
-            for _ in 0..<2 { script.refuse(0..<3) }
-            for node in 0..<3 { script.listening(node) }
-            script.advance(by: .milliseconds(2))
-            script.reply(0, .refused(.done, milliseconds: 50))
-            for node in 0..<3 { while !script.unanswered(node).isEmpty { script.refuse(node) } }
-            script.tell(1)
-            script.advance(by: .milliseconds(90))
-            #expect(script.asked[0] == 2)
-        }
-    }
 }

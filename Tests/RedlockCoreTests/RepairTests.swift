@@ -304,19 +304,6 @@ import Testing
         }
     }
 
-    @Test("News that a key is gone starts an extension only if it is from a guard, and the lease is valid")
-    func checksGuardsOnly() throws {
-        try play { script in
-            let hold = try bareHold(script)
-            func extends(for node: Int, at now: Instant) -> Bool {
-                var hold = hold
-                return hold.check(node, at: Moment(now: now, policy: script.engine.policy)) != nil
-            }
-            #expect(extends(for: 0, at: hold.validUntil - Nanoseconds(1)))
-            #expect(!extends(for: 0, at: hold.validUntil) && !extends(for: 2, at: script.now))
-        }
-    }
-
     @Test("A barred node stays a guard only if its key outlasts the quarantine")
     func distrustedGuard() throws {
         try play { script in

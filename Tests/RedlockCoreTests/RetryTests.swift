@@ -25,7 +25,7 @@ import Testing
             $0.retryJitter = .milliseconds(5)
         } script: { script in
             script.acquire(wait: .seconds(10))
-            script.refuse(0)
+            script.reply(0, .error("OOM"))
             let pause = try retry(script) - script.now
             #expect(pause >= .milliseconds(30))
             #expect(pause <= .milliseconds(35))
@@ -42,7 +42,7 @@ import Testing
         for seed in 1...20 as ClosedRange<UInt64> {
             try play(nodes: 1, seed: seed) { script in
                 script.acquire(wait: .seconds(10))
-                script.refuse(0)
+                script.reply(0, .error("OOM"))
                 pauses.insert(try retry(script) - script.now)
             }
         }
@@ -55,7 +55,7 @@ import Testing
             $0.retryJitter = .zero
         } script: { script in
             script.acquire(wait: .seconds(10))
-            script.refuse(0)
+            script.reply(0, .error("OOM"))
             #expect(announced(script) == script.now + .milliseconds(100))
         }
     }
@@ -127,16 +127,16 @@ import Testing
             let lock = script.acquire(wait: .milliseconds(250))
             var starts = [script.now]
             while script.news().isEmpty {
-                script.refuse(0)
+                script.reply(0, .error("OOM"))
                 script.reply(0, .missing)
                 guard let again = announced(script) else { break }
                 script.advance(to: again)
                 starts.append(script.now)
             }
-            #expect(starts.map { $0 - starts[0] } == [0, 100, 250].map { .milliseconds($0) })
+            #expect(starts.map { $0 - starts[0] } == [0, 100, 200, 250].map { .milliseconds($0) })
             #expect(script.now == deadline)
             #expect(
-                script.told == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 3, votes: [.heldByAnother]))])
+                script.told == [.refused(lock, Refusal(reason: .unavailable, attempts: 4, votes: [.error("OOM")]))])
         }
     }
 
@@ -145,8 +145,8 @@ import Testing
         play(nodes: 1) { script in
             let lock = script.acquire(wait: .milliseconds(50))
             script.advance(by: .milliseconds(60))
-            script.refuse(0)
-            let refusal = Refusal(reason: .heldByAnother, attempts: 1, votes: [.heldByAnother])
+            script.reply(0, .error("OOM"))
+            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.error("OOM")])
             #expect(script.news() == [.refused(lock, refusal)])
         }
     }
@@ -155,8 +155,8 @@ import Testing
     func zeroWait() {
         play(nodes: 1) { script in
             let lock = script.acquire(wait: .zero)
-            script.refuse(0)
-            let refusal = Refusal(reason: .heldByAnother, attempts: 1, votes: [.heldByAnother])
+            script.reply(0, .error("OOM"))
+            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.error("OOM")])
             #expect(script.news() == [.refused(lock, refusal)])
         }
     }
@@ -215,7 +215,7 @@ import Testing
     func endlessWait() {
         play(nodes: 1) { script in
             let lock = script.acquire(wait: .forever)
-            script.refuse(0)
+            script.reply(0, .error("OOM"))
             script.reply(0, .missing)
             script.advance(by: .milliseconds(200))
             script.reply(0, .granted)
@@ -226,15 +226,4 @@ import Testing
         }
     }
 
-    @Test("The obstacle in a late answer does not count for the next attempt")
-    func lateObstacle() {
-        play({ ($0.retryDelay, $0.retryJitter) = (.milliseconds(10), .zero) }) { script in
-            let lock = script.acquire(wait: .seconds(60))
-            script.reply(0..<2, .error("OOM"))
-            script.advance(by: .milliseconds(50))
-            script.reply(2, .refused(.readers))
-            let attempt = script.machine(of: lock).attempt
-            #expect(attempt?.number == 2 && attempt?.remarks.metReaders == false)
-        }
-    }
 }

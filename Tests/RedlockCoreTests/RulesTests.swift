@@ -71,12 +71,6 @@ import Testing
         #expect(!rules.mayExtend(validUntil: end, now: end + Nanoseconds(1)))
     }
 
-    @Test("A place lasts for two fallback delays, but not beyond the wait")
-    func stay() {
-        let stays = [60, 1].map { rules.stay(fallback: .seconds(1), grace: .milliseconds(200), left: .seconds($0)) }
-        #expect(stays == [.milliseconds(2_400), .milliseconds(1_200)])
-    }
-
     @Test(
         "An extension is too late with less than a node timeout, and less than a tenth of the ttl, before the loss",
         arguments: [(10_000, 100), (500, 50)] as [(Int64, Int64)])
@@ -232,16 +226,4 @@ extension RulesTests {
         #expect(!joint.hasSpare(among: set(0, 1, 2, 3, 4)), "the new list has exactly a quorum")
     }
 
-    @Test("a quorum is free when its last node is, in both lists")
-    func freeAt() {
-        let instants = [50, 10, 40, 30, 20, 60, 70].map { Instant(nanoseconds: $0) }
-        #expect(Quorum(2, of: set(0, 1, 2)).freeAt(instants).nanoseconds == 40)
-        #expect(Quorum(3, of: set(2, 3, 4, 5, 6)).freeAt(instants).nanoseconds == 40)
-        #expect(Quorum(4, of: set(2, 3, 4, 5, 6)).freeAt(instants).nanoseconds == 60)
-        let joint = Quorum(joining: Quorum(2, of: set(0, 1, 2)), Quorum(4, of: set(2, 3, 4, 5, 6)))
-        #expect(joint.freeAt(instants).nanoseconds == 60)
-    }
-
-    @Test("With one list, no node is missing from a list")
-    func oneList() { #expect(Quorum(nodes: 3, lists: []).listWithout(0) == nil) }
 }

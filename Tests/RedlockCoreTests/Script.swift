@@ -143,7 +143,7 @@ extension Script {
     func acquire(
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
         extendsItself: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
-        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false, priority: UInt8 = 0
+        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false
     ) -> LockID {
         let lock = engine.newLock()!
         accounts[lock] = Account()
@@ -152,7 +152,7 @@ extension Script {
             deadline: now + wait, maximumAttempts: attempts, extendsItself: extendsItself, maximumHold: maximumHold,
             minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
-        (request.stepsDown, request.priority) = (stepsDown, priority)
+        request.stepsDown = stepsDown
         handle(.acquire(lock, request))
         return lock
     }
@@ -271,12 +271,7 @@ extension Script {
         handle(.pushed(node: node, listener, push))
     }
 
-    /// Another client released the key on this node, or took it for this long.
-    func tell(_ node: Int, _ milliseconds: Int64 = 0, key: String = "resource") {
-        tell(node, milliseconds == 0 ? .free : .taken(.milliseconds(milliseconds)), key: key)
-    }
-
-    func tell(_ node: Int, _ message: Channel.Message, key: String = "resource") {
+    func tell(_ node: Int, _ message: Channel.Message = .free, key: String = "resource") {
         push(node, .message(message, key: [UInt8](key.utf8)))
     }
 
@@ -293,12 +288,11 @@ extension Script {
         nodes[node].subscriptions = []
     }
 
-    private func publish(_ command: Command, _ message: Channel.Message, on node: Int) -> Int {
-        guard command.notice != .nothing, nodes[node].isListening,
+    private func publish(_ command: Command, _ message: Channel.Message, on node: Int) {
+        guard nodes[node].isListening,
             nodes[node].subscriptions.contains(where: { $0.key == command.key && $0.isConfirmed })
-        else { return 0 }
-        if command.notice != .count { tell(node, message, key: String(decoding: command.key, as: UTF8.self)) }
-        return 1
+        else { return }
+        tell(node, message, key: String(decoding: command.key, as: UTF8.self))
     }
 
     /// The node accepts the connection and greets. Without a greeting, it is the same server as before.
@@ -382,9 +376,9 @@ extension Script {
         handle(.answers(node: node, nodes[node].connection!, [fitted(reply, to: command)]))
     }
 
-    /// Lets `granted` stand for a release that nobody hears.
+    /// Lets `granted` stand for a release.
     private func fitted(_ answer: Answer, to command: Command) -> Answer {
-        answer == .granted && command.verb == .release() ? .released(subscribers: 0) : answer
+        answer == .granted && command.verb == .release() ? .released : answer
     }
 
     /// The node answers its oldest commands, and the answers arrive together.
@@ -475,8 +469,8 @@ extension Script {
         let held = nodes[node].keys[command.key].flatMap { now < $0.expiry ? $0 : nil }
         switch command.operation {
         case .verb(let verb): return execute(verb, of: command, held, on: node)
-        case .announce:
-            _ = publish(command, .released, on: node)
+        case .requestHandOver:
+            publish(command, .stepDown(command.token), on: node)
             return .granted
         case .ask(.identity): return .identity(greeting(of: node))
         case .replaceRecord(let text, let old):
@@ -501,18 +495,16 @@ extension Script {
             nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
             return .granted
         case .take(let milliseconds, .numbered(let number)):
-            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp) }
+            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.token) }
             nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
-            _ = publish(command, .taken(.milliseconds(milliseconds)), on: node)
             return accept(number, of: command.key, on: node)
         case .raise(let number):
             guard let held else { return .missing }
             guard held.token == command.token else { return .refused(milliseconds: 1) }
             return accept(number, of: command.key, on: node)
         case .take(let milliseconds, .contended):
-            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp) }
+            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.token) }
             nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
-            _ = publish(command, .taken(.milliseconds(milliseconds)), on: node)
             return .granted
         case .extend(let milliseconds):
             guard let held else { return .missing }
@@ -527,7 +519,8 @@ extension Script {
         case .release(.nothing):
             guard let held, held.token == command.token else { return .missing }
             nodes[node].keys[command.key] = nil
-            return .released(subscribers: publish(command, command.notice == .everywhere ? .released : .free, on: node))
+            publish(command, .free, on: node)
+            return .released
         case .release(let remains):
             guard held?.token == command.token || held == nil && remains.isMarker else {
                 return held == nil ? .missing : .refused()

@@ -60,7 +60,6 @@ import Testing
         var session = connected()
         _ = session.submit(entry())
         _ = session.onTimer(at: at(900), isHolding: false, heardUntil: instant(100))
-        #expect(session.slowUntil == instant(900) + Limits.slowAfterTimeout)
     }
 
     @Test("A slow reading of a clock is fresh from its answer, and counts as made half-way")
@@ -152,7 +151,7 @@ import Testing
         let take = entry()
         while full.waitingCount < Limits.commandsPerNode { _ = full.submit(take) }
         _ = idle.answered(at: at(0))
-        let questions = [away.sampleForRank(at: at(0)), stalled.probeIfDue(at: at(1_000))]
+        let questions = [away.sampleForOrder(at: at(0)), stalled.probeIfDue(at: at(1_000))]
         let step = idle.onTimer(at: at(1_000), isHolding: false)
         #expect(questions == [nil, nil] && step == nil)
         let probe = full.probeIfDue(at: at(1_000))

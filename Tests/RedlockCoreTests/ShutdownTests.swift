@@ -43,13 +43,13 @@ import Testing
     func waitingRequests() {
         play(nodes: 1) { script in
             let waiting = script.acquire("waiting", wait: .seconds(60))
-            script.reply(0, .refused())
+            script.reply(0, .failed(.other, "OOM"))
             script.reply(0, .missing)
             let voting = script.acquire("voting", wait: .seconds(60))
             script.shutdown()
             #expect(
                 script.news() == [
-                    .refused(waiting, Refusal(reason: .shutDown, attempts: 1, votes: [.heldByAnother])),
+                    .refused(waiting, Refusal(reason: .shutDown, attempts: 1, votes: [.error("OOM")])),
                     .refused(voting, Refusal(reason: .shutDown, attempts: 1, votes: [.pending])),
                 ])
             script.serve(0)

@@ -38,8 +38,8 @@ import Testing
             KeyReport(stored: text.utf8, rows: rows, remaining: .seconds(1)).value
         }
         #expect(stored("redlock:readers", [row])?.holders == [.lock(row.token, label: "web-1")])
-        #expect(stored("redlock:permits 3 011", [row]) == .rows(.permit(of: 3), [row]))
+        #expect(stored("redlock:permits 3", [row]) == .rows(.permit(of: 3), [row]))
         #expect(stored("redlock:readers", []) == .other([UInt8]("redlock:readers".utf8)))
-        #expect(stored("redlock:reserved \(Rank.last)", [row])?.holders == [])
+        #expect(stored("redlock:reserved \(WaitQueue.Order.last)", [row])?.holders == [])
     }
 }

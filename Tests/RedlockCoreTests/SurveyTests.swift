@@ -104,7 +104,7 @@ import Testing
             for node in 0..<3 { script.serve(node) }
             #expect(
                 try #require(script.answers(survey)).map(\.all)
-                    == Array(repeating: [.released(subscribers: 0)], count: 3))
+                    == Array(repeating: [.released], count: 3))
             #expect(!script.hasKey(0))
 
             // The holder learns of it with its next extension.

@@ -33,7 +33,7 @@ import Testing
     @Test("the second name of a server is not asked, and its vote refers to the first name")
     func secondName() {
         Self.play { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.reply(0, .granted)
             #expect(script.sent(1).isEmpty)
             #expect(script.news() == [], "the server has one vote, and a quorum is two")
@@ -59,7 +59,7 @@ import Testing
     @Test("an acquire that waits for the connection is not sent to a second name")
     func queued() {
         Self.play(twins: false) { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.connected(1, Self.server("a"))
             script.connected(0, Self.server("a"))
             script.connected(2, Self.server("b"))
@@ -114,7 +114,7 @@ import Testing
     @Test("a fencing number is raised once on each server")
     func raise() {
         Self.play { script in
-            script.acquire(wallClock: 1_000)
+            script.acquire(attempts: 1, wallClock: 1_000)
             script.reply(0, .tooLow(5_000))
             script.reply(2, .tooLow(6_000))
             script.reply(0, .granted)

@@ -34,7 +34,7 @@ import Testing
     @Test("A lock is refused as soon as one list cannot grant it")
     func refusal() {
         play { script in
-            let lock = script.acquire()
+            let lock = script.acquire(attempts: 1)
             script.reply([0, 1], .refused())
             let votes: [Vote] = [.heldByAnother, .heldByAnother, .pending, .pending, .pending]
             #expect(script.news() == [.refused(lock, Refusal(reason: .heldByAnother, attempts: 1, votes: votes))])
@@ -58,18 +58,6 @@ import Testing
                 return script.complain("not lost")
             }
             #expect(loss.reason == .taken || loss.reason == .keyGone)
-        }
-    }
-
-    @Test("A node of each list announces a release, because clients may know only one of them")
-    func announcements() {
-        play { script in
-            let lock = script.hold()
-            script.release(lock)
-            #expect(
-                (0..<5).map { script.sent($0).last?.notice } == [
-                    .nothing, .nothing, .everywhere, .nothing, .everywhere,
-                ])
         }
     }
 
@@ -117,11 +105,4 @@ import Testing
         if nodes == "aabbb" { #expect(Array(report.nodes) == [2, 3, 4]) }
     }
 
-    @Test("A resource is free when it is free in a second list of one node too")
-    func freeInListOfOne() {
-        var parameters = Parameters(nodes: 4)
-        parameters.lists = [NodeSet(first: 3), NodeSet(3)]
-        let instants = [1, 2, 3, 4].map { Instant(nanoseconds: $0) }
-        #expect(Policy(parameters).quorum.freeAt(instants) == instants[3])
-    }
 }

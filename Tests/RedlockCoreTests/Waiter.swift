@@ -14,17 +14,28 @@ func playWaiter(
         $0.nodeTimeout = .milliseconds(100)
     } script: { script in
         let lock = script.acquire(wait: wait, attempts: attempts, wallClock: wallClock)
-        script.reply(0..<5, wallClock == nil ? .refused() : .refused(milliseconds: 60_000))
-        script.reply(0..<5, .missing)
+        for _ in 1...3 { script.refuseAll() }
         for node in listening { script.listening(node) }
-        script.advance(by: .milliseconds(2))
-        script.reply(0..<5, wallClock == nil ? .refused(milliseconds: 60_000) : .refused(milliseconds: 60_000))
-        script.reply(0..<5, .missing)
+        for _ in 1...4 { script.refuseAll() }
         try body(script, lock)
     }
 }
 
 extension Script {
+    /// Answers all commands as nodes do that refuse every acquire with this answer.
+    func refuseAll(_ answer: (_ node: Int) -> Answer = { _ in .refused(milliseconds: 60_000) }) {
+        // Only what has been sent so far, because a refusal may cause the next attempt.
+        let counts = (0..<nodeCount).map { unanswered($0).count }
+        for node in 0..<nodeCount {
+            for command in unanswered(node).prefix(counts[node]) {
+                reply(node, command.isTake ? answer(node) : execute(command, on: node))
+            }
+        }
+    }
+
+    /// The last acquire that node 0 was sent.
+    var lastAcquire: Command? { sent(0).last(where: \.isTake) }
+
     /// How often each node was asked for a lock.
     var asked: [Int] {
         (0..<nodeCount).map { node in sent(node).count(where: \.setsKey) }

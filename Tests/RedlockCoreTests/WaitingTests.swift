@@ -4,31 +4,29 @@ import Testing
 
 @testable import RedlockCore
 
-/// When a waiter tries again: after the announcement of a release, after the holder's keys expire, and after the
-/// fallback delay.
+/// When a waiter tries again: after a notification, after the holder's keys expire, and after the fallback delay.
 @Suite struct WaitingTests {
     private let contend = Command.Operation.verb(.take(milliseconds: 10_000, .contended))
 
-    private func attempts(_ script: Script) -> Int { script.operations(0).count { $0 != .verb(.release()) } }
+    private func attempts(_ script: Script) -> Int { script.asked[0] }
 
     /// A waiter that was refused, has subscribed, and has asked once more. The holder's keys live for another minute.
     private func waiting(
-        nodes: Int = 3, remaining: Int64 = 60_000, _ adjust: (inout Parameters) -> Void = { _ in },
+        nodes: Int = 3, remaining: Int64 = 60_000, mode: Mode = .exclusive,
+        _ adjust: (inout Parameters) -> Void = { _ in },
         _ body: (Script, LockID) throws -> Void
     ) rethrows {
         try play(nodes: nodes) {
-            $0.fallbackDelay = .seconds(3_000)
-            $0.retryDelay = .seconds(1_000)
-            $0.nodeTimeout = .seconds(10)
+            ($0.hasQueues, $0.fallbackDelay, $0.retryDelay, $0.nodeTimeout) = (
+                true, .seconds(3_000), .seconds(1_000), .seconds(10)
+            )
             adjust(&$0)
         } script: { script in
-            let lock = script.acquire(wait: .seconds(100_000))
-            script.refuse(0..<nodes)
-            for node in 0..<nodes { script.reply(node, .missing) }
+            let lock = script.acquire(wait: .seconds(100_000), mode: mode)
+            let refusal = Answer.refused(remaining: remaining < 0 ? .forever : .milliseconds(remaining))
+            for _ in 1...3 { script.refuseAll { _ in refusal } }
             for node in 0..<nodes { script.listening(node) }
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000)), .verb(.release()), contend])
-            script.refuse(0..<nodes, for: remaining)
-            for node in 0..<nodes { script.reply(node, .missing) }
+            for _ in 1...4 { script.refuseAll { _ in refusal } }
             try body(script, lock)
         }
     }
@@ -41,97 +39,12 @@ import Testing
         }
     }
 
-    @Test("A holder that still listens extends its lease at once if a node says that the key is gone")
-    func takenAway() {
-        waiting { script, lock in
-            for node in 0..<3 { script.tell(node) }
-            script.advance(by: .seconds(1))
-            for node in 0..<3 where !script.unanswered(node).isEmpty { script.reply(node, .granted) }
-            for node in 0..<3 where !script.unanswered(node).isEmpty { script.reply(node, .granted) }
-            guard case .granted(lock, _)? = script.news().last else { return script.complain("not granted") }
-            script.tell(1, .released)
-            #expect(
-                !script.operations(0).contains { if case .verb(.extend) = $0 { true } else { false } }, "an old message"
-            )
-            script.tell(1)
-            script.tell(2)
-            #expect(script.operations(0).count { if case .verb(.extend) = $0 { true } else { false } } == 1)
-            for node in 0..<3 { script.reply(node, .missing) }
-            guard case .lost(lock, _)? = script.news().dropLast().last else { return script.complain("not lost") }
-        }
-    }
-
-    /// Node 0 has a dead client's key, node 1 is free, and node 2 cannot be heard.
-    @Test(
-        "A waiter that cannot win is not woken by its own release, or for a node that fails", arguments: [true, false])
-    func noSpin(isOwnRelease: Bool) {
-        waiting { script, _ in
-            script.deafen(2)
-            script.tell(1)
-            script.advance(by: .seconds(1))
-            script.refuse(0)
-            script.reply(2, isOwnRelease ? .refused(milliseconds: 60_000) : .failed(.other, "down"))
-            if isOwnRelease { script.reply(1, .granted) } else { script.refuse(1) }
-            for node in 0..<3 { script.reply(node, .missing) }
-            let before = attempts(script)
-            script.tell(1)
-            script.advance(by: .seconds(1))
-            #expect(attempts(script) == before)
-        }
-    }
-
     @Test("A request with a short wait does not subscribe")
     func shortWait() {
         play(nodes: 3) { script in
             script.acquire(wait: Limits.shortestWatchedWait)
             script.refuse(0...1)
             for node in 0..<3 { #expect(!script.isBeingListenedTo(node)) }
-        }
-    }
-
-    @Test("When a quorum of subscriptions is ready, there is another attempt")
-    func afterSubscribing() {
-        play(nodes: 5) {
-            $0.retryDelay = .seconds(30)
-        } script: { script in
-            script.acquire(wait: .seconds(60))
-            script.refuse(0...4)
-            script.reply(0...4, .missing)
-            script.listening(0)
-            script.listening(1)
-            #expect(attempts(script) == 1)
-            script.listening(2)
-            #expect(attempts(script) == 1, "the others may follow: one attempt is to do for all")
-            script.advance(by: .milliseconds(2))
-            #expect(attempts(script) == 2)
-            #expect(script.operations(0).last == contend)
-            script.listening(3)
-            script.listening(4)
-            #expect(attempts(script) == 2, "one is under way")
-            #expect(script.subscriptions(4) == ["resource"])
-            script.refuse(0...4)
-            script.advance(by: .zero)
-            #expect(attempts(script) == 3, "of a release over the last ones it had not heard")
-        }
-    }
-
-    @Test("A subscription that is confirmed during an attempt causes another attempt")
-    func subscribedDuringAttempt() {
-        play(nodes: 1) {
-            $0.retryDelay = .milliseconds(50)
-            $0.retryJitter = .zero
-            $0.fallbackDelay = .seconds(3_000)
-        } script: { script in
-            script.acquire(wait: .seconds(60))
-            script.refuse(0)
-            script.reply(0, .missing)
-            script.listening(0, confirming: false)
-            script.advance(by: .milliseconds(50))
-            #expect(attempts(script) == 2)
-            script.confirm(0)
-            script.refuse(0)
-            script.advance(by: .zero)
-            #expect(attempts(script) == 3)
         }
     }
 
@@ -146,43 +59,185 @@ import Testing
         }
     }
 
-    @Test("Releases on a quorum of nodes wake the waiter")
-    func release() {
-        waiting { script, lock in
-            let before = attempts(script)
-            script.tell(2)
-            script.advance(by: .milliseconds(500))
-            #expect(attempts(script) == before, "one of three may be somebody who had no quorum")
-            script.tell(0)
-            script.advance(by: .milliseconds(500))
-            #expect(attempts(script) == before + 1)
-            script.reply(0...1, .granted)
-            guard case .granted(lock, _) = script.news().last else {
-                Issue.record("not granted")
-                return
-            }
+    @Test("A waiter asks all nodes at once when one notifies it, and not when another waiter is notified")
+    func notified() throws {
+        try waiting { script, lock in
+            let (before, order) = (script.asked, try #require(script.lastAcquire?.entry?.order))
+            script.tell(2, .turn(WaitQueue.Order(arrival: .seconds(1))))
+            #expect(script.asked == before)
+            script.tell(2, .turn(order))
+            #expect(script.asked == before.map { $0 + 1 } && script.lastAcquire?.entry?.order == order)
+            script.run()
+            #expect(script.isGranted(lock))
         }
     }
 
-    @Test("Nodes without a subscription count as released")
-    func unheardNodes() {
-        waiting(nodes: 5) { script, _ in
-            for node in 1...4 { script.deafen(node) }
-            let before = attempts(script)
-            script.tell(0)
-            script.advance(by: .milliseconds(500))
-            #expect(attempts(script) == before + 1)
-        }
-    }
-
-    @Test("A waiter makes no attempt if another client takes the released lock")
-    func takenAgain() {
+    @Test("A waiter is not woken by a node that has granted its last attempt")
+    func ownRelease() {
         waiting { script, _ in
-            let before = attempts(script)
-            for node in 0..<3 { script.tell(node) }
-            for node in 0..<3 { script.tell(node, 30_000) }
-            script.advance(by: .seconds(29))
-            #expect(attempts(script) == before)
+            script.tell(0)
+            for _ in 1...2 { script.refuseAll { $0 == 0 ? .granted : .refused(milliseconds: 60_000) } }
+            let before = script.asked
+            script.tell(0)
+            #expect(script.asked == before)
+        }
+    }
+
+    @Test("An entry lasts for two fallback delays and a margin, whatever the node timeout is")
+    func lifetime() {
+        waiting(remaining: 60_000, { $0.fallbackDelay = .seconds(1) }) { script, _ in
+            #expect(script.lastAcquire?.entry?.milliseconds == 2_500)
+        }
+    }
+
+    @Test("A waiter leaves the queues when it is cancelled, and during an outage", arguments: [true, false])
+    func leaves(isCancelled: Bool) throws {
+        try waiting { script, lock in
+            let order = try #require(script.lastAcquire?.entry?.order)
+            #expect(script.sent(0).last?.entry?.milliseconds != 0)
+            if isCancelled { script.cancel(lock) } else { script.tell(0) }
+            script.refuseAll { _ in .failed(.other, "down") }
+            #expect(
+                script.sent(0).last?.isRelease == true && script.sent(0).last?.entry == WaitQueue.Entry(order: order))
+        }
+    }
+
+    @Test("A reader that is granted leaves the queue of a node that has refused it")
+    func readerLeaves() {
+        waiting(mode: .shared) { script, lock in
+            script.tell(0)
+            script.refuseAll { $0 == 2 ? .refused(.waiter, milliseconds: 9, ahead: 1) : .granted }
+            #expect(script.isGranted(lock) && script.sent(2).last?.entry?.milliseconds == 0)
+            #expect(script.sent(2).last?.token != script.lastAcquire?.token && script.sent(0).last?.isTake == true)
+        }
+    }
+
+    @Test("A position is reported when it changes")
+    func position() {
+        waiting { script, _ in
+            for ahead in [2, 2, 1] {
+                script.tell(0)
+                for _ in 1...2 { script.refuseAll { _ in .refused(milliseconds: 60_000, ahead: ahead) } }
+            }
+            #expect(
+                script.reports.compactMap { if case .queued(_, let behind) = $0 { behind } else { nil } } == [1, 3, 2])
+        }
+    }
+
+    @Test("A request that does not wait repeats split votes, and then fails as unavailable")
+    func splitVotes() {
+        play { script in
+            let lock = script.acquire()
+            while script.refusal(of: lock) == nil {
+                script.refuseAll {
+                    $0 == 0 ? .granted : .refused(milliseconds: 60_000, owner: Token(number: UInt64($0)))
+                }
+                script.advance(by: .milliseconds(5))
+            }
+            #expect(
+                script.refusal(of: lock)?.reason == .unavailable
+                    && script.refusal(of: lock)?.attempts == Int(Limits.splitVotes))
+        }
+    }
+
+    @Test("A refusal says whether the lock is held, or reserved for a waiter", arguments: [Obstacle.holder, .waiter])
+    func trueRefusal(obstacle: Obstacle) {
+        play { script in
+            let lock = script.acquire()
+            for _ in 1...2 { script.refuseAll { _ in .refused(obstacle, milliseconds: 60_000, ahead: 1) } }
+            let refusal = script.refusal(of: lock)
+            #expect(
+                refusal?.reason == .heldByAnother && refusal?.attempts == 2
+                    && refusal?.isReserved == (obstacle == .waiter))
+        }
+    }
+
+    @Test("A request for a permit asks next for one that most nodes call free")
+    func freePermit() {
+        play { script in
+            script.acquire(mode: .permit(0, of: 200))
+            script.refuseAll { node in
+                .refused(.permitTaken(free: (0..<200).map { $0 == 7 || $0 == node }), milliseconds: 60_000)
+            }
+            #expect(script.asked[0] == 2 && script.lastAcquire?.mode == .permit(7, of: 200))
+        }
+    }
+
+    @Test("A semaphore is called held although its holders have different quorums")
+    func fullSemaphore() {
+        play { script in
+            let lock = script.acquire(mode: .permit(0, of: 2))
+            for _ in 1...2 {
+                guard case .permit(let permit, _) = script.lastAcquire?.mode else { return }
+                // Node 2 lacks permit 0, and node 0 lacks permit 1.
+                script.refuseAll { node in
+                    node == 2 - 2 * permit
+                        ? .granted
+                        : .refused(
+                            .permitTaken(free: [node == 2, node == 0]), milliseconds: 9_000, owner: Token(number: 1))
+                }
+            }
+            #expect(script.refusal(of: lock)?.reason == .heldByAnother)
+        }
+    }
+
+    @Test("A waiter on one node and a rival on another are no holder")
+    func staleEntry() {
+        play { script in
+            let lock = script.acquire(mode: .once)
+            script.refuseAll {
+                [.refused(.waiter, milliseconds: 900, ahead: 1), .refused(milliseconds: 9_000), .granted][$0]
+            }
+            #expect(script.refusal(of: lock) == nil && script.asked[0] == 2)
+        }
+    }
+
+    @Test("A request for several names that blocks a waiter goes to the end after 2 s, and then after 4 s")
+    func givesWay() {
+        play(nodes: 1) {
+            ($0.hasQueues, $0.fallbackDelay) = (true, .milliseconds(100))
+        } script: { script in
+            script.acquire(wait: .seconds(60), names: ["a", "b"])
+            var counts: [Int] = []
+            for _ in 1...7 {
+                for _ in 1...100 {
+                    script.refuseAll { _ in .refused(.name(0, blocksWaiter: true), milliseconds: 60_000) }
+                    script.advance(by: .milliseconds(10))
+                }
+                counts.append(Set(script.sent(0).compactMap(\.entry?.order)).subtracting([.last]).count)
+            }
+            #expect(counts == [1, 1, 2, 2, 2, 2, 3])
+        }
+    }
+
+    @Test("Only without queues, tasks that hand a lock on pause after the fallback delay", arguments: [true, false])
+    func pauseForOthers(hasQueues: Bool) {
+        play(nodes: 1) {
+            $0.hasQueues = hasQueues
+        } script: { script in
+            let locks = (1...3).map { _ in script.acquire(wait: .seconds(60)) }
+            script.run()
+            script.release(locks[0])
+            script.run(for: .seconds(1))
+            #expect(script.isGranted(locks[1]))
+            script.release(locks[1])
+            script.run()
+            #expect(script.isGranted(locks[2]) == hasQueues)
+            script.run(for: .milliseconds(200))
+            #expect(script.isGranted(locks[2]))
+        }
+    }
+
+    @Test("A leader steps down only if the request names its lease")
+    func stepsDown() throws {
+        try play(nodes: 1) { script in
+            let lock = script.acquire(stepsDown: true)
+            script.run()
+            script.listening(0)
+            script.tell(0, .stepDown(Token(number: 1)))
+            #expect(script.steppingDown.isEmpty)
+            script.tell(0, .stepDown(try #require(script.engine.token(of: lock))))
+            #expect(script.steppingDown == [lock] && script.machine(of: lock).isHeld)
         }
     }
 
@@ -286,7 +341,7 @@ import Testing
     func oldConnection() {
         waiting { script, _ in
             let before = attempts(script)
-            script.handle(.pushed(node: 0, ConnectionID(number: 0), .message(.released, key: [UInt8]("resource".utf8))))
+            script.handle(.pushed(node: 0, ConnectionID(number: 0), .message(.free, key: [UInt8]("resource".utf8))))
             script.advance(by: .milliseconds(100))
             #expect(attempts(script) == before)
         }
@@ -305,19 +360,6 @@ import Testing
         }
     }
 
-    @Test(
-        "After a cancellation the next reader asks at once only if a writer was refused",
-        arguments: [Mode.shared, .exclusive])
-    func nextReader(first: Mode) {
-        play(nodes: 1) { script in
-            let locks = [first, .shared].map { script.acquire(wait: .seconds(60), mode: $0) }
-            script.refuse(0)
-            #expect(script.isBeingListenedTo(0))
-            script.cancel(locks[0])
-            #expect(script.asked[0] == (first == .shared ? 1 : 2))
-        }
-    }
-
     @Test("The number of subscribed resources is limited", .slow("65,536 requests wait"))
     func subscriptionLimit() {
         play(nodes: 1) { script in
@@ -326,25 +368,24 @@ import Testing
                 script.refuse(0)
                 while !script.unanswered(0).isEmpty { script.reply(0, .missing) }
             }
-            #expect(script.engine.waiting.counts.watched == Limits.watchedResources)
+            #expect(script.engine.waiting.counts.listening == Limits.watchedResources)
         }
     }
 
     @Test("A denied subscription is reported once, and the waiter retries by time")
     func deniedSubscription() {
         play(nodes: 1) {
-            $0.retryJitter = .zero
+            $0.fallbackDelay = .milliseconds(60)
         } script: { script in
             script.acquire(wait: .seconds(60))
-            script.refuse(0)
-            script.reply(0, .missing)
+            for _ in 1...3 { script.refuseAll() }
             script.listening(0, confirming: false)
             script.push(0, .refused("NOPERM"))
             script.advance(by: .milliseconds(100))
-            #expect(attempts(script) == 2)
+            #expect(attempts(script) == 3)
             script.acquire("other", wait: .seconds(60))
             while let command = script.unanswered(0).first {
-                if command.isRelease { script.reply(0, .released(subscribers: nil)) } else { script.refuse(0) }
+                if command.isRelease { script.reply(0, .released) } else { script.refuse(0) }
             }
             let denials = script.reports.count { if case .notificationsDenied(0, _) = $0 { true } else { false } }
             #expect(denials == 1)
@@ -366,8 +407,8 @@ import Testing
     }
 
     @Test(
-        "A payload that is neither a number nor a known word is not a message",
-        arguments: ["", "x", "-1", "1000000000000000", "0x1", "released ", "Released"])
+        "A payload that is no order, no owner ID and no known word is not a message",
+        arguments: ["", "x", "-1", "0x1", "released ", "Released"])
     func invalidMessages(text: String) {
         #expect(Channel.Message([UInt8](text.utf8)) == nil)
     }
@@ -382,39 +423,10 @@ import Testing
     @Test(
         "Every message is read back from its payload",
         arguments: [
-            Channel.Message.free, .taken(.milliseconds(300_000)), .released,
-            .wanted(Rank(priority: 3, arrival: .seconds(1))),
-            .turn(Rank(arrival: .seconds(1)), .milliseconds(200), isEverywhere: true),
-            .turn(.last, .zero, isEverywhere: false),
+            Channel.Message.free, .stepDown(Token(number: 5)), .turn(WaitQueue.Order(arrival: .seconds(1))),
         ])
     func messageRoundTrip(message: Channel.Message) {
         #expect(Channel.Message(message.payload) == message)
-    }
-
-    @Test("A waiter without a rank asks when another is called, to get its place")
-    func withoutRank() {
-        playWaiter { script, _ in
-            let before = script.asked[2]
-            script.tell(2, .turn(Rank(arrival: .seconds(1)), .seconds(5), isEverywhere: true))
-            script.advance(by: .milliseconds(50))
-            #expect(script.asked[2] == before + 1)
-        }
-    }
-
-    @Test("A reader asks all nodes at once, although one node has announced the release")
-    func readerHasNoArbiter() {
-        play { script in
-            func refuseAll() { for node in 0..<3 { while !script.unanswered(node).isEmpty { script.refuse(node) } } }
-            script.acquire(wait: .seconds(60), mode: .shared)
-            refuseAll()
-            for node in 0..<3 { script.listening(node) }
-            script.advance(by: .milliseconds(10))
-            refuseAll()
-            let before = script.asked
-            script.tell(2, .released)
-            script.advance(by: .milliseconds(20))
-            #expect(script.asked == before.map { $0 + 1 })
-        }
     }
 
     @Test("A request for several names still hears a name that another has stopped waiting for")
@@ -435,23 +447,9 @@ import Testing
             }
             #expect(script.subscriptions(0).contains("a"))
             let before = script.asked[0]
-            script.tell(0, .released, key: "a")
+            script.tell(0, key: "a")
             script.advance(by: .milliseconds(20))
             #expect(script.asked[0] == before + 1)
-        }
-    }
-
-    @Test("A subscription of this process that is not confirmed yet is no rival")
-    func unconfirmedIsNoRival() {
-        play(nodes: 1) { script in
-            let lock = script.acquire(wait: .seconds(60))
-            while !script.unanswered(0).isEmpty { script.refuse(0) }
-            script.listening(0, confirming: false)
-            while script.asked == [1] { script.advance(to: script.nextDeadline) }
-            script.reply(0, .granted)
-            script.release(lock)
-            script.reply(0, .released(subscribers: 1))
-            #expect(script.engine.waiting.counts.rivalled == 0)
         }
     }
 

@@ -97,7 +97,7 @@ struct DiagnosisTests {
         #expect(
             readers?.seen == "'r' is held by 2 readers, among them host-a, for another 9 s unless it is extended")
         #expect(readers?.change.contains("redlock break --token aaaaaaaaaaaa 'r'") == true)
-        let permits = finding([rows("redlock:permits 4 0111", "a"), rows("redlock:permits 4 0111", "a"), nil])
+        let permits = finding([rows("redlock:permits 4", "a"), rows("redlock:permits 4", "a"), nil])
         #expect(permits?.seen.hasPrefix("'r' is held by host-a, for another 9 s") == true)
         let marker = ("redlock:done " + key("a", 0).value, 9_000 as Int64)
         #expect(

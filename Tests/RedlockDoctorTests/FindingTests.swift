@@ -90,7 +90,7 @@ struct FindingTests {
         Case(.rightsMissing, .problem, costsVote: true, "extend (+pexpire)") {
             $0.refusals["+pexpire"] = "ERR unknown command 'PEXPIRE', with args beginning with: "
         },
-        Case(.rightsWanted, .warning, "announce a release (+publish) and subscribe to releases (+subscribe)") {
+        Case(.rightsWanted, .warning, "notify a waiter (+publish) and subscribe to releases (+subscribe)") {
             $0.refusals["+publish"] = noPermission
             $0.refusals["+subscribe"] = noPermission
         },

@@ -130,12 +130,13 @@ struct EtcdQueueTests {
     }
 
     @Test("Without an answer in time, the rest of another's lock is its whole ttl", arguments: [true, false])
-    func question(isAnswered: Bool) {
+    func question(isAnswered: Bool) throws {
         var wire = Wire(roundTrip: 10)
         (wire.taken, wire.answersQuestions) = ([1], isAnswered)
         wire.give(.verb(.take(milliseconds: 10_000, .contended)), 1)
         wire.pass(Wire.voteTime)
-        #expect(wire.answers.map(\.answer) == [.refused(remaining: .seconds(isAnswered ? 3 : 11))])
+        guard case .refused(_, let remaining, _, _)? = wire.answers.first?.answer else { throw CancellationError() }
+        #expect(remaining == .seconds(isAnswered ? 3 : 11))
     }
 
     @Test("An extension gets a second transaction if a round trip takes a node timeout")

@@ -16,11 +16,11 @@ import Testing
     @Test("A question has one answer for all its replies, and a reply without a command is an error")
     func order() throws {
         var reader = AnswerReader()
-        reader.expect(.announce, .announce, .ask(.key))
+        reader.expect(.requestHandOver, .requestHandOver, .ask(.key))
         var answers = try [.integer(0), .integer(0), .null, .integer(-2)].map { try reader.read($0) }
         reader.expect(.verb(.release()))
-        answers += try [.null, .null, .null, .integer(3)].map { try reader.read($0) }
-        #expect(answers == [.granted, .granted, nil, nil, nil, nil, .key(KeyReport()), .released(subscribers: 2)])
+        answers += try [.null, .null, .null, .integer(1)].map { try reader.read($0) }
+        #expect(answers == [.granted, .granted, nil, nil, nil, nil, .key(KeyReport()), .released])
         #expect(throws: ReplyReader.ProtocolError.self) { try reader.read(.ok) }
     }
 
@@ -39,14 +39,17 @@ import Testing
     @Test("Times and positions in a refusal are limited, whatever the server says")
     func refusals() {
         let table: [(Reply, Answer)] = [
-            (.pair(0, -1), .refused(remaining: .forever)), (.pair(0, .min), .refused(remaining: .zero)),
-            (.pair(.max, 5), .refused(.line(ahead: Limits.line, isReserved: true), milliseconds: 5)),
-            (.pair(0, .max), .refused(milliseconds: Nanoseconds.forever.count / 1_000_000)),
-            (.pair(-32, 5), .refused(.name(31), milliseconds: 5)), (.pair(-33, 5), .refused(milliseconds: 5)),
-            (.pair(.min, 5), .refused(milliseconds: 5)),
+            (held(-1, 0), .refused(remaining: .forever)), (held(.min, -5), .refused(remaining: .zero)),
+            (held(5, .max), .refused(milliseconds: 5, ahead: Limits.waiters)),
+            (held(.max, 0), .refused(milliseconds: Nanoseconds.forever.count / 1_000_000)),
+            (.list([.text("held")]), .failed(.invalid, "an array")),
             (.list([.integer(5), .text("0x")]), .failed(.invalid, "an array")),
         ]
         for (reply, answer) in table { #expect(Answer(reply, to: .take(milliseconds: 1, .contended)) == answer) }
+    }
+
+    private func held(_ time: Int64, _ ahead: Int64) -> Reply {
+        .list([.text("held"), .integer(time), .text(""), .integer(ahead)])
     }
 
     private typealias Row = (Command.Operation, Reply, Vote)
@@ -63,11 +66,13 @@ import Testing
             (extend, .integer(2), violation("the number 2")), (extend, .ok, violation("a status")),
             (extend, .null, violation("a null")),
             (.verb(.release()), .integer(1), .granted), (.verb(.release()), .integer(0), .missing),
-            (.verb(.release()), .integer(8), .granted), (.verb(.release()), .integer(-1), .granted),
-            (.announce, .integer(1), .granted), (.announce, .integer(0), .granted),
-            (.announce, .null, violation("a null")),
+            (.requestHandOver, .integer(1), .granted), (.requestHandOver, .integer(0), .granted),
+            (.requestHandOver, .null, violation("a null")),
             (.verb(.take(milliseconds: 1, .contended)), .ok, .granted),
-            (.verb(.take(milliseconds: 1, .contended)), .pair(0, 7), .heldByAnother),
+            (.verb(.take(milliseconds: 1, .contended)), held(7, 0), .heldByAnother),
+            (.verb(.take(milliseconds: 1, .numbered(5))), .list([.text("low"), .integer(8)]), .numberTooLow(8)),
+            (.verb(.raise(to: 5)), .list([.text("low"), .integer(1 << 53)]), .failed(.implausibleNumber(1 << 53))),
+            (.verb(.raise(to: 5)), .ok, .granted), (.verb(.raise(to: 5)), .integer(0), .missing),
             (.verb(.take(milliseconds: 1, .contended)), .null, violation("a null")),
             (acquire, .push(.refused("")), violation("a message of a channel")),
             (.verb(.release()), .integer(-2), violation("the number -2")),
@@ -79,41 +84,6 @@ import Testing
             #expect(Reply.error("OOM x").vote(on: operation) == .failed(.errorReply("OOM x")))
             #expect(Reply.unexpected("an array").vote(on: operation) == violation("an array"))
         }
-    }
-
-    @Test(
-        "Each reply with a number is counted as its vote",
-        arguments: [
-            (Command.Operation.verb(.take(milliseconds: 9, .numbered(5))), Reply.pair(1, 5), Vote.granted),
-            (.verb(.take(milliseconds: 9, .numbered(5))), .pair(2, 5), .numberTooLow(5)),
-            (.verb(.take(milliseconds: 9, .numbered(5))), .pair(2, 3), .numberTooLow(3)),
-            (.verb(.take(milliseconds: 9, .numbered(5))), .pair(0, 100), .heldByAnother),
-            (.verb(.take(milliseconds: 9, .numbered(5))), .pair(0, -1), .heldByAnother),
-            (
-                .verb(.take(milliseconds: 9, .numbered(5))), .pair(1, 6),
-                .failed(.protocolViolation("the numbers 1 and 6"))
-            ),
-            (
-                .verb(.take(milliseconds: 9, .numbered(5))), .pair(2, 1 << 53),
-                .failed(.implausibleNumber(1 << 53))
-            ),
-            (
-                .verb(.take(milliseconds: 9, .numbered(5))), .pair(3, 5),
-                .failed(.protocolViolation("the numbers 3 and 5"))
-            ),
-            (.verb(.take(milliseconds: 9, .numbered(5))), .ok, .failed(.protocolViolation("a status"))),
-            (.verb(.take(milliseconds: 9, .numbered(5))), .integer(1), .failed(.protocolViolation("the number 1"))),
-            (.verb(.take(milliseconds: 9, .numbered(5))), .error("FENCING no"), .failed(.errorReply("FENCING no"))),
-            (.verb(.raise(to: 5)), .pair(1, 5), .granted), (.verb(.raise(to: 5)), .pair(2, 8), .numberTooLow(8)),
-            (.verb(.raise(to: 5)), .pair(0, -2), .missing), (.verb(.raise(to: 5)), .pair(0, 7), .heldByAnother),
-            (.verb(.raise(to: 5)), .pair(0, -1), .heldByAnother),
-            (.verb(.raise(to: 5)), .pair(1, 4), .failed(.protocolViolation("the numbers 1 and 4"))),
-            (.verb(.take(milliseconds: 9)), .pair(1, 5), .failed(.protocolViolation("the numbers 1 and 5"))),
-            (.verb(.extend(milliseconds: 9)), .pair(1, 5), .failed(.protocolViolation("the numbers 1 and 5"))),
-            (.verb(.release()), .pair(1, 5), .failed(.protocolViolation("the numbers 1 and 5"))),
-        ])
-    func votes(operation: Command.Operation, reply: Reply, vote: Vote) {
-        #expect(reply.vote(on: operation) == vote)
     }
 
     @Test(

@@ -27,118 +27,12 @@ import Testing
         )
     }
 
-    @Test("An extension sends the digest of its script")
-    func extend() {
-        let command = Command(.verb(.extend(milliseconds: 250)), key: [UInt8]("k".utf8), token: token)
-        #expect(
-            bytes(command)
-                == "*6\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.extendDigest)\r\n$1\r\n1\r\n"
-                + "$1\r\nk\r\n$40\r\n\(digits)\r\n$3\r\n250\r\n")
-    }
-
-    @Test("A release sends the digest of its script")
-    func release() {
-        let command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token, notice: .nothing)
-        #expect(
-            bytes(command)
-                == "*5\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.releaseDigest)\r\n$1\r\n1\r\n"
-                + "$1\r\nk\r\n$40\r\n\(digits)\r\n")
-    }
-
-    @Test("A repair always sends the source of its script")
-    func repair() {
-        let command = Command(.verb(.repair(milliseconds: 250)), key: [UInt8]("k".utf8), token: token)
-        #expect(
-            bytes(command)
-                == "*6\r\n$4\r\nEVAL\r\n$\(Script.repair.utf8.count)\r\n\(Script.repair)\r\n$1\r\n1\r\n"
-                + "$1\r\nk\r\n$40\r\n\(digits)\r\n$3\r\n250\r\n")
-    }
-
-    @Test("An acquire with fencing names the lock's key and the number's key")
-    func acquireFenced() {
-        let command = Command(.verb(.take(milliseconds: 250, .numbered(77))), key: [UInt8]("k".utf8), token: token)
-        #expect(
-            bytes(command)
-                == "*9\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.acquireFencedDigest)\r\n$1\r\n3\r\n"
-                + "$1\r\nk\r\n$11\r\n{k}:fencing\r\n$21\r\nredlock:fencing-floor\r\n$40\r\n\(digits)\r\n$3\r\n250\r\n$2\r\n77\r\n"
-        )
-    }
-
-    @Test("A raise names the lock's key and the number's key")
-    func raise() {
-        let command = Command(.verb(.raise(to: 78)), key: [UInt8]("k".utf8), token: token)
-        #expect(
-            bytes(command)
-                == "*8\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.raiseDigest)\r\n$1\r\n3\r\n"
-                + "$1\r\nk\r\n$11\r\n{k}:fencing\r\n$21\r\nredlock:fencing-floor\r\n$40\r\n\(digits)\r\n$2\r\n78\r\n")
-    }
-
-    @Test(
-        "A release names what it announces",
-        arguments: [(Command.Notice.count, "?"), (.node, "0"), (.everywhere, "released")])
-    func releaseNotice(notice: Command.Notice, word: String) {
-        let command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token, notice: notice)
-        #expect(
-            bytes(command)
-                == "*6\r\n$7\r\nEVALSHA\r\n$40\r\n\(Script.releaseDigest)\r\n$1\r\n1\r\n"
-                + "$1\r\nk\r\n$40\r\n\(digits)\r\n$\(word.utf8.count)\r\n\(word)\r\n")
-    }
-
-    @Test("An announcement is published on the key's channel")
-    func announce() {
-        let command = Command(.announce, key: [UInt8]("k".utf8), token: token, notice: .everywhere)
-        #expect(bytes(command) == "*3\r\n$7\r\nPUBLISH\r\n$9\r\nredlock:k\r\n$8\r\nreleased\r\n")
-    }
-
-    @Test("A script that announces nothing has one more argument")
-    func quietNotice() {
-        let operation = Command.Operation.verb(.take(milliseconds: 250, .numbered(7)))
-        let loud = bytes(Command(operation, key: [UInt8]("k".utf8), token: token))
-        let quiet = bytes(Command(operation, key: [UInt8]("k".utf8), token: token, notice: .nothing))
-        #expect(quiet.hasSuffix("$7\r\nquietly\r\n"))
-        #expect(!loud.contains("quietly"))
-    }
-
-    @Test("An acquire under contention sends the digest of its script, and its place in the line")
-    func contend() {
-        let place = LinePlace(rank: Rank(arrival: .microseconds(16)), stay: 2_200, grace: 200)
-        let command = Command(
-            .verb(.take(milliseconds: 250, .contended)), key: [UInt8]("k".utf8), token: token, line: place)
-        let words = [
-            "EVALSHA", Script.locksDigest, "2", "k", "k{k}:redlock-line", digits, "0", "acquire", "250", "", "x",
-            "ff00000000000100", "2200",
-            "200",
-        ]
-        #expect(bytes(command) == "*14\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined())
-    }
-
-    @Test("A subscription names the key's channel")
-    func subscription() {
-        var formatter = CommandFormatter()
-        var bytes: [UInt8] = []
-        formatter.format(subscription: true, to: [UInt8]("k".utf8)).append(to: &bytes)
-        formatter.format(subscription: false, to: [UInt8]("k".utf8)).append(to: &bytes)
-        #expect(
-            String(decoding: bytes, as: UTF8.self)
-                == "*2\r\n$9\r\nSUBSCRIBE\r\n$9\r\nredlock:k\r\n*2\r\n$11\r\nUNSUBSCRIBE\r\n$9\r\nredlock:k\r\n")
-    }
-
-    @Test("A command can send the source of its script")
-    func sourceOnDemand() {
-        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token, notice: .nothing)
+    @Test("A script is sent as its digest, or as its source if the command says so")
+    func scriptMode() {
+        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token)
+        #expect(bytes(command).contains("EVALSHA\r\n$40\r\n" + Script.release.digest))
         command.spelling = .source
-        let source = Script.release
-        #expect(
-            bytes(command)
-                == "*5\r\n$4\r\nEVAL\r\n$\(source.utf8.count)\r\n\(source)\r\n$1\r\n1\r\n$1\r\nk\r\n"
-                + "$40\r\n\(digits)\r\n")
-
-        command = Command(.verb(.extend(milliseconds: 250)), key: [UInt8]("k".utf8), token: token)
-        command.spelling = .source
-        #expect(
-            bytes(command)
-                == "*6\r\n$4\r\nEVAL\r\n$\(Script.extend.utf8.count)\r\n\(Script.extend)\r\n$1\r\n1\r\n"
-                + "$1\r\nk\r\n$40\r\n\(digits)\r\n$3\r\n250\r\n")
+        #expect(bytes(command).contains(Script.release.source))
     }
 
     @Test("A key can contain any bytes")
@@ -162,17 +56,15 @@ import Testing
         #expect(text(formatter.format(["ECHO", ""])) == "*2\r\n$4\r\nECHO\r\n$0\r\n\r\n")
     }
 
-    private static let forms: [(Command.Operation, Command.Notice)] = [
-        (.verb(.take(milliseconds: 10_000)), .node), (.verb(.take(milliseconds: 10_000, .contended)), .node),
-        (.verb(.take(milliseconds: 10_000, .contended)), .nothing), (.verb(.extend(milliseconds: 10_000)), .node),
-        (.verb(.release()), .nothing),
-        (.verb(.release()), .count), (.verb(.release()), .node), (.verb(.release()), .everywhere),
-        (.verb(.take(milliseconds: 10_000, .numbered(7))), .node), (.verb(.raise(to: 8)), .node),
-        (.verb(.repair(milliseconds: 10_000)), .node), (.announce, .everywhere),
+    private static let forms: [Command.Operation] = [
+        .verb(.take(milliseconds: 10_000)), .verb(.take(milliseconds: 10_000, .contended)),
+        .verb(.extend(milliseconds: 10_000)),
+        .verb(.take(milliseconds: 10_000, .numbered(7))), .verb(.raise(to: 8)), .verb(.repair(milliseconds: 10_000)),
+        .requestHandOver,
     ]
 
     @Test("A cached layout is reused for other keys and tokens", arguments: forms) func cachedLayout(
-        operation: Command.Operation, notice: Command.Notice
+        operation: Command.Operation
     ) {
         var formatter = CommandFormatter()
         var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
@@ -183,7 +75,7 @@ import Testing
         var kept: [(WireCommand, String)] = []
         for key in keys + keys.reversed() {
             let command = Command(
-                operation, key: [UInt8](key.utf8), token: Token(using: &generator), notice: notice)
+                operation, key: [UInt8](key.utf8), token: Token(using: &generator))
             kept.append((formatter.format(command), bytes(command)))
         }
         for (command, bytes) in kept { #expect(text(command) == bytes) }
@@ -194,10 +86,10 @@ import Testing
     func layouts() {
         var formatter = CommandFormatter()
         let forms =
-            Self.forms + [(.verb(.take(milliseconds: 1_000)), .node), (.verb(.extend(milliseconds: 1_000)), .node)]
-        for (operation, notice) in forms + forms.reversed() {
-            let command = Command(operation, key: [UInt8]("k".utf8), token: token, notice: notice)
-            #expect(text(formatter.format(command)) == bytes(command), "\(operation), \(notice)")
+            Self.forms + [.verb(.take(milliseconds: 1_000)), .verb(.extend(milliseconds: 1_000))]
+        for operation in forms + forms.reversed() {
+            let command = Command(operation, key: [UInt8]("k".utf8), token: token)
+            #expect(text(formatter.format(command)) == bytes(command), "\(operation)")
         }
         var command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token)
         command.spelling = .source
@@ -205,10 +97,10 @@ import Testing
     }
 
     @Test("A label follows the token in the value of a key, and in nothing else", arguments: forms)
-    func label(operation: Command.Operation, notice: Command.Notice) {
+    func label(operation: Command.Operation) {
         var formatter = CommandFormatter(label: "web-3 pid=7")
         for _ in 1...2 {
-            let command = Command(operation, key: [UInt8]("k".utf8), token: token, notice: notice)
+            let command = Command(operation, key: [UInt8]("k".utf8), token: token)
             let value = "$52\r\n\(digits) web-3 pid=7\r\n"
             let expected =
                 command.setsKey

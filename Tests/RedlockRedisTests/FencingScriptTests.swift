@@ -6,52 +6,27 @@ import Testing
 
 /// The effects and replies of the fencing scripts on a real server.
 @Suite struct FencingScriptTests {
-    private func run(_ cluster: LocalCluster, _ operation: Command.Operation, token: UInt64 = 1) -> Reply {
-        var command = Command(operation, key: [UInt8]("k".utf8), token: Token(number: token))
-        command.spelling = .source
-        var formatter = CommandFormatter()
-        var bytes: [UInt8] = []
-        formatter.format(command).append(to: &bytes)
-        guard let client = try? BlockingClient(port: cluster.nodes[0].port) else { return .unexpected("no connection") }
-        switch client.send(formatted: bytes) {
-        case .array(let elements):
-            guard elements.count == 2, case .integer(let one) = elements[0], case .integer(let other) = elements[1]
-            else { return .unexpected("\(elements)") }
-            return .pair(one, other)
-        case .error(let text): return .error(text)
-        case .integer(let number): return .integer(number)
-        case let answer: return .unexpected("\(String(describing: answer))")
-        }
+    private func run(_ cluster: LocalCluster, _ operation: Command.Operation, token: UInt64 = 1) -> Answer {
+        cluster.answer(to: Command(operation, key: [UInt8]("k".utf8), token: Token(number: token)))
     }
 
-    private func acquire(_ cluster: LocalCluster, _ number: Int64, token: UInt64 = 1) -> Reply {
+    private func acquire(_ cluster: LocalCluster, _ number: Int64, token: UInt64 = 1) -> Answer {
         run(cluster, .verb(.take(milliseconds: 60_000, .numbered(number))), token: token)
-    }
-
-    @Test("Redis computes the same digests")
-    func digests() throws {
-        let cluster = try LocalCluster(nodes: 1)
-        for (source, digest) in [
-            (Script.acquireFenced, Script.acquireFencedDigest), (Script.raise, Script.raiseDigest),
-        ] {
-            #expect(cluster.nodes[0].command("SCRIPT", "LOAD", source) == .string(digest))
-            #expect(source.utf8.allSatisfy { (0x20..<0x7f).contains($0) })
-        }
     }
 
     @Test("A number has no expiry, and loses one that an older version set")
     func noExpiry() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
-        #expect(acquire(cluster, 100) == .pair(1, 100))
+        #expect(acquire(cluster, 100) == .granted)
         #expect(node.command("GET", "{k}:fencing") == .string("100"))
         #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
         node.command("PEXPIRE", "{k}:fencing", "1000000")
-        #expect(run(cluster, .verb(.raise(to: 101))) == .pair(1, 101))
+        #expect(run(cluster, .verb(.raise(to: 101))) == .granted)
         #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
         node.command("PEXPIRE", "{k}:fencing", "1000000")
         node.command("DEL", "k")
-        #expect(acquire(cluster, 102) == .pair(1, 102))
+        #expect(acquire(cluster, 102) == .granted)
         #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
     }
 
@@ -60,13 +35,13 @@ import Testing
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
         node.command("SET", Command.floorKey, "500")
-        #expect(acquire(cluster, 500) == .pair(2, 500))
-        #expect(run(cluster, .verb(.raise(to: 500))) == .pair(2, 500))
+        #expect(acquire(cluster, 500) == .tooLow(500))
+        #expect(run(cluster, .verb(.raise(to: 500))) == .tooLow(500))
         #expect(node.command("EXISTS", "{k}:fencing") == .integer(0))
-        #expect(run(cluster, .verb(.raise(to: 501))) == .pair(1, 501))
+        #expect(run(cluster, .verb(.raise(to: 501))) == .granted)
         // An existing number counts, whatever the floor is.
         node.command("SET", Command.floorKey, "900")
-        #expect(run(cluster, .verb(.raise(to: 502))) == .pair(1, 502))
+        #expect(run(cluster, .verb(.raise(to: 502))) == .granted)
         #expect(node.command("GET", Command.floorKey) == .string("900"))
     }
 
@@ -74,12 +49,14 @@ import Testing
     func invalidFloorCases(value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
         cluster.nodes[0].command("SET", Command.floorKey, value)
-        guard case .error(let text) = acquire(cluster, 100) else { throw CancellationError() }
+        guard case .failed(let error) = acquire(cluster, 100), case let text = error.text else {
+            throw CancellationError()
+        }
         #expect(text.hasPrefix("FENCING the key of the floor (redlock:fencing-floor) holds no whole number below"))
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
         // The script reads the floor only if the number is missing.
         cluster.nodes[0].command("SET", "{k}:fencing", "99")
-        #expect(acquire(cluster, 100) == .pair(1, 100))
+        #expect(acquire(cluster, 100) == .granted)
     }
 
     // MARK: Forgetting numbers
@@ -89,7 +66,7 @@ import Testing
     ) -> [BlockingClient.Answer] {
         let keys = [Command.floorKey] + ["a", "b", "c", "d", "e", "g"].map { "\($0):fencing" }
         let answer = cluster.nodes[0].command(
-            ["EVAL", Script.forgetNumbers, "7"] + keys + [String(cutoff), String(age), dry ? "1" : "0"])
+            ["EVAL", Script.forgetNumbers.source, "7"] + keys + [String(cutoff), String(age), dry ? "1" : "0"])
         guard case .array(let elements) = answer else {
             Issue.record("\(String(describing: answer))")
             return []
@@ -146,7 +123,7 @@ import Testing
         cluster.nodes[0].command("SET", "a:fencing", "1")
         guard
             case .error(let text) = cluster.nodes[0].command(
-                "EVAL", Script.forgetNumbers, "1", Command.floorKey, "100", "0", "0")
+                "EVAL", Script.forgetNumbers.source, "1", Command.floorKey, "100", "0", "0")
         else { throw CancellationError() }
         #expect(text.hasPrefix("FENCING the floor of the fencing numbers is not a whole number"))
         #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))
@@ -158,30 +135,32 @@ import Testing
     func higherOnly() throws {
         let cluster = try LocalCluster(nodes: 1)
         cluster.nodes[0].command("SET", "{k}:fencing", "100")
-        #expect(acquire(cluster, 100) == .pair(2, 100))
+        #expect(acquire(cluster, 100) == .tooLow(100))
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(1))
-        #expect(run(cluster, .verb(.raise(to: 100))) == .pair(2, 100))
-        #expect(run(cluster, .verb(.raise(to: 99))) == .pair(2, 100))
-        #expect(run(cluster, .verb(.raise(to: 101))) == .pair(1, 101))
+        #expect(run(cluster, .verb(.raise(to: 100))) == .tooLow(100))
+        #expect(run(cluster, .verb(.raise(to: 99))) == .tooLow(100))
+        #expect(run(cluster, .verb(.raise(to: 101))) == .granted)
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("101"))
     }
 
     @Test("A lock that another client holds is unchanged, and so is its number")
     func heldByAnother() throws {
         let cluster = try LocalCluster(nodes: 1)
-        #expect(acquire(cluster, 100, token: 2) == .pair(1, 100))
-        guard case .pair(0, let left) = acquire(cluster, 200) else { throw CancellationError() }
-        #expect((1...60_000).contains(left))
-        guard case .pair(0, _) = run(cluster, .verb(.raise(to: 300))) else { throw CancellationError() }
+        #expect(acquire(cluster, 100, token: 2) == .granted)
+        guard case .refused(_, let left?, Token(number: 2), 0) = acquire(cluster, 200) else {
+            throw CancellationError()
+        }
+        #expect((1...60_000).contains(left.millisecondsRoundedUp))
+        guard case .refused = run(cluster, .verb(.raise(to: 300))) else { throw CancellationError() }
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))
         // A key without a ttl, or one that is not a string, also counts as another client's.
         cluster.nodes[0].command("SET", "k", "foreign")
-        #expect(acquire(cluster, 200) == .pair(0, -1))
+        #expect(acquire(cluster, 200) == .refused(remaining: .forever))
         cluster.nodes[0].command("DEL", "k")
         cluster.nodes[0].command("RPUSH", "k", "x")
-        #expect(acquire(cluster, 200) == .pair(0, -1))
+        #expect(acquire(cluster, 200) == .refused(remaining: .forever))
         cluster.nodes[0].command("DEL", "k")
-        #expect(run(cluster, .verb(.raise(to: 300))) == .pair(0, -2))
+        #expect(run(cluster, .verb(.raise(to: 300))) == .missing)
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))
     }
 
@@ -194,7 +173,8 @@ import Testing
     func invalidNumber(value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
         cluster.nodes[0].command("SET", "{k}:fencing", value)
-        let error = Reply.error(
+        let error = Answer.failed(
+            .other,
             "FENCING the key of the number holds no whole number below 6755399441055744. "
                 + "Mend it: redlock doctor --resource")
         #expect(acquire(cluster, 100) == error)
@@ -208,7 +188,9 @@ import Testing
     func wrongType() throws {
         let cluster = try LocalCluster(nodes: 1)
         cluster.nodes[0].command("RPUSH", "{k}:fencing", "1")
-        guard case .error(let text) = acquire(cluster, 100) else { throw CancellationError() }
+        guard case .failed(let error) = acquire(cluster, 100), case let text = error.text else {
+            throw CancellationError()
+        }
         #expect(text.hasPrefix("FENCING the key of the number: WRONGTYPE"))
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
     }
@@ -216,13 +198,13 @@ import Testing
     @Test("Numbers up to the highest are stored exactly, and higher ones are refused")
     func highestNumber() throws {
         let cluster = try LocalCluster(nodes: 1)
-        #expect(acquire(cluster, Limits.fencingNumber - 2) == .pair(1, Limits.fencingNumber - 2))
-        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .pair(1, Limits.fencingNumber - 1))
+        #expect(acquire(cluster, Limits.fencingNumber - 2) == .granted)
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .granted)
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("6755399441055743"))
-        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .pair(2, Limits.fencingNumber - 1))
-        let error = Reply.error("FENCING the number offered is too high")
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .tooLow(Limits.fencingNumber - 1))
+        let error = Answer.failed(.other, "FENCING the number offered is too high")
         #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber + 1))) == error)
-        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber))) == .pair(1, Limits.fencingNumber))
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber))) == .granted)
         cluster.nodes[0].command("DEL", "k", "{k}:fencing")
         #expect(acquire(cluster, Limits.fencingNumber + 1) == error)
         #expect(cluster.nodes[0].command("EXISTS", "k", "{k}:fencing") == .integer(0))

@@ -49,7 +49,7 @@ import Testing
             ("*0\r\n", .list([])),
             ("*2\r\n+OK\r\n*1\r\n:1\r\n", .list([.ok, .list([.integer(1)])])),
             (
-                "*3\r\n$7\r\nmessage\r\n$9\r\nredlock:a\r\n$1\r\n0\r\n",
+                "*3\r\n$7\r\nmessage\r\n$9\r\nredlock:a\r\n$4\r\nfree\r\n",
                 .push(.message(.free, key: [0x61]))
             ),
             ("*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n", .push(.subscribed)),
@@ -57,8 +57,8 @@ import Testing
             ("*3\r\n$11\r\nunsubscribe\r\n$-1\r\n:0\r\n", .list([.text("unsubscribe"), .null, .integer(0)])),
             ("*3\r\n$7\r\nmessage\r\n$1\r\na\r\n:1\r\n", .list([.text("message"), .text("a"), .integer(1)])),
             ("*3\r\n$4\r\npong\r\n$1\r\na\r\n:1\r\n", .list([.text("pong"), .text("a"), .integer(1)])),
-            ("*2\r\n:1\r\n:9007199254740991\r\n", .pair(1, 9_007_199_254_740_991)),
-            ("*2\r\n:0\r\n:-2\r\n", .pair(0, -2)),
+            ("*2\r\n:1\r\n:9007199254740991\r\n", .list([.integer(1), .integer(9_007_199_254_740_991)])),
+            ("*2\r\n:0\r\n:-2\r\n", .list([.integer(0), .integer(-2)])),
             ("*2\r\n:0\r\n$1\r\n2\r\n", .list([.integer(0), .text("2")])),
             ("*2\r\n$-1\r\n:0\r\n", .list([.null, .integer(0)])),
             ("*1\r\n:1\r\n", .list([.integer(1)])),

@@ -5,16 +5,16 @@ import Testing
 
 /// Which commands share a script. Tests/NodeContract has what the scripts do.
 @Suite struct RunTests {
-    private func commands(_ verb: Verb, _ count: Int, notice: Command.Notice = .nothing) -> [Command] {
+    private func commands(_ verb: Verb, _ count: Int) -> [Command] {
         (0..<count).map {
-            Command(.verb(verb), key: [UInt8]("k\($0)".utf8), token: Token(number: UInt64($0)), notice: notice)
+            Command(.verb(verb), key: [UInt8]("k\($0)".utf8), token: Token(number: UInt64($0)))
         }
     }
 
     /// For three nodes, of which the last takes no runs: how many commands each reply answers, and the bytes.
     private func sent(_ commands: [Command]) -> [(counts: [Int32], bytes: [UInt8])] {
         var outbox = Outbox()
-        for node in 0..<2 { outbox.use(Shortcuts(takesRuns: true), at: node) }
+        outbox.refusingRuns = NodeSet(2)
         for command in commands { outbox.add(command, for: NodeSet(first: 3)) }
         var sent: [(counts: [Int32], bytes: [UInt8])] = Array(repeating: ([], []), count: 3)
         _ = outbox.handOut { sent[$0] = ($2.map(\.count), $1) }
@@ -34,31 +34,31 @@ import Testing
         for index in again.indices { again[index].spelling = .source }
         let all = [
             commands(.take(milliseconds: 9), 1), commands(.release(), 4), commands(.take(milliseconds: 9), 1),
-            commands(.release(), 4), commands(.release(), 5, notice: .node), commands(.extend(milliseconds: 8), 6),
+            commands(.release(), 4), commands(.extend(milliseconds: 8), 6),
             commands(.extend(milliseconds: 9), 7), again,
         ]
-        #expect(sent(all.flatMap { $0 })[0].counts == [1, 1, 3, 1, 4, 5, 6, 7, 1, 1, 1])
+        #expect(sent(all.flatMap { $0 })[0].counts == [1, 1, 3, 1, 4, 6, 7, 1, 1, 1])
     }
 
     @Test("The bytes are those that hiredis makes of the same words")
     func bytes() {
         var formatter = CommandFormatter()
         let all = commands(.extend(milliseconds: 100), 12)
-        let words = ["EVAL", Script.extendRun, "11"] + (1...11).map { "k\($0)" }
+        let words = ["EVAL", Script.extendRun.source, "11"] + (1...11).map { "k\($0)" }
         let run = formatter.format(words + [all.dropFirst().map(\.token.description).joined(), "100"])
         #expect(sent(all)[0].bytes == formatter.format(all[0]).bytes + run.bytes)
     }
 
     @Test("Each command gets its own answer. After a failure, all are sent again and no run follows")
     func answers() throws {
-        var reader = AnswerReader(Shortcuts(takesRuns: true))
+        var reader = AnswerReader()
         reader.expect([4, 3].map { AnswerReader.Expectation(.verb(.release()), count: $0) })
         var answers: [Answer] = []
-        try reader.read(.text("140-"), into: &answers)
-        #expect(answers.prefix(3) == [.missing, .released(subscribers: 2), .released(subscribers: nil)])
-        #expect(reader.shortcuts.takesRuns)
+        try reader.read(.list([0, 1, 0, 2].map { .integer($0) }), into: &answers)
+        #expect(answers.prefix(3) == [.missing, .released, .missing])
+        #expect(reader.takesRuns)
         try reader.read(.error("CROSSSLOT"), into: &answers)
         #expect(answers.dropFirst(3).map(\.errorKind) == Array(repeating: .unknownScript, count: 4))
-        #expect(!reader.shortcuts.takesRuns)
+        #expect(!reader.takesRuns)
     }
 }

@@ -1,49 +1,52 @@
 import LocalCluster
+import RedlockCore
 import Testing
 
 @testable import RedlockRedis
 
+/// What the scripts do about states that the node model does not have. Tests/NodeContract has the rest.
 @Suite struct ScriptTests {
-    @Test("Redis computes the same digests")
-    func digests() throws {
+    private func acquirePermit(_ cluster: LocalCluster, _ permit: UInt16, owner: UInt64) -> Answer {
+        cluster.answer(
+            to: Command(
+                .verb(.take(milliseconds: 60_000, .contended)), key: [0x6b], token: Token(number: owner),
+                mode: .permit(permit, of: 2)))
+    }
+
+    @Test("Redis computes the same digests", arguments: [Script.release, .extend, .acquire, .acquireShared, .raise])
+    func digests(script: Script) throws {
         let cluster = try LocalCluster(nodes: 1)
-        for (source, digest) in [
-            (Script.release, Script.releaseDigest), (Script.extend, Script.extendDigest),
-            (Script.leave, Script.leaveDigest),
-            (Script.rows, Script.rowsDigest), (Script.locks, Script.locksDigest),
-        ] {
-            #expect(cluster.nodes[0].command("SCRIPT", "LOAD", source) == .string(digest))
+        #expect(cluster.nodes[0].command("SCRIPT", "LOAD", script.source) == .string(script.digest))
+    }
+
+    @Test("No permit is leaked if one of the keys of a semaphore is evicted", arguments: ["k", "k{k}:redlock-holders"])
+    func evicted(key: String) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        #expect(acquirePermit(cluster, 0, owner: 1) == .granted)
+        #expect(cluster.nodes[0].command("DEL", key) == .integer(1))
+        // What is left lasts as long as the holder could have.
+        cluster.nodes[0].command("PEXPIRE", "k", "0")
+        #expect([0, 1].map { acquirePermit(cluster, $0, owner: 2 + UInt64($0)) } == [.granted, .granted])
+        #expect(acquirePermit(cluster, 0, owner: 4).vote == .heldByAnother)
+    }
+}
+
+extension LocalCluster {
+    /// What the first node answers to a command that changes a lock.
+    func answer(to command: Command) -> Answer {
+        func reply(_ answer: BlockingClient.Answer?) -> Reply {
+            switch answer {
+            case .array(let elements): .list(elements.map(reply))
+            case .error(let text): .error(text)
+            case .integer(let number): .integer(number)
+            case .string(let text): .text(text)
+            case .status("OK"): .ok
+            default: .unexpected("\(String(describing: answer))")
+            }
         }
-    }
-
-    @Test("A node refuses a permit that the resource does not have")
-    func permitBeyond() throws {
-        let cluster = try LocalCluster(nodes: 1)
-        let head = ["EVAL", Script.rows, "3", "r", "e", "h", String(repeating: "a", count: 40), "", "acquire", "60000"]
-        for (permit, keys) in [("2", 0), ("1", 3)] {
-            cluster.nodes[0].command(head + [permit, "2"])
-            #expect(cluster.nodes[0].command("DBSIZE") == .integer(.init(keys)))
-        }
-    }
-
-    @Test("Many rows of dead readers are freed in the background", arguments: [(200, false), (300, true)])
-    func deadReaders(count: Int, isUnlinked: Bool) throws {
-        let cluster = try LocalCluster(nodes: 1)
-        let node = cluster.nodes[0]
-        let head = ["EVAL", Script.rows, "3", "r", "e", "h", String(repeating: "a", count: 40), ""]
-        node.command(head + ["acquire", "60000", "r", "0"])
-        node.command(["ZADD", "e"] + (0..<count).flatMap { ["1", "dead \($0)"] })
-        node.command(head + ["release", "0", "r", "0"])
-        #expect(node.command("DBSIZE") == .integer(0))
-        #expect("\(node.command("INFO", "commandstats") as Any)".contains("cmdstat_unlink") == isUnlinked)
-    }
-
-    @Test(
-        "A script is one line of ASCII",
-        arguments: [
-            Script.release, Script.extend, Script.repair, Script.leave, Script.rows, Script.locks, Script.report,
-        ])
-    func scriptText(source: String) {
-        #expect(source.utf8.allSatisfy { (0x20..<0x7f).contains($0) })
+        var (command, formatter) = (command, CommandFormatter())
+        command.spelling = .source
+        let client = try? BlockingClient(port: nodes[0].port)
+        return Answer(reply(client?.send(formatted: formatter.format(command).bytes)), to: command.verb!)
     }
 }

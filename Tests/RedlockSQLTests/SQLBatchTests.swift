@@ -11,7 +11,7 @@ struct SQLBatchTests {
 
     private static func script(_ operation: Command.Operation, _ key: String) -> SQLScript {
         SQLScript(
-            Command(operation, key: [UInt8](key.utf8), token: token, notice: .nothing), of: .postgreSQL)
+            Command(operation, key: [UInt8](key.utf8), token: token), of: .postgreSQL)
     }
 
     /// Results of statements: rows that were changed, or the values of a row.
@@ -23,7 +23,7 @@ struct SQLBatchTests {
     private static func keys(_ batch: SQLBatch) -> [String] {
         batch.statements.compactMap {
             switch $0 {
-            case .take(let key, _, _, _, _), .free(let key, _, _): String(decoding: key, as: UTF8.self)
+            case .take(let key, _, _, _, _), .free(let key, _): String(decoding: key, as: UTF8.self)
             case .together(let changes): String(decoding: changes.flatMap(\.key), as: UTF8.self)
             default: nil
             }
@@ -50,7 +50,7 @@ struct SQLBatchTests {
         batch.succeeded([SQLResult(row: holders), SQLResult(row: ["0"], changed: 1)])
         #expect(Self.keys(batch) == ["a"], "only a second transaction asks why a key was refused")
         batch.succeeded([Self.none, Self.held(5)])
-        #expect(batch.result == [.granted, .released(subscribers: 0), .refused()], "in the order of the commands")
+        #expect(batch.result == [.granted, .released, .refused()], "in the order of the commands")
     }
 
     @Test("No statement is joined across another one")
@@ -101,7 +101,9 @@ struct SQLBatchTests {
         arguments: [Verb.extend(milliseconds: 9), .repair(milliseconds: 9)])
     func notExtended(_ verb: Verb) {
         func results(_ update: SQLResult, left: Int) -> [SQLResult] {
-            (verb == .extend(milliseconds: 9) ? [] : [Self.none]) + [update, SQLResult(row: ["1", "\(left)", "0"])]
+            (verb == .extend(milliseconds: 9) ? [] : [Self.none]) + [
+                update, SQLResult(row: ["\(Self.token)", "\(left)", "0"]),
+            ]
         }
         let fresh = SQLBatch([Self.script(.verb(verb), "a")])
         var batch = fresh

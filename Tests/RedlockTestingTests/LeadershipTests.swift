@@ -13,11 +13,11 @@ struct LeadershipTests {
 
     /// Leads until it is cancelled.
     private static func campaign(
-        _ name: String, _ redlock: Redlock, _ signs: AsyncStream<(Sign, Int64)>.Continuation, priority: Int = 0,
+        _ name: String, _ redlock: Redlock, _ signs: AsyncStream<(Sign, Int64)>.Continuation,
         pause: Duration = .zero
     ) -> Task<Void, any Error> {
         Task {
-            try await redlock.lead("scheduler", ttl: .seconds(10), priority: priority, pause: pause) { term in
+            try await redlock.lead("scheduler", ttl: .seconds(10), pause: pause) { term in
                 signs.yield((.began(name, term: term.number), term.fencingToken))
                 await term.lease.waitForLoss()
                 signs.yield((.ended(name), term.fencingToken))
@@ -26,44 +26,20 @@ struct LeadershipTests {
     }
 
     @Test(
-        "a leader steps down for a higher priority, and ends its work before that one begins", .timeLimit(.minutes(1)))
-    func priority() async throws {
-        let nodes = InMemoryNodes(3)
-        let processes = try (0..<3).map { _ in try Redlock(nodes: nodes) }
-        let (stream, signs) = AsyncStream.makeStream(of: (Sign, Int64).self)
-        var iterator = stream.makeAsyncIterator()
-        var tasks = [Self.campaign("abroad", processes[0], signs, priority: 1)]
-        #expect(await iterator.next()?.0 == .began("abroad", term: 1))
-        let holder = nodes.holder(of: "scheduler")
-        tasks.append(Self.campaign("equal", processes[1], signs, priority: 1))
-        await nodes.wait { $0.allSatisfy { $0.lineLength(of: "scheduler") == 1 } }
-        #expect(try await processes[0].status(of: "scheduler").owner?.token == holder)
-        tasks.append(Self.campaign("home", processes[2], signs, priority: 2))
-        #expect(await iterator.next()?.0 == .ended("abroad"))
-        #expect(await iterator.next()?.0 == .began("home", term: 1))
-        for task in tasks { task.cancel() }
-        for process in processes { await process.shutdown() }
-    }
-
-    @Test("a higher priority leads before a task that has queued in the leader's process", .timeLimit(.minutes(1)))
-    func priorityBeforeQueue() async throws {
-        let nodes = InMemoryNodes(3)
-        let (one, two) = (
-            try Redlock(nodes: nodes, configuration: .minute), try Redlock(nodes: nodes, configuration: .minute)
-        )
-        let (stream, signs) = AsyncStream.makeStream(of: (Sign, Int64).self)
-        var iterator = stream.makeAsyncIterator()
-        // Both candidates queue behind this lease, so neither comes while the other leads.
-        let lease = try await one.acquire("scheduler", ttl: .seconds(60))
-        var tasks = (0..<2).map { _ in Self.campaign("abroad", one, signs) }
-        while await one.health.waiting < 2 { await Task.yield() }
-        await lease.release()
-        #expect(await iterator.next()?.0 == .began("abroad", term: 1))
-        tasks.append(Self.campaign("home", two, signs, priority: 1))
-        #expect(await iterator.next()?.0 == .ended("abroad"))
-        #expect(await iterator.next()?.0 == .began("home", term: 1))
-        for task in tasks { task.cancel() }
-        for process in [one, two] { await process.shutdown() }
+        "two instances that race for one job both get an answer while the clock stands still", .timeLimit(.minutes(1)))
+    func race() async throws {
+        for _ in 1...40 {
+            let nodes = InMemoryNodes(3, clock: ManualClock())
+            let tasks = try (0..<2).map { _ in
+                let redlock = try Redlock(nodes: nodes)
+                return Task.detached {
+                    try await redlock.once("job", slot: Slot("1"), waitingUpTo: .seconds(50)) { _ in 1 }
+                }
+            }
+            var runs = 0
+            for task in tasks { runs += try await task.value ?? 0 }
+            #expect(runs == 1)
+        }
     }
 
     @Test("a hand-over ends the term, and the next in line leads", .timeLimit(.minutes(1)), arguments: [0, 1, 2])
@@ -75,7 +51,7 @@ struct LeadershipTests {
         var tasks = [Self.campaign("one", processes[0], signs, pause: .seconds(60))]
         #expect(await iterator.next()?.0 == .began("one", term: 1))
         tasks.append(Self.campaign("two", processes[1], signs))
-        await nodes.wait { $0.allSatisfy { $0.lineLength(of: "scheduler") == 1 } }
+        await nodes.wait { $0.allSatisfy { $0.queueLength(of: "scheduler") == 1 } }
         try await processes[asker].handOver("scheduler")
         #expect(await iterator.next()?.0 == .ended("one"))
         #expect(await iterator.next()?.0 == .began("two", term: 1))
@@ -83,7 +59,7 @@ struct LeadershipTests {
         for process in processes { await process.shutdown() }
     }
 
-    @Test("a holder that is no leader does not step down, and a priority has a range")
+    @Test("a holder that is no leader does not step down")
     func noLeader() async throws {
         let nodes = InMemoryNodes(3)
         let (one, two) = (
@@ -96,8 +72,6 @@ struct LeadershipTests {
             }
             #expect(error?.code == .heldByAnother && lease.isValid)
         }
-        let error = await #expect(throws: RedlockError.self) { try await two.lead("r", priority: 101) { _ in } }
-        #expect(error?.code == .invalidArgument)
         await lease.release()
         for process in [one, two] { await process.shutdown() }
     }

@@ -18,15 +18,6 @@ import Testing
         #expect(!isPossible([.etcd], .exclusive, ttl: 4_999))
     }
 
-    @Test("A priority needs a quorum of nodes with lines, because no leader would step down otherwise")
-    func priority() {
-        var request = AcquireRequest(key: [1], ttl: .seconds(5), deadline: .distantFuture)
-        request.priority = 1
-        #expect([Capabilities.redis, .redis, .postgreSQL].objection(to: request, lists: []) == nil)
-        let objection = [Capabilities.redis, .postgreSQL, .postgreSQL].objection(to: request, lists: [])
-        #expect(objection?.hasPrefix("PostgreSQL keeps no line of waiters") == true)
-    }
-
     #if Etcd && PostgreSQL && MySQL
     @Test(
         "A lock that the store does not have is refused at once, without a connection", .timeLimit(.minutes(1)),

@@ -58,41 +58,30 @@ import Testing
 
     @Test("A refusal says which request of this process is ahead")
     func ahead() {
-        let table: [(Refusal.Reason, Refusal.Ahead?, changed: Bool, String)] = [
-            (.heldByAnother, nil, false, "another client holds the lock"),
-            (.heldByAnother, nil, true, "another client holds the lock; this process held it in between"),
+        let table: [(Refusal.Reason, Refusal.Ahead?, String)] = [
+            (.heldByAnother, nil, "another client holds the lock"),
             (
-                .heldByAnother, .holder, false,
-                "this process itself holds the lock: this task or another of its tasks acquired it earlier"
+                .heldByAnother, .holder,
+                "this process itself holds the lock: this task or another of its tasks acquired it"
             ),
             (
-                .heldByAnother, .holder, true,
-                "this process itself holds the lock: another task of the process acquired it while this one waited"
-            ),
-            (
-                .heldByAnother, .contender, false,
+                .heldByAnother, .contender,
                 "another client holds the lock, and other tasks of this process are ahead in the queue"
             ),
             (
-                .heldByAnother, .contender, true,
-                "another client holds the lock, and other tasks of this process are ahead in the queue; this process held it in "
-                    + "between"
-            ),
-            (
-                .heldByAnother, .lostHolder, false,
+                .heldByAnother, .lostHolder,
                 "another client holds the lock, or this process does: it has not released a lease that it lost"
             ),
-            (.cancelled, .holder, false, "the task was cancelled; this process holds the lock itself"),
+            (.cancelled, .holder, "the task was cancelled; this process holds the lock itself"),
             (
-                .unavailable, .contender, false,
+                .unavailable, .contender,
                 "too few nodes could be reached or could vote; other tasks of this process are ahead in the queue "
                     + "for the lock"
             ),
         ]
-        for (reason, ahead, changed, words) in table {
+        for (reason, ahead, words) in table {
             var refusal = Refusal(reason: reason, attempts: 0, votes: [])
             refusal.ahead = ahead
-            refusal.changedHands = changed
             #expect(refusal.message == words)
         }
     }

@@ -205,6 +205,13 @@ struct JudgeTests {
                 story.grant(1, story.attempt(1, at: 1_240), at: 1_250, until: 3_000)
                 story.add(.refused(caller: 0, attempts: 1), at: 1_260)
             }
+        case .winner:
+            pair { story, isBroken in
+                for caller in 0...1 { story.ask(caller, at: 1_000) }
+                story.add(.refused(caller: 0, attempts: 1, wasOutvoted: true), at: 1_010)
+                guard isBroken else { return story.grant(1, story.attempt(1, at: 1_010), at: 1_020, until: 2_000) }
+                story.add(.refused(caller: 1, attempts: 1, wasOutvoted: true), at: 1_020)
+            }
         case .idle:
             pair { story, isBroken in
                 story.schedule.options.uses = [.permits]
@@ -256,25 +263,6 @@ struct JudgeTests {
         #expect(kept.verdict == .held || oracle == .clockGuard, "\(kept.violations)")
         #expect(!kept.violations.contains { $0.oracle == oracle })
         #expect(oracle == .canary || kept.judged[oracle.place] > 0, "it had nothing to judge")
-    }
-
-    @Test("a release whose script a node lacked may leave the lock idle for 1.5 fallback delays, and no later one may")
-    func idleAfterUnknownScript() {
-        func isIdle(lackedAt: Int64, grantAt: Int64) -> Bool {
-            var story = HistoryStory()
-            let first = story.hold(0, at: 100, until: 2_080)
-            story.ask(1, at: 150)
-            if lackedAt < 200 { story.add(.releaseLackedScript(resource: 0), at: lackedAt) }
-            story.add(.releasing(caller: 0), at: 200)
-            if lackedAt >= 200 { story.add(.releaseLackedScript(resource: 0), at: lackedAt) }
-            for node in 0..<3 { story.release(0, first, node, at: 210) }
-            story.add(.released(caller: 0), at: 210)
-            story.grant(1, story.attempt(1, at: grantAt), at: grantAt, until: grantAt + 1_000)
-            return story.findings().violations.contains { $0.oracle == .idle }
-        }
-        #expect(!isIdle(lackedAt: 205, grantAt: 1_700))
-        #expect(isIdle(lackedAt: 205, grantAt: 2_200))
-        #expect(isIdle(lackedAt: 190, grantAt: 1_700))
     }
 
     // MARK: Excuses

@@ -344,7 +344,10 @@ extension Clients {
         if workers[worker].request?.maximumAttempts == refusal.attempts { timeline.mark(.attemptsSpent) }
         recordPause(refusal.pause, client, &timeline)
         tell(worker, "refused: \(refusal.reason.words)" + Format.pause(refusal.pause), &timeline)
-        timeline.record(.refused(caller: worker, attempts: refusal.attempts))
+        timeline.record(
+            .refused(
+                caller: worker, attempts: refusal.attempts,
+                wasOutvoted: refusal.reason == .heldByAnother || refusal.isSplit))
         // A worker that asks again at once would keep all clients busy, itself included.
         think(worker, beyond: options.retryDelay + options.retryJitter, &timeline)
     }

@@ -78,8 +78,8 @@ struct Clients {
         parameters.quarantines = options.quarantineLength > 0
         parameters.adapt(to: nodes.map { options.store(ofNode: $0).capabilities })
         parameters.nodeTimeout = Nanoseconds(options.nodeTimeout(of: client))
-        // Clients of other libraries know no lines.
-        if client < options.foreignClients { parameters.lines = NodeSet() }
+        // Clients of other libraries know no wait queues.
+        if client < options.foreignClients { parameters.hasQueues = false }
         parameters.connectTimeout = Nanoseconds(options.connectTimeout)
         parameters.silenceTimeout = Nanoseconds(options.asSeen(by: client).silenceTimeout)
         parameters.driftPartsPerMillion = options.drift(of: client)

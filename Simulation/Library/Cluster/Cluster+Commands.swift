@@ -16,10 +16,12 @@ extension Cluster {
         if let refusal = store.capabilities.refusal(of: command) {
             (answer, effect) = (refusal, .nothing)
         } else {
+            // The release of another library neither knows the queue nor tells anybody.
+            let isForeign = network.connections[place].client < options.foreignClients
+            nodes[node].stored.hasQueues = store == .redis && !isForeign
             (answer, effect) = nodes[node].execute(
                 lasting(misplaced(store.capabilities.received(command), on: node), on: node), attempt: attempt,
                 connection: network.connections[place].serial,
-                subscribers: command.isRelease ? countSubscribers(command, on: node, &network) : 0,
                 at: timeline.now)
             answer = store.capabilities.reported(answer, to: command)
         }
@@ -43,14 +45,16 @@ extension Cluster {
         timeline.outcome.coverage.insert(command.isTake ? .takeAtExpiry : .extensionAtExpiry, left: left)
     }
 
-    /// The command as a node takes it whose lines are wrong.
+    /// The command as a node takes it whose wait queues are wrong.
     private mutating func misplaced(_ command: Command, on node: Int) -> Command {
-        guard node >= options.nodes - options.lyingLines, let rank = command.line?.rank else { return command }
-        if nodes[node].memoryRandom.chance(perMille: 100) { nodes[node].stored.forgetLines() }
+        guard node >= options.nodes - options.lyingLines, let order = command.entry?.order, order != .last else {
+            return command
+        }
+        if nodes[node].memoryRandom.chance(perMille: 100) { nodes[node].stored.forgetQueues() }
         guard nodes[node].memoryRandom.chance(perMille: 200) else { return command }
         var command = command
         let error = Nanoseconds(nodes[node].memoryRandom.within(-options.wait...options.wait))
-        command.line?.rank = Rank(arrival: rank.arrival + error)
+        command.entry?.order = WaitQueue.Order(arrival: order.arrival + error)
         return command
     }
 
@@ -65,11 +69,6 @@ extension Cluster {
         network.subscribers(to: resource, on: node, incarnation: nodes[node].incarnation)
     }
 
-    private func countSubscribers(_ command: Command, on node: Int, _ network: inout Network) -> Int {
-        guard command.notice != .nothing else { return 0 }
-        return SimulatedNode.resources(of: command).reduce(0) { $0 + subscribers(to: $1, on: node, &network).count }
-    }
-
     /// Publishes the messages of the last command. Clients of other libraries do not publish.
     private mutating func publish(from place: Int, _ network: inout Network, _ timeline: inout Timeline) {
         let node = network.connections[place].node
@@ -81,7 +80,7 @@ extension Cluster {
             guard let delay = noticeDelay(message, on: node) else { continue }
             for subscriber in subscribers(to: resource, on: node, &network)
             where !network.connections[subscriber].isClosedByClient {
-                if message.isRelease { timeline.mark(.releaseHeard) }
+                timeline.mark(.releaseHeard)
                 network.send(
                     .push(.message(message, key: SimulatedNode.key(of: resource))), over: subscriber, after: delay,
                     &timeline)
@@ -107,9 +106,6 @@ extension Cluster {
                 client: client, node: node, resource: resource, connection: network.connections[place].serial,
                 key: resource < 0 ? nil : nodes[node].key(resource).map { $0.record }))
         guard resource >= 0 else { return }
-        if command.isRelease, answer.errorKind == .unknownScript {
-            timeline.record(.releaseLackedScript(resource: resource))
-        }
         timeline.trace(
             .execute, client: client, node: node, resource: resource, attempt: attempt,
             "\(command.words) → \(answer.words)")
@@ -168,8 +164,8 @@ extension Answer {
         case .failed: -3
         case .identity, .key: -4
         case .tooLow(let highest): highest
-        case .refused(_, let remaining): remaining?.count ?? -5
-        case .released(let subscribers): Int64(subscribers ?? -6)
+        case .refused(_, let remaining, _, _): remaining?.count ?? -5
+        case .released: -6
         case .clock(let wall): wall.count
         }
     }
@@ -178,9 +174,10 @@ extension Answer {
         switch self {
         case .granted: "granted"
         case .tooLow(let highest): "granted, but it has the number \(highest)"
-        case .refused(.done, _): "done"
-        case .refused(.line(let ahead, _), _): "refused, behind \(ahead) in the line"
-        case .refused(_, let remaining): "refused" + (remaining.map { " for \($0.millisecondsRoundedUp) ms" } ?? "")
+        case .refused(.done, _, _, _): "done"
+        case .refused(.waiter, _, _, let ahead): "refused, behind \(ahead) in the queue"
+        case .refused(_, let remaining, _, _):
+            "refused" + (remaining.map { " for \($0.millisecondsRoundedUp) ms" } ?? "")
         case .missing: "missing"
         case .released: "released"
         case .failed(let error): error.text
@@ -196,20 +193,14 @@ extension Command {
         switch verb {
         case .take(let milliseconds, .plain): "SET NX PX \(milliseconds)"
         case .take(let milliseconds, .numbered(let number)): "SET NX PX \(milliseconds), number \(number)"
-        case .take(let milliseconds, .contended): "contend \(milliseconds)\(notice == .nothing ? " quietly" : "")"
+        case .take(let milliseconds, .contended): "contend \(milliseconds)"
         case .raise(let number): "raise the number to \(number)"
         case .extend(let milliseconds): "extend \(milliseconds)"
         case .repair(let milliseconds): "repair \(milliseconds)"
-        case .release(.nothing):
-            switch notice {
-            case .nothing: "release quietly"
-            case .count: "release and count"
-            case .node: "release"
-            case .everywhere: "release and tell"
-            }
+        case .release(.nothing): "release"
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
         case .release(.marker(let milliseconds)): "release, and mark as done for \(milliseconds)"
-        case nil: operation == .announce ? "tell of a release" : "a question, or the record"
+        case nil: operation == .requestHandOver ? "request a hand-over" : "a question, or the record"
         }
     }
 }

@@ -44,7 +44,7 @@ extension Cluster {
 
     /// How long a message to waiting clients takes longer than on Redis; nil if the store does not send it.
     mutating func noticeDelay(_ message: Channel.Message, on node: Int) -> Int64? {
-        let isFree = message.isRelease
+        let isFree = message == .free
         switch nodes[node].store {
         case .redis, .postgresql: return 0
         case .mariadb: return isFree ? nodes[node].memoryRandom.below(WorldOptions.pollingTime) : nil

@@ -12,6 +12,8 @@ import RedlockCore
 ///
 /// What a command does to the keys is in the module `NodeModel`.
 struct Cluster: Sendable {
+    /// By how much the wall clock of a node is off at most when a run begins, in nanoseconds.
+    static let clockOffset: Int64 = 5_000_000_000
     var nodes: [SimulatedNode] = []
     /// The old primary of each node, while it goes on answering.
     var deposed: [SimulatedNode?]
@@ -28,14 +30,14 @@ struct Cluster: Sendable {
         for index in 0..<options.nodes {
             var random = Randomness(seed: schedule.seed, .clock, index)
             // Wall clocks of nodes usually agree to within seconds, but need not.
-            let offset = 1_700_000_000_000_000_000 + random.within(-5_000_000_000...5_000_000_000)
+            let offset = 1_700_000_000_000_000_000 + random.within(-Self.clockOffset...Self.clockOffset)
             var node = SimulatedNode(
                 clock: Clock(reading: offset, rate: options.clockRate(ofNode: index)), resources: options.resources,
                 keepsJournal: keepsJournal)
             node.store = options.store(ofNode: index)
             // The other stores keep every write, and know no scripts.
             node.persistence = node.store == .redis ? options.persistence : .aofAlways
-            node.stored.hasScripts = node.store == .redis
+            (node.stored.hasScripts, node.stored.hasQueues) = (node.store == .redis, node.store == .redis)
             node.memoryRandom = Randomness(seed: schedule.seed, .node, index)
             node.stored.defects = mutant?.defects ?? node.stored.defects
             nodes.append(node)

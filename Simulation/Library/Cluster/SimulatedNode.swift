@@ -115,20 +115,18 @@ extension StoredKeys.Entry {
 
 extension SimulatedNode {
     /// Executes a command of the library, and returns its reply and its effect.
-    ///
-    /// - Parameter subscribers: How many connections are subscribed to the key's channel.
     package mutating func execute(
-        _ command: Command, attempt: Int32, connection: UInt32, subscribers: Int = 0, at time: Int64
+        _ command: Command, attempt: Int32, connection: UInt32, at time: Int64
     ) -> (answer: Answer, effect: StoredKeys.Effect) {
         let reading = clock.reading(at: time)
         let origin = StoredKeys.Origin(attempt: attempt, connection: connection, setAt: time)
         return change(at: time) { stored in
             command.mode == .several
                 ? stored.execute(
-                    command, on: Self.resources(of: command), origin: origin, subscribers: subscribers, at: reading)
+                    command, on: Self.resources(of: command), origin: origin, at: reading)
                 : stored.execute(
                     command, on: command.key.isEmpty ? -1 : Self.resource(of: command.key), origin: origin,
-                    subscribers: subscribers, at: reading)
+                    at: reading)
         }
     }
 

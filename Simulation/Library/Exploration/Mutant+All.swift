@@ -69,7 +69,7 @@ extension Mutant {
             without(
                 .noJitter, "the pause between attempts is not random", killedBy: [.livelock],
                 hunt: {
-                    // A line would break the tie.
+                    // A wait queue would break the tie.
                     $0.options.stores = [.postgresql]
                     $0.splitVotes()
                 }),
@@ -111,8 +111,11 @@ extension Mutant {
                 "a queued request that times out during another request's attempt gets no answer",
                 killedBy: [.answers], hunt: { $0.options.workersPerClient = 4 }),
             without(
-                .handoverKeepsToken, "the next request of a process reuses the previous token",
-                killedBy: [.tokenReuse], hunt: { $0.options.workersPerClient = 4 }),
+                .splitCountsAsHeld, "split votes count as a holder", killedBy: [.winner],
+                hunt: {
+                    $0.splitVotes(); ($0.options.wait, $0.options.nodes) = (0, 3)
+                    ($0.options.clients, $0.options.twoSites, $0.options.jitter) = (4, false, $0.options.delay)
+                }),
         ]
     }
 

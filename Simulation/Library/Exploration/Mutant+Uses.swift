@@ -50,28 +50,26 @@ extension Mutant {
                 "waiting-writers-are-passed", "a node lets new readers in while a writer waits", killedBy: [.passing],
                 hunt: { $0.readAllTheTime() }, { $0.readersPassWriters = true }),
             without(
-                .rankOfLatestAttempt, "a request is ranked by its latest attempt, not by its arrival",
+                .orderOfLatestAttempt, "a request is ordered by its latest attempt, not by its arrival",
                 killedBy: [.overtaking],
-                hunt: { $0.standInLine(for: .plain) }),
+                hunt: { $0.waitInQueue(for: .plain) }),
             without(
-                .placeOutlivesRequest, "a request that is cancelled keeps its place in the lines", killedBy: [.idle],
+                .entryOutlivesRequest, "a request that is cancelled keeps its entries in the queues", killedBy: [.idle],
                 hunt: {
-                    $0.standInLine(for: .plain)
+                    $0.waitInQueue(for: .plain)
                     $0.options.cancelled = 500
                 }),
-            without(
-                .permitSoughtLate, "the longer a request has waited, the later it asks for a permit that is free",
-                killedBy: [.idle], hunt: { $0.standInLine(for: .permits) }),
             onNode(
-                "no-line", "a node keeps no line", killedBy: [.overtaking], hunt: { $0.standInLine(for: .plain) },
-                { $0.keepsNoLine = true }),
+                "no-queue", "a node keeps no wait queue", killedBy: [.overtaking],
+                hunt: { $0.waitInQueue(for: .plain) },
+                { $0.keepsNoQueue = true }),
             onNode(
                 "nothing-is-reserved",
                 "a node leaves a free name to new clients, although a request for several is first",
-                killedBy: [.overtaking], hunt: { $0.standInLine(for: .several) }, { $0.reservesNothing = true }),
+                killedBy: [.overtaking], hunt: { $0.waitInQueue(for: .several) }, { $0.reservesNothing = true }),
             onNode(
-                "next-reader-is-not-called", "a node that lets a reader in does not call the reader behind it",
-                killedBy: [.idle], hunt: { $0.standInLine(for: .shared) }, { $0.callsNobody = true }),
+                "next-reader-is-not-notified", "a node that lets a reader in does not notify the reader behind it",
+                killedBy: [.idle], hunt: { $0.waitInQueue(for: .shared) }, { $0.notifiesNoReader = true }),
             onNode(
                 "permits-are-counted", "a node counts the holders of permits, and a quorum of any nodes will do",
                 killedBy: [.permits], hunt: { $0.use(as: .permits) }, { $0.countsPermits = true }),
@@ -128,7 +126,7 @@ extension Schedule {
         faults = []
         options.clients = 5
         options.workersPerClient = 2
-        // With a client that does not stand in line, most seeds show a reader that passes a writer.
+        // With a client that does not join the queues, most seeds show a reader that passes a writer.
         options.foreignClients = 1
         options.think = 1_000
         options.fallbackDelay = min(options.fallbackDelay, WorldOptions.milliseconds(1_000))
@@ -138,7 +136,7 @@ extension Schedule {
     }
 
     /// Lets several processes wait for long, without faults. A waiter that is passed over costs a second.
-    mutating func standInLine(for use: ResourceUse) {
+    mutating func waitInQueue(for use: ResourceUse) {
         if use == .several { lockTogether() } else { self.use(as: use) }
         faults = []
         (options.clients, options.workersPerClient, options.foreignClients, options.maximumAttempts) = (6, 1, 0, 0)

@@ -140,7 +140,7 @@ extension Schedule {
         holdBareMajority()
         fault(.partition, at: 1_000, nodes: [0], clients: [0], for: 60_000)
         fault(.nodeKill, at: 1_200, nodes: [0], for: 200)
-        acquire(1, at: 1_700)
+        acquire(1, at: 1_700, maximumAttempts: 2)
     }
 
     /// Lets client 1 look at all nodes for longer than the ttl. Then the logs of a bare majority are switched off,
@@ -161,7 +161,7 @@ extension Schedule {
     mutating func jumpOfBareMajority() {
         holdBareMajority()
         fault(.nodeClockJump, at: 900, nodes: [0], amount: 5_000)
-        acquire(1, at: 1_500)
+        acquire(1, at: 1_500, maximumAttempts: 2)
     }
 
     mutating func driftBeyond() {

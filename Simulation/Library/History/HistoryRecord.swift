@@ -28,7 +28,8 @@ package struct HistoryRecord: Sendable {
         /// `attempts` is the number that the caller got with its answer.
         case granted(
             caller: Int, resource: Int, attempt: Int32, validUntil: Instant, fencingToken: Int64?, attempts: Int)
-        case refused(caller: Int, attempts: Int)
+        /// `wasOutvoted`: because of other clients.
+        case refused(caller: Int, attempts: Int, wasOutvoted: Bool = false)
         /// `validUntil` is the end of validity after the extension, on the client's clock.
         case extended(caller: Int, validUntil: Instant)
         /// `isByNodes`: no quorum confirmed the lease.
@@ -72,8 +73,6 @@ package struct HistoryRecord: Sendable {
         case executed(
             Command.Operation, Effect, attempt: Int32, client: Int, node: Int, resource: Int, connection: UInt32,
             key: Key?)
-        /// A node did not know the script of a release, so the client has to send it again.
-        case releaseLackedScript(resource: Int)
         /// Replies reached the client.
         case replied(client: Int, node: Int, count: Int)
         /// A node's greeting reached the client. `connection` is zero for a probe on the existing connection.

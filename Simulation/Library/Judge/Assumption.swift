@@ -23,7 +23,8 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .clockGuard: self == .memory || self == .uptime
         case .limits, .quarantine, .fencingRange, .ownership, .repair, .tokenReuse, .resurrection, .answers, .durations,
             .orphanKey,
-            .liveness, .livelock, .lostWakeUp, .polling, .order, .overtaking, .idle, .minimumHold, .once, .work,
+            .liveness, .livelock, .lostWakeUp, .polling, .order, .overtaking, .idle, .winner, .minimumHold, .once,
+            .work,
             .allOrNone, .passing, .falseAlarm, .load, .progress, .retention, .recovery, .canary:
             false
         }

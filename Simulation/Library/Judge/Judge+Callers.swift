@@ -29,10 +29,11 @@ extension Judge {
             judgeAge(caller)
             if options.hasCapacity { judged(.load) }
             judgeCountedVotes(callers[caller].hold)
-        case .refused(let caller, let attempts):
+        case .refused(let caller, let attempts, let wasOutvoted):
             judgeAttempts(caller, attempts)
             recordRefusal(caller)
             judgeIdleness(after: caller)
+            judgeWinner(after: caller, wasOutvoted: wasOutvoted)
             judgeLoad(caller, "was refused a lock")
         case .extended(let caller, let validUntil):
             judged(.answers)
@@ -68,6 +69,7 @@ extension Judge {
             if !isPlain(callers[caller].resource) { recordKept(caller) }
             recordReleased(caller)
             judgeIdleness(after: caller)
+            judgeWinner(after: caller, wasOutvoted: false)
         case .finished(let caller, let remembered): recordFinished(caller, remembered: remembered)
         case .work(let caller, let step): recordWork(step, of: caller)
         case .foundInvalid(let grant): holders.all[grant].foundInvalidAt = min(holders.all[grant].foundInvalidAt, now)
@@ -144,13 +146,20 @@ extension Judge {
             clients[client].faults.isQuiet(since: trueTime(of: deadline, client))
         else { return }
         let late = clientTime(client) - deadline
+        let since = trueTime(of: deadline, client)
+        let attemptsOfCaller =
+            1
+            + min(
+                attempts.reversed().prefix { $0.start >= since }.count { $0.client == client },
+                2 * Int(Limits.splitVotes))
         // The first attempt of a process waits for its connections, by a clock that may have been stopped.
         var connecting = max((clients[client].beganOnClock - deadline).count + options.connectTimeout, 0)
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
         if options.quarantineLength > 0, lastFaultAt >= 0 { connecting += 2 * options.connectTimeout }
-        // A request tries other permits after its deadline, and each of these attempts may wait for room.
-        let tries = options.use(of: callers[caller].resource) == .permits ? Int64(Limits.permitTries) : 1
-        let bound = Nanoseconds(connecting + options.nodeTimeout * 8 * tries + WorldOptions.milliseconds(10))
+        // Split votes are repeated after the deadline. Each attempt may wait for room, and is followed by a pause.
+        let pauses = options.fallbackDelay(of: client) * Int64(attemptsOfCaller - 1)
+        let bound = Nanoseconds(
+            connecting + options.nodeTimeout * 8 * Int64(attemptsOfCaller) + pauses + WorldOptions.milliseconds(10))
         guard late > bound else { return }
         violate(
             .answers,
@@ -199,7 +208,9 @@ extension Judge {
 
     /// Checks at the end that no caller waits for an overdue answer.
     mutating func judgeAnswers() {
-        let grace = options.nodeTimeout * 4 + options.ttl + WorldOptions.milliseconds(1_000)
+        let grace =
+            (options.nodeTimeout + options.fallbackDelay) * Int64(Limits.splitVotes) + options.ttl
+            + WorldOptions.milliseconds(1_000)
         for caller in callers where clients[caller.client].isRunning {
             switch caller.phase {
             case .waiting where caller.request.deadline + Nanoseconds(grace) < clientTime(caller.client):

@@ -231,8 +231,6 @@ struct AttemptScene: Sendable {
     var keysUntil: Instant
     /// The nodes that set its key.
     var setOn = NodeSet()
-    /// Whether a node refused to set its key.
-    var wasRefused = false
     /// The nodes that answered that they no longer have the key, and when the first of them did.
     var goneFrom = NodeSet()
     var goneSince: Int64 = -1
@@ -287,7 +285,6 @@ extension Judge {
             .unanswered:
             recordCaller(what)
         case .attempt, .sent, .executed, .replied, .met, .looked: break
-        case .releaseLackedScript(let resource): turns[resource].mayLackCall = true
         case .suspected(let client, let node): judgeSuspicion(of: node, by: client)
         case .toldOfQuarantine(let client, let node, let end): judgeRecovery(of: node, for: client, until: end)
         case .nodeDeposed(let node):
@@ -351,7 +348,7 @@ extension Judge {
             attempts[Int(attempt)].releasedOn.insert(node)
             endAttempt(Int(attempt))
         case .verb(.extend), .verb(.repair): judgeRepair(operation, of: Int(attempt), on: node)
-        case .verb(.raise), .announce, .ask, .replaceRecord: break
+        case .verb(.raise), .requestHandOver, .ask, .replaceRecord: break
         }
     }
 
@@ -365,7 +362,6 @@ extension Judge {
         recordClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
         if case .verb(.release(let remains)) = operation, remains != .nothing { judgeRemains(remains, effect, attempt) }
-        if case .verb(.take) = operation, effect == .none, attempt >= 0 { attempts[Int(attempt)].wasRefused = true }
         guard isPlain(resource) else { return recordUse(effect, attempt, node, resource) }
         judgeOwnership(effect, operation, attempt, node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {

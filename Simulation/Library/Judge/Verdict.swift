@@ -64,6 +64,8 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case overtaking
     /// Without any fault, the caller that has waited longest could have had the lock, and nobody got it.
     case idle
+    /// Without any fault, all contenders for a free lock were refused.
+    case winner
     /// A request was refused, or a lease was lost, although the nodes could have served all in time.
     case load
     /// An engine was due again and again and did nothing, or the world used too many steps. The run would not have
@@ -85,7 +87,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
 
     package var isLiveness: Bool {
         switch self {
-        case .liveness, .livelock, .orphanKey, .lostWakeUp, .polling, .order, .overtaking, .idle, .falseAlarm,
+        case .liveness, .livelock, .orphanKey, .lostWakeUp, .polling, .order, .overtaking, .idle, .winner, .falseAlarm,
             .progress, .retention, .recovery:
             true
         default: false

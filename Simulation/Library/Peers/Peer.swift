@@ -113,7 +113,7 @@ struct Peer {
     @discardableResult
     private mutating func send(_ verb: Verb, to node: Int, round: Int) -> Bool {
         guard links[node].isReady, let request else { return false }
-        var command = Command(.verb(verb), key: request.key, token: request.token, notice: .nothing)
+        var command = Command(.verb(verb), key: request.key, token: request.token)
         command.spelling = .source
         links[node].unanswered.append(round)
         directives.append(.send(command, to: node))

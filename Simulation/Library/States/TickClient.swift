@@ -144,7 +144,7 @@ struct TickClient {
     /// - Parameter isNewRound: Whether it is another command than an equal one before.
     private mutating func message(for command: Command, isNewRound: Bool, _ output: inout Output) -> TickMessage {
         guard command.operation != .ask(.identity) else { return .command(command, index: -1) }
-        let command = Command(command.operation, key: command.key, token: name(of: command.token), notice: .nothing)
+        let command = Command(command.operation, key: command.key, token: name(of: command.token))
         if !isNewRound, let index = commands.lastIndex(of: command) { return .command(command, index: index) }
         commands.append(command)
         output.facts.append(.sent(command, index: commands.count - 1))

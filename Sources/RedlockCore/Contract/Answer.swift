@@ -4,13 +4,16 @@ package enum Answer: Hashable, Sendable {
     case granted
     /// The key is ours, but the node has this fencing number, which is not lower than the offered one.
     case tooLow(Int64)
-    /// The key is another client's. `remaining`: how long that lasts; `forever` without an expiry, nil if it was not asked.
-    case refused(Obstacle = .holder, remaining: Nanoseconds? = nil)
+    /// The key is another client's, or is kept for a waiter.
+    ///
+    /// - `remaining`: How long that lasts; `forever` without an expiry, nil if it was not asked.
+    /// - `owner`: Whose key it is, if that was asked.
+    /// - `ahead`: How many waiters come before this request.
+    indirect case refused(Obstacle = .holder, remaining: Nanoseconds? = nil, owner: Token = .anonymous, ahead: Int = 0)
     /// The node has no key of ours.
     case missing
-    /// The key was ours, and is deleted. `subscribers`: zero if the release has no notice; nil if the node could not
-    /// announce or count.
-    case released(subscribers: Int?)
+    /// The key was ours, and is deleted.
+    case released
     indirect case failed(NodeError)
 
     /// The time since 1970.
@@ -19,8 +22,10 @@ package enum Answer: Hashable, Sendable {
     indirect case key(KeyReport)
 
     /// A refusal with a time that a server reported, whatever that is.
-    package static func refused(_ obstacle: Obstacle = .holder, milliseconds: Int64) -> Answer {
-        .refused(obstacle, remaining: Nanoseconds(clampingMilliseconds: milliseconds))
+    package static func refused(
+        _ obstacle: Obstacle = .holder, milliseconds: Int64, owner: Token = .anonymous, ahead: Int = 0
+    ) -> Answer {
+        .refused(obstacle, remaining: Nanoseconds(clampingMilliseconds: milliseconds), owner: owner, ahead: ahead)
     }
 
     /// The reading of a clock that a server reported; a failure unless it is between 1970 and 2100.
@@ -43,19 +48,17 @@ package enum Answer: Hashable, Sendable {
 /// Why a node refuses a key.
 package enum Obstacle: Hashable, Sendable {
     case holder
-    /// Of several names, the one at this position is taken.
-    case name(UInt8)
+    /// Of several names, the one at this position is held. `blocksWaiter`: the request keeps a later waiter from a name that nobody
+    /// holds exclusively.
+    case name(UInt8, blocksWaiter: Bool = false)
     /// A marker says that the work is done.
     case done
     /// The resource has this number of permits, and the request names another.
     case otherPermits(Int)
     /// The permit is taken. For each permit, whether it is free.
     case permitTaken(free: [Bool])
-    /// Readers hold the resource.
-    case readers
-    /// So many requests are ahead in the line: at least one. `isReserved`: the key is free, but stays reserved beyond the
-    /// grace time, because the first request still needs another name or node.
-    case line(ahead: Int, isReserved: Bool = false)
+    /// The request could have the lock, but an earlier waiter comes first.
+    case waiter
 }
 
 /// Why a node did not do what it was asked.
@@ -114,7 +117,7 @@ extension Answer {
         case .granted, .released: .granted
         case .tooLow(let highest):
             highest < Limits.fencingNumber ? .numberTooLow(highest) : .failed(.implausibleNumber(highest))
-        case .refused(.otherPermits(let count), _): .failed(.errorReply("the resource has \(count) permits"))
+        case .refused(.otherPermits(let count), _, _, _): .failed(.errorReply("the resource has \(count) permits"))
         case .refused: .heldByAnother
         case .missing: .missing
         case .failed(let error): .failed(error.failure)

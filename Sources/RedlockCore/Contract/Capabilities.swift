@@ -2,7 +2,7 @@
 package struct Capabilities: Hashable, Sendable {
     /// The name of the store, for messages.
     package let store: String
-    /// Whether it has every ``Mode``, markers and lines. Otherwise it has exclusive locks of one name.
+    /// Whether it has every ``Mode``, markers and wait queues. Otherwise it has exclusive locks of one name.
     package var hasAllModes = false
     package var shortestTTL = Nanoseconds.zero
     /// Whether it passes messages on to waiting clients, and counts these clients.
@@ -34,21 +34,15 @@ package struct Capabilities: Hashable, Sendable {
         return "\(store) ends locks by whole seconds; the ttl must be \(shortestTTL.secondsRoundedUp) s or more"
     }
 
-    /// A leader steps down only if a quorum has the higher priority in its lines.
-    fileprivate func objection(to request: AcquireRequest) -> String? {
-        guard request.priority > 0, !hasAllModes else { return objection(to: request.mode, ttl: request.ttl) }
-        return "\(store) keeps no line of waiters; a priority or a hand-over needs a quorum of Redis or Valkey nodes"
-    }
-
     /// The answer to a command that the store cannot carry out; nil if it can.
     package func refusal(of command: Command) -> Answer? {
         let reason: String?
         switch command.operation {
-        case .announce where !hasChannels: return .failed(.denied, "\(store) passes on no messages")
+        case .requestHandOver where !hasAllModes: reason = "\(store) passes on no request for a hand-over"
         case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
         case .verb(.take(let milliseconds, _)): reason = objection(to: command.mode, ttl: .milliseconds(milliseconds))
         case .verb(.release(.marker)): reason = objection(to: .once)
-        case .verb, .announce, .ask, .replaceRecord: reason = objection(to: command.mode)
+        case .verb, .requestHandOver, .ask, .replaceRecord: reason = objection(to: command.mode)
         }
         return reason.map { .failed(.other, $0) }
     }
@@ -59,7 +53,7 @@ extension [Capabilities] {
     ///
     /// - Parameter lists: See ``Parameters/lists``.
     package func objection(to request: AcquireRequest, lists: [NodeSet]) -> String? {
-        let objections = map { $0.objection(to: request) }
+        let objections = map { $0.objection(to: request.mode, ttl: request.ttl) }
         let able = NodeSet(first: count).filter { objections[$0] == nil }
         guard able.count < count, !Quorum(nodes: count, lists: lists).isMet(by: able) else { return nil }
         return objections.lazy.compactMap { $0 }.first
@@ -74,8 +68,8 @@ extension Parameters {
         let all = NodeSet(first: nodes)
         confirmed = quarantines ? all.filter { stores.isEmpty || stores[$0].canBeDeposed } : NodeSet()
         let able = all.filter { stores.isEmpty || stores[$0].hasAllModes }
-        // Lines keep no order if a request can win a list without them.
-        lines = Quorum(nodes: nodes, lists: lists).isMetInOneList(by: all.subtracting(able)) ? NodeSet() : able
+        // Queues keep no order if a request can win a list without them.
+        hasQueues = !Quorum(nodes: nodes, lists: lists).isMetInOneList(by: all.subtracting(able))
         nodeTimeout = nodeTimeout * (stores.map(\.roundTrips).max() ?? 1)
     }
 }

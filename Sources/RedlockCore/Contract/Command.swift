@@ -2,23 +2,11 @@
 package struct Command: Hashable, Sendable {
     package enum Operation: Hashable, Sendable {
         case verb(Verb)
-        /// Announce the release of the key to waiters, in place of a node that failed to.
-        case announce
+        /// Ask the leader with this token to step down, on the channel of the key. Answer: `granted`.
+        case requestHandOver
         case ask(Question)
         /// Store this text as the ``NodeRecord``, if the node still has the other one. Answers: `granted`, `refused`.
         indirect case replaceRecord(String, insteadOf: String?)
-    }
-
-    /// What the command announces to waiters on the key's channel.
-    package enum Notice: Hashable, Sendable {
-        case nothing
-        /// Nothing, but the answer has the number of subscribers. For releases only.
-        case count
-        /// What becomes of the key of this node.
-        case node
-        /// That the resource was released on all nodes. One node announces it for all, and a client that hears it asks
-        /// that node first. Only for a release, or for an announcement in its place.
-        case everywhere
     }
 
     /// How a script is sent: as its digest, or as its source to a node that does not know it.
@@ -31,25 +19,22 @@ package struct Command: Hashable, Sendable {
     package var key: [UInt8]
     package var token: Token
     package var spelling: Spelling
-    package var notice: Notice
     package var mode: Mode
-    /// For a release: nil if it leaves the line alone. For a contended take: nil is the last rank. A plain take ignores
-    /// the line, and so does a numbered take with nil; a reserved key still refuses both. A store without lines ignores it.
-    package var line: LinePlace?
+    /// For an acquire or a release. Nil for a request that comes after all waiters, and does not join them. A store without
+    /// queues ignores it.
+    package var entry: WaitQueue.Entry?
     /// For a release: whether another process may have set the key. Then the label in its value is not known, and that process
     /// may be extending it.
     package var isForeign = false
 
     package init(
-        _ operation: Operation, key: [UInt8], token: Token, notice: Notice = .node, mode: Mode = .exclusive,
-        line: LinePlace? = nil
+        _ operation: Operation, key: [UInt8], token: Token, mode: Mode = .exclusive, entry: WaitQueue.Entry? = nil
     ) {
-        self.line = line
+        self.entry = entry
         self.mode = mode
         self.operation = operation
         self.key = key
         self.token = token
-        self.notice = notice
         // A script that a node does not know is sent again as source, after what went out meanwhile. A repair must not
         // come after the release of its key, and a release that leaves something must not come after the end of its key.
         // So both are sent as source from the start. They are rare.
@@ -112,20 +97,10 @@ extension Command {
     /// breaks a lease a moment too late does not delete its marker.
     package static let markerPrefix = "redlock:done "
 
-    /// Whether a node consults the line for it, and may call a request.
-    package var usesLine: Bool {
-        switch verb {
-        case .take(_, .plain): false
-        case .take(_, .contended): true
-        case .take(_, .numbered), .release(.nothing): line != nil || mode.hasRows || mode == .several
-        case .extend, .repair, .raise, .release, nil: false
-        }
-    }
-
     /// Sets or deletes the marker that has this token in its value.
     static func marker(_ token: Token, key: [UInt8], milliseconds: Int64) -> Command {
         let verb = Verb.release(leaving: .marker(milliseconds: milliseconds))
-        return Command(.verb(verb), key: key, token: token.reversed, notice: .nothing)
+        return Command(.verb(verb), key: key, token: token.reversed)
     }
 
     /// A release as it is sent after this time: what it leaves must not stay for longer because of the delay.

@@ -12,8 +12,8 @@ package struct KeyReport: Hashable, Sendable {
     package var revision: Int64?
     /// The number of readers or holders of permits. The value has at most ``Limits/reportedRows`` of them.
     package var rowCount = 0
-    /// The first ``Limits/reportedLine`` requests that wait, in their order.
-    package var line: [LineEntry] = []
+    /// The first ``Limits/reportedWaiters`` requests that wait, in their order.
+    package var waiters: [WaitQueue.Waiter] = []
 
     package init(
         value: StoredValue? = nil, remaining: Nanoseconds = .zero, fencingNumber: Int64? = nil, subscribers: Int? = nil,

@@ -31,7 +31,7 @@ package enum Mode: Hashable, Sendable {
     }
 }
 
-/// A mode as a node keeps it: what a request in a line waits for, and what the holders of rows have.
+/// A mode as a node keeps it: what a request in a wait queue waits for, and what the holders of rows have.
 ///
 /// Readers pass readers, and requests for permits pass each other while there are enough.
 package enum Want: Hashable, Sendable, CustomStringConvertible {
@@ -52,7 +52,7 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
         self = UInt16(word).map { .permit(of: $0) } ?? (word == "r" ? .share : .whole)
     }
 
-    /// The word for it in a line.
+    /// The word for it in a wait queue.
     package var description: String {
         switch self {
         case .whole: "x"

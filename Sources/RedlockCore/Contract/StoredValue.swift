@@ -10,7 +10,7 @@ package enum StoredValue: Hashable, Sendable {
     case done(Token, label: String)
     /// Holders beside each other: readers, or holders of permits. The key only names the kind; the rows are beside it.
     case rows(Want, [Row])
-    /// Nobody holds the lock. The node keeps it for the first request of its line.
+    /// Nobody holds the lock. The node keeps it for the head of its wait queue.
     case reserved
     /// The value of another client.
     case other([UInt8])
@@ -28,9 +28,9 @@ package enum StoredValue: Hashable, Sendable {
 
     /// The value while readers hold the resource.
     package static let readers = "redlock:readers"
-    /// The number of permits follows, a space, and a digit for each permit: 1 if it is free, 0 if not.
+    /// The number of permits follows.
     package static let permitsPrefix = "redlock:permits "
-    /// The rank of the first request follows.
+    /// The order of the head follows.
     package static let reservedPrefix = "redlock:reserved "
 
     package init(_ bytes: [UInt8]) {
@@ -65,7 +65,7 @@ package enum StoredValue: Hashable, Sendable {
 
     private static func permits(in text: String) -> Int? {
         guard text.utf8.starts(with: permitsPrefix.utf8),
-            let count = Int(text.dropFirst(permitsPrefix.count).prefix { $0 != " " })
+            let count = Int(text.dropFirst(permitsPrefix.count))
         else { return nil }
         return (1...Limits.permits).contains(count) ? count : nil
     }

@@ -38,6 +38,9 @@ package struct Token: Hashable, Sendable {
 
     package static let digits = 40
 
+    /// Stands for the owner of a key that has no token: a client of another library, readers, or finished work.
+    package static let anonymous = Token(number: 0)
+
     /// The token with its digits in reverse order.
     package var reversed: Token { Token([UInt8](description.utf8.reversed())) ?? self }
 

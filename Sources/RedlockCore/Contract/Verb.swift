@@ -18,7 +18,7 @@ package enum Verb: Hashable, Sendable {
     package enum Take: Hashable, Sendable {
         /// Nothing: `SET key token NX PX ttl`. Only for exclusive locks.
         case plain
-        /// It announces a grant to waiters, and a refusal has the remaining time of the other key.
+        /// It heeds the ``WaitQueue``, and a refusal says who has the key and for how long.
         case contended
         /// The same. With a grant it accepts this fencing number, if that is higher than every number that it accepted.
         case numbered(Int64)

@@ -60,8 +60,6 @@ struct NodeSession: Sendable {
     /// Commands that were sent and not answered, oldest first. The first `timedOut` of them have timed out.
     private var unanswered = Deque<Entry>()
     private var timedOut = 0
-    /// Until when it counts as slow, because a command timed out.
-    private(set) var slowUntil = Instant(nanoseconds: Int64.min / 2)
     /// Commands that wait for the connection, or for a ``Confirmation``. A command that is still here at its deadline was never sent, so it was
     /// never applied.
     private var queued = Deque<Entry>()
@@ -108,7 +106,7 @@ struct NodeSession: Sendable {
     /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
     /// has answered what timed out.
     var isStalled: Bool { timedOut > 0 }
-    /// Whether a shutdown has to wait for a release, an announcement or a change of the record.
+    /// Whether a shutdown has to wait for a release or a change of the record.
     ///
     /// - Parameter includingLate: Whether one that has timed out is awaited too, because the link may still hold it back: until the
     ///   connection ends, and on the next one.
@@ -117,7 +115,7 @@ struct NodeSession: Sendable {
         if isPatient, !owed.isEmpty { return true }
         return ((isPatient ? 0 : timedOut)..<unanswered.count).contains {
             let command = unanswered[$0].command
-            return command.isRelease || command.operation == .announce || command.isRecordChange
+            return command.isRelease || command.isRecordChange
         }
     }
     /// Whether a command is unanswered, so that a reply can come.
@@ -222,9 +220,6 @@ extension NodeSession {
         var release = release
         release.order = Order(release.command, .none)
         release.broadcast = nil
-        // The next SET of this process no longer follows this release at once. So the node announces
-        // its own key.
-        release.command.notice = .node
         owed.append(release)
         guard owed.count > Limits.owedReleasesPerNode else { return false }
         _ = owed.popFirst()
@@ -385,7 +380,7 @@ extension NodeSession {
     }
 
     /// Begins to read the clock, watched or not, if that is due.
-    mutating func sampleForRank(at moment: borrowing Moment) -> Command? {
+    mutating func sampleForOrder(at moment: borrowing Moment) -> Command? {
         isResponsive && !isFull && clock.due <= moment.now ? beginSample(at: moment) : nil
     }
 
@@ -546,7 +541,6 @@ extension NodeSession {
         if timedOut < unanswered.count, unanswered[timedOut].deadline <= heardUntil {
             if !isStalled { window.stalled() }
             timedOut += 1
-            slowUntil = moment.now + Limits.slowAfterTimeout
             return .timedOut(unanswered[timedOut - 1])
         }
         if let first = queued.first, first.deadline <= moment.now {

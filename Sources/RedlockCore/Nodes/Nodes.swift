@@ -32,7 +32,7 @@ struct Nodes: Sendable {
     private var subscriptions: Subscriptions
     /// Nodes that were reported because they deny notifications.
     private var denying = NodeSet()
-    /// The nodes that got the source of a script with a line on their present connection: for rows, and for other locks.
+    /// The nodes that got the source of a script that acquires, on their present connection: for shared holders, and for other locks.
     private var haveSource = (rows: NodeSet(), locks: NodeSet())
     private var connections: UInt64 = 0
     private var broadcasts: UInt64 = 0
@@ -57,7 +57,6 @@ struct Nodes: Sendable {
                 return (node, news)
             case .unanswered(let entry, let failure):
                 batch.endPart(of: entry.broadcast, node)
-                announceElsewhere(entry.command, besides: node, &batch)
                 return (node, .failed(entry.purpose, failure))
             case .listen:
                 listen(node, &batch)
@@ -76,8 +75,6 @@ struct Nodes: Sendable {
 extension Nodes {
     /// Whether the node is connected and not stalled, and its votes count.
     func isUsable(_ node: Int, at now: Instant) -> Bool { sessions[node].isUsable(at: now) }
-    /// Whether the node is usable, and has not timed out lately. A slow node is stalled only now and then.
-    func isPrompt(_ node: Int, at now: Instant) -> Bool { isUsable(node, at: now) && sessions[node].slowUntil <= now }
     /// Whether the node is connected and not stalled, and its answer to a release counts.
     func isResponsive(_ node: Int) -> Bool { sessions[node].isResponsive }
     /// Whether this client has noticed after this instant that the node may have lost data.
@@ -88,27 +85,20 @@ extension Nodes {
     func quarantine(of node: Int, at now: Instant) -> Quarantine? { sessions[node].quarantine(at: now) }
     func owedReleases(of node: Int) -> Int { sessions[node].owedCount }
 
-    /// What the nodes' clocks read at this instant, as the time since 1970, by the last answers; nil without any. It is the
-    /// median, so that one wrong clock does not matter.
+    /// What the nodes' clocks read at this instant, as the time since 1970; nil if none was read lately. It is the median, so that
+    /// one wrong clock does not matter.
     mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
-        let read = all.filter(isResponsive)
-        let isFresh = areClocksFresh(at: batch.now)
-        // A watched clock is read with votes, but an attempt may ask the arbiter alone.
-        for node in read where !isFresh || !batch.moment.parameters.watchesClocks {
-            if let sample = sessions[node].sampleForRank(at: batch.moment) {
+        // A watched clock is read with every vote anyway.
+        for node in all where !batch.moment.parameters.watchesClocks {
+            if let sample = sessions[node].sampleForOrder(at: batch.moment) {
                 batch.directives.append(.send(sample, to: node))
             }
         }
-        let offsets = read.compactMap { sessions[$0].clock.offset }.sorted()
-        return offsets.isEmpty ? nil : Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
-    }
-
-    /// The shortest time between two samples of a clock for a rank.
-    static let sampleInterval = ClockWatch.interval
-
-    /// Whether each responsive node has answered a sample within two intervals.
-    func areClocksFresh(at now: Instant) -> Bool {
-        all.allSatisfy { !isResponsive($0) || now - sessions[$0].clock.answeredAt < Self.sampleInterval * 2 }
+        let offsets = all.compactMap { sessions[$0].clock.offset }.sorted()
+        guard !offsets.isEmpty,
+            all.contains(where: { batch.now - sessions[$0].clock.answeredAt < ClockWatch.interval * 2 })
+        else { return nil }
+        return Nanoseconds(instant.nanoseconds + offsets[offsets.count / 2].count)
     }
 
     /// All nodes but second names of a server.
@@ -236,9 +226,9 @@ extension Nodes {
         return (asked, failed)
     }
 
-    /// How to send a take that asks for a place: as source the first time on a connection. If a node does not know the script,
-    /// the others may refuse the attempt before it is sent again. Then the request would have no place there.
-    mutating func spelling(ofPlaceFor mode: Mode, on targets: NodeSet, at now: Instant) -> Command.Spelling {
+    /// How to send an acquire that joins a wait queue: as source the first time on a connection. If a node does not know the script,
+    /// the others may refuse the attempt before it is sent again. Then the request would have no entry there.
+    mutating func spelling(ofAcquireFor mode: Mode, on targets: NodeSet, at now: Instant) -> Command.Spelling {
         let known = mode.hasRows ? haveSource.rows : haveSource.locks
         let new = targets.subtracting(known).filter { isUsable($0, at: now) }
         if mode.hasRows { haveSource.rows = known.union(new) } else { haveSource.locks = known.union(new) }
@@ -289,14 +279,7 @@ extension Nodes {
                 sessions[node].warn(.facts, .unverified(node: node, "its record: \(error.text)"), &batch)
             }
             return nil
-        case .verb(.release(.nothing)):
-            if case .released(subscribers: _?) = answer { break }
-            if case .released = answer, entry.command.notice != .count { reportDenied(node, "publish", &batch) }
-            if !isLate { announceElsewhere(entry.command, besides: node, &batch) }
-        case .announce where !isLate && error == .denied:
-            reportDenied(node, "publish", &batch)
-            announceElsewhere(entry.command, besides: node, &batch)
-        case .verb, .announce, .ask(.key):
+        case .verb, .requestHandOver, .ask(.key):
             break
         }
         if case .survey = entry.purpose {
@@ -336,42 +319,6 @@ extension Nodes {
 
     /// The votes of an attempt or an extension that was never sent, because too few nodes had room.
     var failuresWithoutRoom: [(node: Int, failure: Vote.Failure)] { all.map { ($0, sessions[$0].failureWithoutRoom) } }
-}
-
-// MARK: - Announcing a release
-
-extension Nodes {
-    /// The node that announces a release, among those that have the key; nil if none of them can be asked.
-    ///
-    /// It is the last one. A shell writes to the nodes in order, and a woken waiter must not come before the other
-    /// nodes have been sent their release. A node with a line is preferred, because it becomes the arbiter.
-    func announcer(among nodes: NodeSet, at moment: borrowing Moment) -> Int? {
-        var (last, lastWithLine): (Int?, Int?)
-        for node in nodes where sessions[node].isUsable(at: moment.now) && !denying.contains(node) {
-            last = node
-            if moment.parameters.lines.contains(node) { lastWithLine = node }
-        }
-        return lastWithLine ?? last
-    }
-
-    /// Makes another node announce a release if the node that was to announce it has failed. Otherwise the waiters
-    /// would have to wait for the clock.
-    private mutating func announceElsewhere(_ command: Command, besides node: Int, _ batch: inout Batch) {
-        guard command.notice == .everywhere,
-            let announcer = announcer(among: all.subtracting(NodeSet(node)), at: batch.moment)
-        else { return }
-        let command = Command(
-            .announce, key: command.key, token: command.token, notice: .everywhere,
-            mode: command.mode == .several ? .several : .exclusive)
-        guard sessions[announcer].submit(.init(command, at: batch.moment), batch.moment.policy) == .send else { return }
-        batch.directives.append(.send(command, to: announcer))
-    }
-
-    private mutating func reportDenied(_ node: Int, _ reason: String, _ batch: inout Batch) {
-        guard !denying.contains(node) else { return }
-        denying.insert(node)
-        batch.report(.notificationsDenied(node: node, reason: reason))
-    }
 }
 
 // MARK: - Connections
@@ -493,7 +440,8 @@ extension Nodes {
         case .unsubscribed: break
         case .refused(let text):
             post(.subscription(subscriptions[node].refused(), isConfirmed: false), of: node)
-            reportDenied(node, text, &batch)
+            if !denying.contains(node) { batch.report(.notificationsDenied(node: node, reason: text)) }
+            denying.insert(node)
         }
     }
 

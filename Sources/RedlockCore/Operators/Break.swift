@@ -32,7 +32,7 @@ package struct Break: Sendable {
             case .done(let marker, _) where isSlot || marker == token:
                 add(.marker(marker, key: key, milliseconds: 0))
             case .lock(token, _):
-                add(Command(.verb(.release()), key: key, token: token, line: LinePlace()))
+                add(Command(.verb(.release()), key: key, token: token))
             case .rows(let want, _):
                 add(Command(.verb(.release()), key: key, token: token, mode: want.mode))
             case .done, .lock, .reserved, .other: break
@@ -41,6 +41,8 @@ package struct Break: Sendable {
     }
 
     private mutating func add(_ command: Command) {
+        var command = command
+        command.isForeign = true
         if !commands.contains(command) { commands.append(command) }
     }
 }

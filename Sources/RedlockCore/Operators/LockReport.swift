@@ -13,7 +13,7 @@ package struct LockReport: Hashable, Sendable {
         case leftover
         /// The same, but too few nodes are free: nobody holds the lock, and nobody can acquire it until keys expire.
         case split
-        /// Nobody holds the lock, and the nodes keep it for the first request of their line.
+        /// Nobody holds the lock, and the nodes keep it for the head of their wait queue.
         case reserved
         /// Too few nodes answered.
         case unclear
@@ -37,7 +37,7 @@ package struct LockReport: Hashable, Sendable {
     /// The number of holders. With very many, ``holders`` has only some of them.
     package private(set) var holderCount = 0
     /// The first requests that wait, as any of the nodes knows them.
-    package private(set) var line: [LineEntry] = []
+    package private(set) var waiters: [WaitQueue.Waiter] = []
 
     /// One client's keys, as each of the nodes has them.
     private struct Owner {
@@ -71,8 +71,8 @@ package struct LockReport: Hashable, Sendable {
         name(holders.isEmpty ? owners : holders, keys)
         let counts = keys.compactMap { $0?.rowCount }.filter { $0 > Limits.reportedRows }
         holderCount = holders.isEmpty ? 0 : counts.max() ?? holders.count
-        for entry in keys.flatMap({ $0?.line ?? [] }).sorted(by: { $0.rank < $1.rank })
-        where entry.rank != line.last?.rank && line.count < Limits.reportedLine { line.append(entry) }
+        for waiter in keys.flatMap({ $0?.waiters ?? [] }).sorted(by: { $0.order < $1.order })
+        where waiter.order != waiters.last?.order && waiters.count < Limits.reportedWaiters { waiters.append(waiter) }
 
         /// How long it takes until the nodes that still have their key meet the condition.
         func time(until isOver: (NodeSet) -> Bool, of nodes: NodeSet) -> Nanoseconds {
@@ -82,7 +82,7 @@ package struct LockReport: Hashable, Sendable {
         func leavesQuorum(_ nodes: NodeSet) -> Bool { quorum.isMet(by: answering.subtracting(nodes)) }
 
         if case .rows(.share, _) = key {
-            let writers = all.filter { keys[$0]?.line.contains { $0.want != .share } == true }
+            let writers = all.filter { keys[$0]?.waiters.contains { $0.want != .share } == true }
             hasWaitingWriter = !writers.isEmpty && !leavesQuorum(writers)
         }
         if !holders.isEmpty {

@@ -13,42 +13,35 @@ struct Attempt: Sendable {
     var token: Token
     /// Counted from 1.
     var number: UInt32
-    /// Nodes that are asked after the arbiter, unless it refuses.
-    var heldBack: NodeSet
-    /// If several names are asked for, the position of the first that a node reported as taken.
-    var takenName: UInt8?
+    /// Whether a node that refuses it says why. A plain SET does not.
+    var asksWhy = false
+    /// How many attempts in a row have found no holder, with this one once it is refused.
+    var splits: UInt8 = 0
 
-    init(
-        number: UInt32, token: Token, start: Instant, tally: Tally, heldBack: NodeSet = NodeSet(),
-        fencing: Fencing? = nil
-    ) {
-        (self.number, self.token, self.start) = (number, token, start)
-        (self.tally, self.heldBack) = (tally, heldBack)
+    init(number: UInt32, token: Token, start: Instant, tally: Tally, fencing: Fencing? = nil) {
+        (self.number, self.token, self.start, self.tally) = (number, token, start, tally)
         _fencing = Boxed(wrappedValue: fencing)
     }
 
-    /// Data that few attempts have: the details of refusals, the place in the lines, and the lease that is adopted.
+    /// Data that few attempts have: the details of refusals, the entry in the wait queues, and the lease that is adopted.
     struct Remarks: Sendable {
-        /// On how many nodes each permit is free. Empty for a lock without permits.
-        var freePermits: [UInt8] = []
+        var obstacles = Obstacles()
         var objections = Objections()
         var adoption: Adoption?
-        var line: LineState?
-        /// The most requests that a node has ahead of this one.
-        var ahead = 0
-        var metReaders = false
-        /// Whether a node has a lasting reservation for another request.
-        var metReservation = false
-        var challenge: Challenge?
+        var queue: QueueState?
+        /// The nodes that have notified the request while they were being asked.
+        var notified = NodeSet()
+        /// Whether a notification makes the next attempt earlier.
+        var awaitsNotification = false
         /// Nil if it is the start.
         var askedAt: Instant?
     }
 
-    /// When nodes were last asked: first the arbiter, then the others.
+    /// When the nodes were asked. The start may have been moved back since.
     var askedAt: Instant { storedRemarks?.value.askedAt ?? start }
 
-    /// Nil unless its takes consult the lines.
-    var line: LineState? { storedRemarks?.value.line }
+    /// Nil unless its commands have an entry.
+    var queue: QueueState? { storedRemarks?.value.queue }
 
     /// Nil unless it adopts a lease.
     var adoption: Adoption? { storedRemarks?.value.adoption }
@@ -74,16 +67,13 @@ extension Attempt {
         case refused(Refusal.Reason)
         /// Refused, and another attempt is useless.
         case objected(Refusal.Reason)
-        /// Ask these nodes too.
-        case ask(NodeSet)
         /// Offer a higher fencing number.
         case raise(Raise)
     }
 
     /// Counts a vote, and decides as soon as the missing votes cannot change the outcome.
     mutating func count(_ vote: Vote, of node: Int, at moment: borrowing Moment) -> Step? {
-        let vote = record(vote, of: node, moment.policy)
-        if !heldBack.isEmpty { return hearArbiter(vote, at: moment.now) }
+        _ = record(vote, of: node, moment.policy)
         if let raise = changeFencing({ $0.lateOffer(to: node, &$1) }) { return .raise(raise) }
         return decide(moment.policy)
     }
@@ -115,7 +105,7 @@ extension Attempt {
         return body(&fencing, &tally)
     }
 
-    /// Why the attempt is lost; nil if missing votes can still confirm an objection.
+    /// Why the attempt is lost; nil if missing votes can still confirm an objection, or show a holder.
     private func refusal(_ quorum: Quorum) -> Step? {
         let objections = remarks.objections
         if !objections.nodes.isEmpty {
@@ -124,7 +114,18 @@ extension Attempt {
         }
         // An outage, and not contention, if a quorum is out of reach whatever the others say.
         let useless = tally.failed.union(objections.nodes)
-        return .refused(quorum.isOutOfReach(without: useless) ? .unavailable : .heldByAnother)
+        guard !quorum.isOutOfReach(without: useless) else { return .refused(.unavailable) }
+        let mayShowHolder =
+            asksWhy && !remarks.obstacles.haveQuorum(quorum)
+            && remarks.obstacles.haveQuorum(quorum, with: tally.pending)
+        return mayShowHolder ? nil : .refused(.heldByAnother)
+    }
+
+    /// Whether the refusals show that the request cannot have the lock now: see ``Obstacles``.
+    func isConclusive(_ quorum: Quorum) -> Bool {
+        let unknown = tally.votes.count - tally.declined.count
+        return remarks.obstacles.haveQuorum(quorum)
+            && !remarks.obstacles.freePermits.mayHaveQuorum(quorum, unknown: unknown)
     }
 
     /// Whether a quorum granted and, with fencing, accepted the number.
@@ -139,22 +140,6 @@ extension Attempt {
         if policy.quorum.isOutOfReach(without: tally.declined) { return true }
         guard let fencing, !fencing.mayRaise else { return false }
         return policy.quorum.isOutOfReach(without: tally.declined.union(tally.tooLow))
-    }
-
-    /// Follows up the vote of the arbiter, which is asked first. If it refuses, another client was faster, and the
-    /// attempt is over. If it does not answer, nothing is decided, and the others are asked as if it had not been asked
-    /// first.
-    private mutating func hearArbiter(_ vote: Vote, at now: Instant) -> Step {
-        let rest = heldBack
-        heldBack = NodeSet()
-        remarks.askedAt = now
-        guard vote != .heldByAnother || !remarks.objections.nodes.isEmpty else {
-            // The arbiter has no key of ours, and no other node was asked.
-            asked = NodeSet()
-            return .refused(.heldByAnother)
-        }
-        for node in rest { tally.record(.pending, of: node) }
-        return .ask(rest)
     }
 
     /// Nodes that are known to have our key, including nodes that have not answered a raise yet.

@@ -6,8 +6,6 @@ struct Backlog: Sendable {
     private var extensions = DeadlineQueue()
     /// Requests, by when each came.
     private var attempts = DeadlineQueue()
-    /// How attempts are to ask the nodes, by place. Most are plain, and have no entry.
-    private var approaches: [Int: Waiting.Approach] = [:]
     /// Since attempts began to wait.
     var pace = Pace()
     /// Whether an extension got the last room, and not an attempt.
@@ -30,23 +28,19 @@ struct Backlog: Sendable {
         isEmpty = false
     }
 
-    mutating func addAttempt(_ place: Int, _ approach: Waiting.Approach, requestedAt: Instant) {
+    mutating func addAttempt(_ place: Int, requestedAt: Instant) {
         precondition(!hasExtension(place), "a lease makes no attempt")
-        approaches[place] = approach == .plain ? nil : approach
         attempts.set(place, to: requestedAt)
         isEmpty = false
     }
 
-    /// Takes a request out, if it is here. Returns the approach if it waited for an attempt.
-    @discardableResult
-    mutating func remove(_ place: Int) -> Waiting.Approach? {
-        let approach = hasAttempt(place) ? approaches.removeValue(forKey: place) ?? .plain : nil
+    /// Takes a request out, if it is here.
+    mutating func remove(_ place: Int) {
         extensions.set(place, to: .distantFuture)
         attempts.set(place, to: .distantFuture)
         if attempts.count == 0 { pace = Pace() }
         isEmpty = extensions.count == 0 && attempts.count == 0
         if isEmpty { (isReported, hasExtendedLast) = (false, false) }
-        return approach
     }
 
     /// True once, until the backlog has been empty again.

@@ -244,13 +244,6 @@ extension Hold {
 // MARK: - Guards whose keys may end too early
 
 extension Hold {
-    /// Begins an extension because a node says that its key is gone; nil if the node does not guard the lease, or if an
-    /// extension is under way.
-    mutating func check(_ node: Int, at moment: borrowing Moment) -> ExtendStep? {
-        guard !isExtending, guarding.nodes.contains(node), moment.now < validUntil else { return nil }
-        return beginExtension(ttl: unplannedTTL(at: moment.now), callers: [], at: moment)
-    }
-
     /// The TTL of a renewal that neither the holder nor the plan has asked for. It never lowers a key's expiry.
     func unplannedTTL(at now: Instant) -> Nanoseconds { max(guarding.keys.until - now, extendsItself ? ttl : .zero) }
 

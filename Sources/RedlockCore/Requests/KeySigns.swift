@@ -107,7 +107,7 @@ extension Requests {
     ) {
         guard let place = locks.place(of: lock) else { return }
         if case .gone = sign, let loss = locks[place].loseIfUnguarded(policy) {
-            reportLoss(loss, place, &waiting, &batch)
+            reportLoss(loss, place, &batch)
         }
         let gone = locks[place].changeHold { $0.countKeySign(sign, on: node, round: round) } ?? NodeSet()
         for node in gone {

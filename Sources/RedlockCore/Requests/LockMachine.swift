@@ -171,11 +171,11 @@ extension LockMachine {
 
     /// The command for a verb, with the key and the token of the last attempt. It is the only way of a request to a node.
     @inline(__always)
-    func command(_ verb: Verb, notice: Command.Notice = .node) -> Command {
+    func command(_ verb: Verb) -> Command {
         guard let token = readAttempt(\.token) else {
             preconditionFailure("a request has no token before its first attempt")
         }
-        return Command(.verb(verb), key: request.key, token: token, notice: notice, mode: request.mode)
+        return Command(.verb(verb), key: request.key, token: token, mode: request.mode)
     }
 
     /// Reads a part of the last attempt, without a copy of the rest.
@@ -261,8 +261,10 @@ extension LockMachine {
 
 extension LockMachine {
     /// Schedules the next attempt, at the request's deadline at the latest: a last attempt is made then, and not
-    /// skipped.
-    mutating func wait(until instant: Instant) { waitForRoom(until: min(instant, request.deadline)) }
+    /// skipped. Only split votes lead to attempts after that.
+    mutating func wait(until instant: Instant, at now: Instant) {
+        waitForRoom(until: now < request.deadline ? min(instant, request.deadline) : instant)
+    }
 
     /// Lets the next attempt wait until this instant at most, which may be after the request's deadline.
     mutating func waitForRoom(until: Instant) {
@@ -309,11 +311,9 @@ extension LockMachine {
     enum AcquireStep: Hashable, Sendable {
         /// A quorum granted in time.
         case granted(Grant)
-        /// Ask these nodes too.
-        case ask(NodeSet)
         /// Offer a higher fencing number.
         case raise(Raise)
-        /// Release what was set, and retry when the contention says so.
+        /// Release what was set, and try again.
         case retry(because: Refusal)
         /// Release what was set; the refusal is final.
         case refused(Refusal)
@@ -323,26 +323,32 @@ extension LockMachine {
 
     /// Starts the next attempt, with a token of its own. Its time counts from here, before anything is sent.
     ///
-    /// - Parameter heldBack: Nodes that are asked after the arbiter, unless it refuses.
+    /// - Parameter releasedPermit: A permit that this process has just released. A first attempt asks for that.
     mutating func beginAttempt(
-        at moment: inout Moment, fresh: Token, proposing number: Int64? = nil, heldBack: NodeSet = NodeSet(),
+        at moment: inout Moment, fresh: Token, proposing number: Int64? = nil, asksWhy: Bool = false,
         releasedPermit: UInt16? = nil
     ) {
         switch state {
         case .queued, .acquiring, .waiting: break
         case .held, .lost, .releasing, .ended: preconditionFailure("an attempt cannot begin when \(self)")
         }
-        if case .permit(_, let count) = request.mode {
-            request.mode = .permit(choosePermit(of: count, released: releasedPermit, at: &moment), of: count)
+        var heldPermits: [UInt16] = []
+        if case .permit(let last, let count) = request.mode {
+            let obstacles = readAttempt(\.remarks.obstacles)
+            if let obstacles, readAttempt(\.splits) != 0 {
+                heldPermits = obstacles.freePermits.held + (obstacles.haveQuorum(moment.policy.quorum) ? [last] : [])
+            }
+            let permit = obstacles?.freePermits.choose(of: count, random: moment.random()) ?? releasedPermit
+            request.mode = .permit(permit ?? FreePermits().choose(of: count, random: moment.random()), of: count)
         }
         var attempt = Attempt(
             number: attemptNumber + 1,
             token: moment.rules.token(previous: readAttempt(\.token), fresh: fresh),
             start: moment.now,
             tally: Tally(nodes: moment.parameters.nodes),
-            heldBack: heldBack,
             fencing: number.map { Fencing(proposing: $0) })
-        for node in heldBack { attempt.tally.record(.notAsked, of: node) }
+        (attempt.asksWhy, attempt.splits) = (asksWhy, readAttempt(\.splits) ?? 0)
+        if !heldPermits.isEmpty { attempt.remarks.obstacles.freePermits.held = heldPermits }
         state = .acquiring(OnHeap(attempt))
     }
 
@@ -400,7 +406,6 @@ extension LockMachine {
     /// Turns the step of an attempt into the step of the request.
     private mutating func follow(_ step: Attempt.Step, at moment: inout Moment) -> AcquireStep? {
         switch step {
-        case .ask(let nodes): return .ask(nodes)
         case .raise(let raise): return .raise(raise)
         case .refused(let reason): return refuse(reason, at: moment)
         case .objected(let reason): return abandon(reason, moment.policy).map { .objected($0) }
@@ -421,13 +426,6 @@ extension LockMachine {
         if isAcquiring { changeAttempt { $0.moveStart(back: gain) } }
     }
 
-    /// Whether an attempt that begins now is not the last one, and has time before the deadline to ask one node first
-    /// and then the others.
-    func mayAskTwice(at moment: borrowing Moment) -> Bool {
-        moment.now + moment.parameters.nodeTimeout < request.deadline
-            && request.maximumAttempts.map { attemptNumber + 1 < $0 } ?? true
-    }
-
     /// Ends a request that is not decided yet. Nil if the caller already has its answer.
     mutating func abandon(_ reason: Refusal.Reason, _ policy: Policy) -> Refusal? {
         switch state {
@@ -439,24 +437,26 @@ extension LockMachine {
     }
 
     private mutating func refuse(_ reason: Refusal.Reason, at moment: borrowing Moment) -> AcquireStep? {
-        guard case .acquiring(let attempt) = state else { return nil }
-        let spent = request.maximumAttempts.map { attemptNumber >= $0 } ?? false
-        // To ask for a permit that is taken says nothing about the others.
-        let mayTryOther = attempt.value.hasFreePermit && attemptNumber < Limits.permitTries
-        guard moment.now < request.deadline || mayTryOther, !spent else {
-            state = .ended(attempt)
-            return .refused(refusal(reason, moment.policy))
-        }
-        state = .waiting(attempt, until: request.deadline)
-        return .retry(because: refusal(reason, moment.policy))
+        guard case .acquiring(var attempt) = state else { return nil }
+        let isSplit = reason == .heldByAnother && !attempt.value.isConclusive(moment.policy.quorum)
+        attempt.value.splits = isSplit ? min(attempt.value.splits + 1, Limits.splitVotes) : 0
+        let isSpent = request.maximumAttempts.map { attemptNumber >= $0 } ?? false
+        let repeats = isSplit && attempt.value.splits < Limits.splitVotes && !isSpent && moment.rules.repeatsSplitVotes
+        let isFinal = isSpent || moment.now >= request.deadline && !repeats
+        state = isFinal ? .ended(attempt) : .waiting(attempt, until: request.deadline)
+        // If its only attempt was a plain SET, the request cannot know better.
+        let staysSplit = isSplit && !repeats && attempt.value.asksWhy
+        var refusal = refusal(staysSplit ? .unavailable : reason, moment.policy)
+        refusal.isSplit = repeats || staysSplit
+        return isFinal ? .refused(refusal) : .retry(because: refusal)
     }
 
     private func refusal(_ reason: Refusal.Reason, _ policy: Policy) -> Refusal {
         let votes = attempt?.tally.votes ?? [Vote](repeating: .notAsked, count: policy.parameters.nodes)
         var refusal = Refusal(reason: reason, attempts: Int(attemptNumber), votes: votes)
-        refusal.hasFreePermit = readAttempt(\.hasFreePermit) ?? false
-        refusal.aheadInLine = readAttempt(\.remarks.ahead) ?? 0
-        refusal.takenName = readAttempt(\.takenName) ?? nil
+        guard let obstacles = readAttempt(\.remarks.obstacles) else { return refusal }
+        (refusal.waitersAhead, refusal.takenName) = (obstacles.waitersAhead, obstacles.heldName?.position)
+        refusal.isReserved = obstacles.showReservation(policy.quorum)
         return refusal
     }
 

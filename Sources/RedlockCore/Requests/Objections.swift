@@ -30,18 +30,13 @@ struct Objections: Sendable {
 
 extension Attempt {
     /// Records why a node refused. An obstacle that does not fit the mode is ignored.
-    mutating func record(_ obstacle: Obstacle, remaining: Nanoseconds?, of node: Int, _ mode: Mode) {
+    mutating func record(refusal answer: Answer, of node: Int, _ mode: Mode, at now: Instant) {
+        guard asksWhy, case .refused(let obstacle, let remaining, _, _) = answer else { return }
         switch (obstacle, mode) {
         case (.done, .once):
             remarks.objections.add(.alreadyDone, of: node, doneFor: max(remaining ?? .zero, .milliseconds(1)))
         case (.otherPermits(let count), .permit): remarks.objections.add(.otherPermits(count), of: node, doneFor: nil)
-        case (.permitTaken(let free), .permit(_, let count)) where free.count == count: countFreePermits(free)
-        case (.name(let position), .several): takenName = takenName ?? position
-        case (.line(let ahead, let isReserved), _):
-            remarks.ahead = max(remarks.ahead, ahead)
-            if isReserved { remarks.metReservation = true }
-        case (.readers, _): remarks.metReaders = true
-        default: break
+        default: remarks.obstacles.add(answer, of: node, mode, at: now)
         }
     }
 }

@@ -7,19 +7,19 @@ extension Requests {
     ) {
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
         let known = waiting.join(
-            Int(lock.place), key, deadline: request.deadline, hasRows: request.mode.hasRows, &batch)
+            Int(lock.place), key, deadline: request.deadline, at: batch.moment)
         if let known { request.key = known }
         locks.begin(lock, LockMachine(request: consume request, at: batch.now))
         guard known == nil else { return takeTurns(&nodes, &waiting, &batch) }
-        tryNow(Int(lock.place), .plain, &nodes, &waiting, &batch)
+        tryNow(Int(lock.place), &nodes, &waiting, &batch)
     }
 
     /// Begins an attempt, or lets it wait for room.
     mutating func tryNow(
-        _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        guard !mustWaitForRoom(nodes) else { return postponeAttempt(place, approach, &nodes, &waiting, &batch) }
-        beginAttempt(place, approach, &nodes, &waiting, &batch)
+        guard !mustWaitForRoom(nodes) else { return postponeAttempt(place, &nodes, &waiting, &batch) }
+        beginAttempt(place, &nodes, &waiting, &batch)
     }
 
     /// Refuses a request that comes during the shutdown.
@@ -44,70 +44,44 @@ extension Requests {
         machine.changeAttempt { $0.remarks.adoption = adoption }
         locks.begin(lock, machine)
         batch.report(.attempt(lock, number: 1))
-        ask(
-            nodes.all, to: .extend(milliseconds: request.ttl.millisecondsRoundedUp), Int(lock.place), &nodes, &waiting,
-            &batch)
+        let command = machine.command(.extend(milliseconds: request.ttl.millisecondsRoundedUp))
+        askAllNodes(command, Int(lock.place), &nodes, &waiting, &batch)
     }
 
     /// Begins an attempt. Its time counts from here, before anything is sent.
     mutating func beginAttempt(
-        _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         precondition(!batch.isShuttingDown, "no attempt begins during the shutdown")
         let number = locks[place].request.wallClock.map {
             numbers.propose(for: locks[place].request.key, wallClock: $0.microseconds(at: batch.now), policy.rules)
         }
-        let fresh = Token(using: &batch.moment.generator)
-        let token = approach.takingOverFrom.map { policy.rules.handoverToken(released: $0, fresh: fresh) } ?? fresh
-        let isContended = approach.isContended || locks[place].request.mode != .exclusive
-        let line = isContended && policy.parameters.hasLines ? line(forAttemptOf: place, &nodes, &batch) : nil
-        var first = nodes.all
-        // All at once if there is no time to ask twice, because the last refusal must contain the votes of all nodes. So does a
-        // request that is cut off, because all nodes must know that, and one whose places are due.
-        if let arbiter = approach.asksFirst, line?.place.isCutOff != true, batch.now < line?.renewsAt ?? .distantFuture,
-            locks[place].request.mode.hasArbiter(policy.parameters), nodes.isUsable(arbiter, at: batch.now),
-            locks[place].mayAskTwice(at: batch.moment)
-        {
-            first = NodeSet(arbiter)
-        }
+        // A plain SET until there is contention, because it costs a node least.
+        let isContended =
+            locks[place].attemptNumber > 0 || locks[place].request.mode != .exclusive || waiting.isListening(for: place)
+        let take: Verb.Take = number.map { .numbered($0) } ?? (isContended ? .contended : .plain)
+        let queue = isContended && policy.parameters.hasQueues ? queueState(forAttemptOf: place, &nodes, &batch) : nil
         let permit = releasedPermit == nil ? nil : takeReleasedPermit(for: locks[place].request)
+        let token = Token(using: &batch.moment.generator)
         locks[place].beginAttempt(
-            at: &batch.moment, fresh: token, proposing: number, heldBack: nodes.all.subtracting(first),
-            releasedPermit: permit)
-        if let line { locks[place].changeAttempt { $0.remarks.line = line } }
+            at: &batch.moment, fresh: token, proposing: number, asksWhy: take != .plain, releasedPermit: permit)
+        if let queue { locks[place].changeAttempt { $0.remarks.queue = queue } }
         batch.report(.attempt(locks.lock(in: place), number: Int(locks[place].attemptNumber)))
-        ask(
-            first, to: locks[place].request.take(number: number, isContended: isContended), place, &nodes,
-            &waiting, &batch)
+        var command = locks[place].command(.take(milliseconds: locks[place].request.ttl.millisecondsRoundedUp, take))
+        command.entry = queue?.entry
+        // A first attempt that nobody seems to contend must not overtake a release that has to be sent again.
+        if queue?.entry.milliseconds ?? 0 > 0, locks[place].attemptNumber > 1 || waiting.isListening {
+            command.spelling = nodes.spelling(ofAcquireFor: command.mode, on: nodes.all, at: batch.now)
+        }
+        askAllNodes(command, place, &nodes, &waiting, &batch)
     }
 
-    private mutating func ask(
-        _ targets: NodeSet, to verb: Verb, _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting,
-        _ batch: inout Batch
+    private mutating func askAllNodes(
+        _ command: Command, _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         let purpose = Purpose.attempt(locks.lock(in: place), number: locks[place].attemptNumber)
-        var silent = NodeSet()
-        var command = locks[place].command(verb)
-        // Only the arbiter announces that its key was taken, because waiters that heard of the same release ask it first.
-        if case .take(_, let take) = verb, take != .plain {
-            command.line = linePlace(forTakeOf: place)
-            // A first attempt that nobody seems to contend must not overtake a release that has to be sent again.
-            if command.line?.stay ?? 0 > 0, locks[place].attemptNumber > 1 || waiting.isWatching {
-                command.spelling = nodes.spelling(ofPlaceFor: command.mode, on: targets, at: batch.now)
-            }
-            if let arbiter = waiting.arbiter(for: place), nodes.isUsable(arbiter, at: batch.now) {
-                silent = targets.subtracting(NodeSet(arbiter))
-            }
-        }
-        var (asked, failed) = nodes.broadcast(command, to: targets.subtracting(silent), purpose: purpose, &batch)
-        if !silent.isEmpty {
-            command.notice = .nothing
-            let rest = nodes.broadcast(command, to: silent, purpose: purpose, &batch)
-            asked = asked.union(rest.asked)
-            failed += rest.failed
-        }
+        let (asked, failed) = nodes.broadcast(command, to: nodes.all, purpose: purpose, &batch)
         locks[place].recordAsked(asked, failed: failed)
-        if command.line?.stay ?? 0 > 0 { recordPlaces(of: place, on: asked) }
         for (node, failure) in failed { count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch) }
     }
 
@@ -120,23 +94,16 @@ extension Requests {
         batch.report(.vote(lock, node: node, vote))
         guard let place = locks.place(of: lock) else { return }
         var remaining: Nanoseconds?
-        if case .refused(let obstacle, let time) = answer {
-            // Nobody waits for a marker to expire.
-            if obstacle != .done { remaining = time }
-            if case .name(let position) = obstacle { waiting.apply(.keptOut(byName: position), for: place, &batch) }
+        if let answer, case .refused(_, let time, _, _) = answer {
+            remaining = time
             if locks[place].attemptNumber == number, case let mode = locks[place].request.mode {
-                locks[place].changeAttempt { $0.record(obstacle, remaining: time, of: node, mode) }
+                locks[place].changeAttempt { $0.record(refusal: answer, of: node, mode, at: batch.now) }
+                leaveQueuesAsSharedHolder(place, on: NodeSet(node), &nodes, &batch)
             }
         }
         if !lostLeases.isEmpty {
             vote = checkLostLeases(
                 vote, of: node, place, number: number, remaining: remaining, &nodes, &waiting, &batch)
-        }
-        if waiting.isWatching, waiting.isFront(place), !locks[place].isHeld, let attempt = locks[place].attempt,
-            attempt.number == number
-        {
-            waiting.apply(.voted(vote, node: node, remaining: remaining, askedAt: attempt.askedAt), for: place, &batch)
-            takeTurns(&nodes, &waiting, &batch)
         }
         if let step = locks.count(in: place, { $0.count(vote, of: node, attempt: number, at: &batch.moment) }) {
             carryOut(step, place, &nodes, &waiting, &batch)
@@ -160,49 +127,30 @@ extension Requests {
                 batch.report(.granted(lock, grant, token, waited: waited))
             }
             batch.answer(.granted(lock, grant))
-            waiting.measureRoundTrip(timeOfAttempt(place, at: batch.now))
-            waiting.apply(grant.mode.hasRows ? .grantedBesideOthers : .granted, for: place, &batch)
-            takeTurns(&nodes, &waiting, &batch)
-            if locks[place].request.stepsDown, policy.parameters.hasLines {
-                waiting.apply(.listen, for: place, &batch)
-                takeTurns(&nodes, &waiting, &batch)
-                if rank(of: place) != nil { checkChallenge(to: place, by: nil, on: nodes.all, &nodes, &batch) }
-            }
-        case .ask(let targets):
-            // Only an attempt on a contended resource asks one node before the others.
-            let verb = locks[place].request.take(number: locks[place].fencingNumber, isContended: true)
-            ask(targets, to: verb, place, &nodes, &waiting, &batch)
+            if grant.mode.hasRows { leaveQueuesAsSharedHolder(place, on: grant.tally.declined, &nodes, &batch) }
+            waiting.granted(place, isShared: grant.mode.hasRows, at: batch.moment)
+            if locks[place].request.stepsDown { waiting.listen(for: place, &nodes, &batch) }
         case .raise(let raise):
             offer(raise, place, &nodes, &waiting, &batch)
         case .retry(var refusal):
-            if refusal.reason == .heldByAnother { waiting.measureRoundTrip(timeOfAttempt(place, at: batch.now)) }
-            keepPlace(after: &refusal, place, &batch)
-            plan(after: &refusal, isFinal: false, place, &nodes, &waiting, &batch)
-            let again = locks[place].deadline(policy)
-            batch.report(.refused(lock, refusal, retryAt: again, waited: waited))
-            releaseAttempt(place, &nodes, &batch)
+            noteRefusal(&refusal, place, &waiting)
+            retry(after: refusal, place, &nodes, &waiting, &batch)
         case .refused(var refusal):
-            plan(after: &refusal, isFinal: true, place, &nodes, &waiting, &batch)
+            noteRefusal(&refusal, place, &waiting)
             refuse(place, refusal, &nodes, &batch)
         case .objected(let refusal):
             refuse(place, refusal, &nodes, &batch)
         }
-    }
-
-    private func timeOfAttempt(_ place: Int, at now: Instant) -> Nanoseconds {
-        min(now - (locks[place].readAttempt(\.start) ?? now), policy.parameters.nodeTimeout)
-    }
-
-    /// Explains a refusal, and plans by it what the requests for this resource do next.
-    private mutating func plan(
-        after refusal: inout Refusal, isFinal: Bool, _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting,
-        _ batch: inout Batch
-    ) {
-        explain(&refusal, place)
-        waiting.addAhead(&refusal, place)
-        guard let attempt = locks[place].attempt else { return }
-        waiting.apply(.refused(refusal, isFinal: isFinal, owned: attempt.tally.locked), for: place, &batch)
         takeTurns(&nodes, &waiting, &batch)
+    }
+
+    /// Explains a refusal, and passes it on to the requests that are queued behind this one.
+    private mutating func noteRefusal(_ refusal: inout Refusal, _ place: Int, _ waiting: inout Waiting) {
+        explain(&refusal, place)
+        waiting.refused(place, refusal, policy)
+        if refusal.reason == .heldByAnother, !lostLeases.overlapping(locks[place].request).isEmpty {
+            refusal.ahead = .lostHolder
+        }
     }
 
     /// Ends a request that its caller cancelled, or that a shutdown ends.
@@ -212,7 +160,7 @@ extension Requests {
     ) {
         guard let place = locks.place(of: lock) else { return }
         guard var refusal = locks[place].abandon(reason, policy) else { return }
-        waiting.addAhead(&refusal, place)
+        refusal.ahead = waiting.ahead(of: place)
         refuse(place, refusal, &nodes, &batch)
     }
 
@@ -224,23 +172,7 @@ extension Requests {
         batch.report(.refused(lock, refusal, retryAt: nil, waited: waited))
         batch.answer(.refused(lock, refusal))
         if case .alreadyDone = refusal.reason, spreadMarker(place, &nodes, &batch) { return }
-        releaseAttempt(place, &nodes, &batch)
-    }
-}
-
-extension Mode {
-    /// Whether an attempt may ask one node first. Holders beside each other do not split the votes. A request for several names
-    /// must reserve its free names on all nodes.
-    fileprivate func hasArbiter(_ parameters: Parameters) -> Bool {
-        !hasRows && (self != .several || !parameters.hasLines)
-    }
-}
-
-extension AcquireRequest {
-    /// A plain take until there is contention, because it costs a node least.
-    fileprivate func take(number: Int64?, isContended: Bool) -> Verb {
-        let take: Verb.Take = number.map { .numbered($0) } ?? (isContended ? .contended : .plain)
-        return .take(milliseconds: ttl.millisecondsRoundedUp, take)
+        releaseAttempt(place, after: refusal, &nodes, &batch)
     }
 }
 

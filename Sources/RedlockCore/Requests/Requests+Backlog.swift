@@ -21,7 +21,8 @@ extension Requests {
             backlog.hasExtendedLast = false
             backlog.pace.advance(to: batch.now, nodeTimeout: policy.parameters.nodeTimeout)
             backlog.pace.countAttempt()
-            if let approach = backlog.remove(place) { beginAttempt(place, approach, &nodes, &waiting, &batch) }
+            backlog.remove(place)
+            beginAttempt(place, &nodes, &waiting, &batch)
         } else {
             return false
         }
@@ -58,7 +59,7 @@ extension Requests {
     ///
     /// A new request is refused at once if the attempts ahead of it will take longer than that.
     mutating func postponeAttempt(
-        _ place: Int, _ approach: Waiting.Approach, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         let now = batch.now
         let connected = max(nodes.firstDialsDeadline ?? now, now)
@@ -70,16 +71,16 @@ extension Requests {
             return failWithoutRoom(place, &nodes, &waiting, &batch)
         }
         locks[place].waitForRoom(until: until)
-        backlog.addAttempt(place, approach, requestedAt: locks[place].requestedAt)
-        hurryFront(of: place, waiting, at: now)
+        backlog.addAttempt(place, requestedAt: locks[place].requestedAt)
+        hurryHead(of: place, waiting, at: now)
     }
 
     /// Shortens the time of an attempt in the backlog, if a request that is queued behind it is overdue. That request gets its
     /// answer only when the attempt is decided.
-    mutating func hurryFront(of place: Int, _ waiting: borrowing Waiting, at now: Instant) {
-        guard let front = waiting.frontWithOverdue(of: place), backlog.hasAttempt(front) else { return }
-        let until = min(locks[front].deadline(policy), now + shortestWaitForRoom)
-        locks[front].waitForRoom(until: until)
+    mutating func hurryHead(of place: Int, _ waiting: borrowing Waiting, at now: Instant) {
+        guard let head = waiting.headWithOverdue(of: place), backlog.hasAttempt(head) else { return }
+        let until = min(locks[head].deadline(policy), now + shortestWaitForRoom)
+        locks[head].waitForRoom(until: until)
     }
 
     private var shortestWaitForRoom: Nanoseconds { policy.parameters.nodeTimeout * Limits.timeoutsInBacklog }

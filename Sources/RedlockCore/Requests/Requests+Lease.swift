@@ -70,19 +70,10 @@ extension Requests {
         case .lost(var loss, let callers):
             explain(&loss, place)
             let refusal = ExtensionRefusal(reason: .lost, votes: loss.votes, pause: loss.pause)
-            reportLoss(loss, place, &waiting, &batch)
+            reportLoss(loss, place, &batch)
             batch.answer(.notExtended(lock, refusal, callers: callers))
         }
         if let sign { followUp(sign, of: node, lock, round: round, &nodes, &waiting, &batch) }
-    }
-
-    /// Extends a lease at once if a node that guards it announces that the key is gone. If somebody took the lock away, the
-    /// extension shows it.
-    mutating func verifyLease(
-        _ place: Int, on node: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
-    ) {
-        guard let step = locks[place].changeHeld({ $0.check(node, at: batch.moment) }) else { return }
-        carryOut(step, place, &nodes, &waiting, &batch)
     }
 
     private mutating func continueQueuedExtension(
@@ -153,15 +144,12 @@ extension Requests {
 extension Requests {
     /// Reports a lost lease. Its keys stay, because the holder's work may go on until the end of validity. The release
     /// deletes them.
-    mutating func reportLoss(_ loss: Loss, _ place: Int, _ waiting: inout Waiting, _ batch: inout Batch) {
+    mutating func reportLoss(_ loss: Loss, _ place: Int, _ batch: inout Batch) {
         precondition(locks[place].lossReason != nil, "only a lost lease is reported as lost")
         let lock = locks.lock(in: place)
         var loss = loss
         explain(&loss, place)
-        if !locks[place].request.mode.hasRows {
-            lostLeases.insert(place, locks[place].request)
-            waiting.apply(.lost, for: place, &batch)
-        }
+        if !locks[place].request.mode.hasRows { lostLeases.insert(place, locks[place].request) }
         let held = batch.now - (locks[place].readHold(\.wonAt) ?? batch.now)
         batch.report(.lost(lock, loss, held: held))
         batch.answer(.lost(lock, loss))

@@ -1,16 +1,14 @@
-// Which nodes get a release, what it leaves there, and which node announces it.
+// Which nodes get a release, and what it leaves there.
 
 extension Requests {
     /// Releases every key that a refused attempt set or may still set. A failed adoption releases nothing: the lease may
     /// still be another's, or be adopted again.
-    mutating func releaseAttempt(_ place: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+    mutating func releaseAttempt(_ place: Int, after refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch) {
         guard let attempt = locks[place].attempt, attempt.adoption == nil else { return }
-        var targets = policy.rules.nodesToRelease(
+        let targets = policy.rules.nodesToRelease(
             asked: attempt.asked, granted: attempt.tally.locked, repaired: NodeSet())
         var command = locks[place].command(.release())
-        if let line = line(forReleaseOfAttempt: place) {
-            (command.line, targets) = (line.place, targets.union(line.leaves))
-        }
+        command.entry = entry(after: refusal, place)
         nodes.broadcast(command, to: targets, purpose: .none, &batch)
     }
 
@@ -34,67 +32,35 @@ extension Requests {
         endExtensions(.released, place, &batch)
         let rules = policy.rules
         let targets = locks[place].readHold {
-            let keys = rules.nodesToRelease(
+            rules.nodesToRelease(
                 asked: $0.attempt.asked, granted: $0.attempt.tally.locked, repaired: $0.guarding.repaired)
-            // A node that the winning attempt could not ask may still have the request's place.
-            return keys.union($0.attempt.line?.nodes ?? NodeSet())
         }
         guard let targets else { return }
         let awaited: NodeSet
         if let leaving {
-            leaveLines(place, &nodes, &batch)
+            leaveQueuesAsHolder(place, &nodes, &batch)
             // The more nodes remember, the better.
             awaited = leave(
                 leaving, on: leaving.isMarker ? targets.union(nodes.distinct) : targets, place, &nodes, &batch)
         } else {
-            awaited = deleteKeys(on: targets, place, isValid: isValid, &nodes, &waiting, &batch)
+            awaited = deleteKeys(on: targets, place, &nodes, &batch)
         }
-        if wasLost, !locks[place].request.mode.hasRows {
-            lostLeases.remove(place, locks[place].request)
-            waiting.apply(.lostLeaseReleased(awaited), for: place, &batch)
-            takeTurns(&nodes, &waiting, &batch)
-        }
+        if wasLost, !locks[place].request.mode.hasRows { lostLeases.remove(place, locks[place].request) }
         for node in nodes.all.subtracting(awaited) {
             countRelease(.failed(.unreachable("not asked")), of: node, lock, &nodes, &waiting, &batch)
         }
     }
 
     /// Sends the release of a lease. Returns the nodes that will answer.
-    ///
-    /// One node announces it for all. A waiter that hears it asks that node first, the arbiter, so that waiters do not split the
-    /// votes. If the lease is not valid, each node announces for itself, because another client may have the other nodes.
-    private mutating func deleteKeys(
-        on targets: NodeSet, _ place: Int, isValid: Bool, _ nodes: inout Nodes, _ waiting: inout Waiting,
-        _ batch: inout Batch
-    ) -> NodeSet {
-        let purpose = Purpose.release(locks.lock(in: place))
+    private mutating func deleteKeys(on targets: NodeSet, _ place: Int, _ nodes: inout Nodes, _ batch: inout Batch)
+        -> NodeSet
+    {
         var command = locks[place].command(.release())
-        command.line = linePlace(forReleaseOf: place, at: batch.now)
-        // Each node announces whether it became free. Nobody in this process takes over.
-        if command.mode.hasRows {
-            if case .permit = command.mode { releasedPermit = (command.key, command.mode) }
-            return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked
-        }
+        // A node that refused the winning attempt still has the request's entry.
+        command.entry = locks[place].readAttempt { $0.queue.map { WaitQueue.Entry(order: $0.entry.order) } } ?? nil
         command.isForeign = locks[place].readAttempt { $0.adoption != nil } == true
-        let guards = locks[place].readHold(\.guarding.nodes) ?? NodeSet()
-        let announcer = isValid ? nodes.announcer(among: guards, at: batch.moment) : nil
-        let handsOver = waiting.release(place, command.token, announcer: announcer, &batch)
-        guard let announcer else {
-            command.notice = handsOver ? .nothing : .node
-            return nodes.broadcast(command, to: targets, purpose: purpose, &batch).asked
-        }
-        var announcers = NodeSet(announcer)
-        // Clients that know only the other list of nodes do not hear the announcer.
-        if let list = policy.quorum.listWithout(announcer),
-            let second = nodes.announcer(among: list.intersection(guards), at: batch.moment)
-        {
-            announcers.insert(second)
-        }
-        command.notice = handsOver ? .count : .everywhere
-        let announced = nodes.broadcast(command, to: announcers, purpose: purpose, &batch).asked
-        command.notice = .nothing
-        return announced.union(
-            nodes.broadcast(command, to: targets.subtracting(announcers), purpose: purpose, &batch).asked)
+        if case .permit = command.mode { releasedPermit = (command.key, command.mode) }
+        return nodes.broadcast(command, to: targets, purpose: .release(locks.lock(in: place)), &batch).asked
     }
 
     mutating func countRelease(
@@ -124,7 +90,7 @@ extension Requests {
             return batch.answer(.detached(lock, false))
         }
         endExtensions(.released, place, &batch)
-        leaveLines(place, &nodes, &batch)
+        leaveQueuesAsHolder(place, &nodes, &batch)
         locks[place].detach()
         batch.answer(.detached(lock, true))
     }
@@ -138,12 +104,10 @@ extension Requests {
     }
 
     /// Sends what a release leaves. Returns the nodes that will answer.
-    ///
-    /// No other request of this process can take over, and no release is announced: the resource is not free.
     private func leave(
         _ leaving: Leaving, on targets: NodeSet, _ place: Int, _ nodes: inout Nodes, _ batch: inout Batch
     ) -> NodeSet {
-        let command = locks[place].command(.release(leaving: leaving.remains(at: batch.now)), notice: .nothing)
+        let command = locks[place].command(.release(leaving: leaving.remains(at: batch.now)))
         return nodes.broadcast(command, to: targets, purpose: .release(locks.lock(in: place)), &batch).asked
     }
 
@@ -168,8 +132,8 @@ extension Requests {
             objections.areConfirmed(policy.quorum)
         else { return false }
         let verb = Verb.release(leaving: .marker(milliseconds: objections.doneFor.millisecondsRoundedUp))
-        nodes.broadcast(locks[place].command(verb, notice: .nothing), to: attempt.asked, purpose: .none, &batch)
-        leaveLines(place, &nodes, &batch)
+        nodes.broadcast(locks[place].command(verb), to: attempt.asked, purpose: .none, &batch)
+        leaveQueues(place, on: attempt.asked, &nodes, &batch)
         return true
     }
 }

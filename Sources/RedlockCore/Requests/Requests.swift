@@ -13,9 +13,7 @@ struct Requests: Sendable {
     var pauses = Pauses()
     var clientClocks = ClientClocks()
     var surveys = Surveys()
-    /// The requests for which leaders here have stepped down, once for each time.
-    var steppedDownFor: [Rank] = []
-    /// The last release of a permit. A worker that asks again finds that permit free at its first try.
+    /// The last release of a permit.
     var releasedPermit: (key: [UInt8], mode: Mode)?
 
     var isHolding: Bool { locks.heldCount > 0 }
@@ -25,7 +23,7 @@ struct Requests: Sendable {
     mutating func applyChanges(_ waiting: inout Waiting, _ batch: inout Batch) {
         while let (place, followUp) = locks.nextChange(at: batch.moment) {
             if let news = followUp.news { reportRisk(news, place, &batch) }
-            if !followUp.wantsLock { waiting.leave(place, hasEnded: followUp.hasEnded, &batch) }
+            if !followUp.wantsLock { waiting.leave(place) }
             if !backlog.isEmpty { pruneBacklog(place) }
             if followUp.hasEnded { locks.end(place) }
             deadlines.set(place, to: followUp.deadline)
@@ -34,19 +32,22 @@ struct Requests: Sendable {
 
     /// Carries out the turns that follow from the last input of ``Waiting``.
     mutating func takeTurns(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        while waiting.hasTurns, let (place, turn) = waiting.nextTurn(&nodes, &batch) {
+        while let (place, turn) = waiting.nextTurn() {
             switch turn {
-            case .tryNow(let approach): tryNow(place, approach, &nodes, &waiting, &batch)
-            case .wait(let instant): locks[place].wait(until: instant)
+            case .pause(let end) where batch.now < locks[place].request.deadline:
+                locks[place].wait(until: end, at: batch.now)
+            case .tryNow, .pause: tryNow(place, &nodes, &waiting, &batch)
             case .queued(let count): batch.report(.queued(locks.lock(in: place), behind: count))
             case .overdue:
                 locks[place].becomeOverdue()
-                hurryFront(of: place, waiting, at: batch.now)
-            case .giveUp(let refusal, let front):
-                let holder = front.flatMap { locks[$0].hold }
-                var refusal =
-                    refusal ?? Refusal(reason: .heldByAnother, attempts: 0, votes: holder?.value.evidence ?? [])
-                waiting.addAhead(&refusal, place)
+                hurryHead(of: place, waiting, at: batch.now)
+            case .refuse(let refusal):
+                locks[place].endInQueue()
+                refuse(place, refusal, &nodes, &batch)
+            case .refuseBesideHolder(let holder):
+                var refusal = Refusal(
+                    reason: .heldByAnother, attempts: 0, votes: locks[holder].readHold(\.evidence) ?? [])
+                refusal.ahead = .holder
                 locks[place].endInQueue()
                 refuse(place, refusal, &nodes, &batch)
             }
@@ -57,7 +58,7 @@ struct Requests: Sendable {
     mutating func shutDown(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         for place in locks.indices where locks.isUsed(place) {
             abandon(locks.lock(in: place), .shutDown, &nodes, waiting, &batch)
-            if let loss = locks[place].shutDown() { reportLoss(loss, place, &waiting, &batch) }
+            if let loss = locks[place].shutDown() { reportLoss(loss, place, &batch) }
         }
     }
 }
@@ -81,7 +82,6 @@ extension Requests {
         case .repair(let lock, let round): countRepair(vote, of: node, lock, round: round, &nodes, &waiting, &batch)
         case .release(let lock): countRelease(vote, of: node, lock, &nodes, &waiting, &batch)
         case .survey(let id): surveys.count(vote, answer, of: node, id, &batch)
-        case .challenge(let lock): countChallenge(answer, of: node, lock, &batch)
         case .none: break
         }
     }
@@ -103,7 +103,7 @@ extension Requests {
                 count(vote, of: node, for: .extend(lock, round: round), &nodes, &waiting, &batch)
             }
             if let loss = locks[place].distrust(node, vote, endingBefore: quarantine.until, reason, policy) {
-                reportLoss(loss, place, &waiting, &batch)
+                reportLoss(loss, place, &batch)
             }
         }
     }
@@ -127,7 +127,7 @@ extension Requests {
             return hold.value.activity.extending?.number == round || hold.value.guarding.round == round
         case .repair:
             return false
-        case .release, .survey, .challenge, .none:
+        case .release, .survey, .none:
             return true
         }
     }
@@ -162,15 +162,15 @@ extension Requests {
 
     private mutating func timer(of place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         switch locks[place].onTimer(at: &batch.moment) {
-        case .endInQueue: waiting.endWait(of: place, &batch)
+        case .endInQueue: waiting.endWait(of: place, policy)
         case .beginAttempt where backlog.hasAttempt(place): failWithoutRoom(place, &nodes, &waiting, &batch)
-        case .beginAttempt: waiting.apply(.due, for: place, &batch)
+        case .beginAttempt: tryNow(place, &nodes, &waiting, &batch)
         case .acquire(let step): carryOut(step, place, &nodes, &waiting, &batch)
         case .extend(let step): carryOut(step, place, &nodes, &waiting, &batch)
         case .repair(let repair): send(repair, place, &nodes, &batch)
         case .lost(var loss):
             explainByBacklog(&loss, place, nodes, &batch)
-            reportLoss(loss, place, &waiting, &batch)
+            reportLoss(loss, place, &batch)
         case .release: release(locks.lock(in: place), &nodes, &waiting, &batch)
         case .leaveAgain(let leaving, let targets): leaveAgain(leaving, on: targets, place, &nodes, &batch)
         case .endRelease(let outcome): endRelease(outcome, locks.lock(in: place), &batch)

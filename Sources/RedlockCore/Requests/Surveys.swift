@@ -9,7 +9,7 @@ package struct Survey: Sendable {
 
     /// Deletes the key where it holds this token.
     package static func release(key: [UInt8], _ token: Token) -> Survey {
-        var command = Command(.verb(.release()), key: key, token: token, line: LinePlace())
+        var command = Command(.verb(.release()), key: key, token: token)
         command.isForeign = true
         return .send([command])
     }

@@ -1,14 +1,6 @@
 /// A request, as the contention for its resource sees it.
 struct Waiter: Hashable, Sendable {
     let place: Int
-    /// When its wait ends.
-    let deadline: Instant
-    /// ``Contention/grants`` when it joined.
-    let grantsBefore: UInt32
-    /// It can hold the resource beside others.
-    let hasRows: Bool
-    /// It has asked the nodes.
-    var hasTried = false
     /// Its wait is over, but its answer is not known yet.
     var isOverdue = false
 }

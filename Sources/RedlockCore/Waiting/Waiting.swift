@@ -1,325 +1,270 @@
-/// The part of the engine that decides whose turn it is: which request for a resource asks the nodes, and when.
+/// The part of the engine that decides which request of this process asks the nodes for a resource: see ``Contention``.
 ///
-/// In: requests that join, leave, are granted or refused, and what is heard of other processes. Out: a ``Turn`` for a request.
-/// It knows a request only by its place, and is handed ``Nodes`` to subscribe. Its state is private to this file.
+/// In: requests that join, leave, are granted or refused. Out: a ``Turn`` for a request. It knows a request only by its index, and is
+/// handed ``Nodes`` to subscribe. Its state is private to this file.
 struct Waiting: Sendable {
-    typealias Input = Contention.Input
-    typealias Approach = Contention.Approach
-
     /// What a request is to do.
     enum Turn {
-        case tryNow(Approach)
-        case wait(until: Instant)
+        case tryNow
+        case pause(until: Instant)
         case queued(behind: Int)
         /// Its wait in the queue is over, but its answer is not known yet.
         case overdue
-        /// Its wait in the queue is over. The refusal is nil if the front holds the lock.
-        case giveUp(Refusal?, front: Int?)
+        /// Its wait in the queue is over, and it has left. It gets the last refusal of the requests ahead.
+        case refuse(Refusal)
+        /// The same, while the request with this index holds the lock.
+        case refuseBesideHolder(Int)
     }
 
     enum Member: Sendable {
-        /// It wants no resource, or adopts a lease.
+        /// It is in no contention.
         case none
-        /// It is the only request for a resource that was new to this process, and is in its first attempt. Most requests are such.
-        case tryingAlone(ResourceKey, deadline: Instant)
-        /// It has won that attempt. The contention of a request that is alone is made when anything else happens.
-        case holdingAlone(ResourceKey, deadline: Instant)
-        /// The index is nil unless it is queued. It comes first, which leaves room for the case in 24 bytes.
-        case contending(WaiterQueue.Index?, ContentionID)
-
-        var alone: (key: ResourceKey, deadline: Instant, isHeld: Bool)? {
-            switch self {
-            case .tryingAlone(let key, let deadline): (key, deadline, false)
-            case .holdingAlone(let key, let deadline): (key, deadline, true)
-            case .none, .contending: nil
-            }
-        }
-
-        var queueIndex: WaiterQueue.Index? {
-            get { if case .contending(let index, _) = self { index } else { nil } }
-            set { if case .contending(_, let id) = self { self = .contending(newValue, id) } }
-        }
+        /// It is the only request for its resource, as most are. Its contention is made when another request comes, or it listens.
+        case alone(ResourceKey, isHeld: Bool)
+        /// The queue index is nil for the head.
+        case contending(Int32, WaiterQueue.Index?)
     }
 
     private var contentions = ContentionTable()
-    /// By the place of the request.
+    /// By the index of the request.
     private var members: [Member] = []
-    /// The places of the requests that are alone, by ``ResourceKey/shortDigest``, which takes less room than the key. For look-up
-    /// only, because the order of a dictionary differs between runs.
+    /// The requests that are alone, by ``ResourceKey/shortDigest``, which takes less memory than the key. For look-up only, because
+    /// the order of a dictionary differs between runs.
     private var loners: [Int32: Int32] = [:]
-    /// How long an attempt usually takes from its start to its decision.
-    private(set) var roundTrip = Nanoseconds.milliseconds(1)
-    /// The steps that follow from the last input, the next one last, and the index of their contention.
-    private var steps: [Contention.Step] = []
-    private var stepping = 0
+    private var turns = Deque<(place: Int, Turn)>()
+    /// The contentions whose head has left.
+    private var vacated: [Int] = []
+    private var lingering = Deque<(id: ContentionID, until: Instant)>()
 
-    /// The number of resources that are wanted or remembered: all, those with a watch, and those with rivals.
-    var counts: (all: Int, watched: Int, rivalled: Int) {
-        (contentions.count + loners.count, contentions.watched.count, contentions.rivalled)
-    }
+    /// The number of resources that are wanted or remembered, and of those that are listened to.
+    var counts: (all: Int, listening: Int) { (contentions.count + loners.count, contentions.listeningCount) }
+    var isListening: Bool { contentions.listeningCount > 0 }
+    var hasTurns: Bool { !turns.isEmpty }
 
-    var isWatching: Bool { !contentions.watched.isEmpty }
-    var knowsRivals: Bool { contentions.rivalled > 0 }
-    var hasTurns: Bool { !steps.isEmpty }
+    /// Call it after each change until it returns nil.
+    mutating func nextTurn() -> (place: Int, Turn)? { turns.popFirst() }
+
+    private func member(_ place: Int) -> Member { place < members.count ? members[place] : .none }
 
     /// The index of a request's contention; nil if it has none, or is alone.
-    private func index(of place: Int) -> Int? {
-        guard place < members.count, case .contending(_, let id) = members[place] else { return nil }
-        return contentions.index(of: id)
+    private func contention(of place: Int) -> Int? {
+        if case .contending(let index, _) = member(place) { Int(index) } else { nil }
     }
 
-    /// The index of a resource's contention. If a request is alone with the resource, the contention is made now.
-    private mutating func index(of key: ResourceKey, _ batch: inout Batch) -> Int? {
-        // Rarely, the request is alone with another resource. A contention does it no harm.
-        if let place = loners[key.shortDigest] { _ = makeContention(for: Int(place), &batch) }
-        return contentions.index(of: key)
-    }
-
-    /// Makes the contention of a request that is alone, as it would be if it had existed from the start. Returns its index; nil
-    /// if the request is not alone.
-    private mutating func makeContention(for place: Int, _ batch: inout Batch) -> Int? {
-        guard place < members.count, let (key, deadline, isHeld) = members[place].alone else { return nil }
+    /// The same, but the contention of a request that is alone is made now.
+    private mutating func makeContention(for place: Int, at now: Instant) -> Int? {
+        guard case .alone(let key, let isHeld) = member(place) else { return contention(of: place) }
         loners[key.shortDigest] = nil
-        let id = contentions.add(Contention(key: key, tryingFor: place, deadline: deadline))
-        members[place] = .contending(nil, id)
-        if isHeld { apply(.granted, at: id.index, &batch) }
-        return id.index
-    }
-
-    /// Takes out a request that is alone; false if it is not.
-    private mutating func removeLoner(_ place: Int) -> Bool {
-        guard place < members.count, let key = members[place].alone?.key else { return false }
-        loners[key.shortDigest] = nil
-        members[place] = .none
-        return true
-    }
-
-    private mutating func apply(_ input: Input, at index: Int, _ batch: inout Batch) {
-        precondition(steps.isEmpty, "all turns are taken before the next input")
-        let context = Contention.Context(
-            roundTrip: roundTrip,
-            mayWatch: contentions.watched.count < Limits.watchedResources && !batch.isShuttingDown,
-            isShuttingDown: batch.isShuttingDown)
-        contentions.apply(input, to: index, context, at: &batch.moment, into: &steps)
-        if steps.count > 1 { steps.reverse() }
-        stepping = index
-        // So an input that only vacates the front leaves no turns.
-        if case .vacated? = steps.last {
-            steps.removeLast()
-            contentions.scheduleAdvance(index)
-        }
-    }
-
-    /// Returns the next turn that follows from the last input. Call it until it returns nil.
-    mutating func nextTurn(_ nodes: inout Nodes, _ batch: inout Batch) -> (place: Int, Turn)? {
-        while let step = steps.popLast() {
-            // Very many may be refused at once.
-            if steps.isEmpty { steps.empty() }
-            switch step {
-            case .attempt(let place, let approach):
-                members[place].queueIndex = nil
-                return (place, .tryNow(approach))
-            case .wait(let place, let instant):
-                members[place].queueIndex = nil
-                return (place, .wait(until: instant))
-            case .queued(let place, let queueIndex):
-                members[place].queueIndex = queueIndex
-                // The front, and those that are queued before it.
-                return (place, .queued(behind: contentions[stepping].queue.count))
-            case .overdue(let place): return (place, .overdue)
-            case .refuse(let place, let refusal):
-                return (place, .giveUp(refusal, front: contentions.front(at: stepping)))
-            case .watch: for node in nodes.all { subscribe(stepping, on: node, &nodes, &batch) }
-            case .vacated: contentions.scheduleAdvance(stepping)
-            case .retire(lingers: true): contentions.linger(stepping, until: batch.now + Limits.contentionLinger)
-            case .retire(lingers: false): remove(stepping, &nodes, &batch)
-            }
-        }
-        return nil
-    }
-
-    /// Brings the next request to a front that was vacated; false if there is no such front.
-    @inline(__always)
-    mutating func advance(_ batch: inout Batch) -> Bool {
-        guard contentions.hasVacated, let index = contentions.popVacated() else { return false }
-        apply(.advance, at: index, &batch)
-        return true
-    }
-
-    var deadline: Instant { contentions.deadline }
-
-    mutating func timer(_ nodes: inout Nodes, _ batch: inout Batch) {
-        while let index = contentions.popLingering(at: batch.now) { remove(index, &nodes, &batch) }
-    }
-
-    private mutating func remove(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        if isWatching, let watch = contentions[index].watch {
-            let names = contentions[index].key.names.filter { !contentions.isHeard($0, besides: index) }
-            nodes.unsubscribe(from: names, on: watch.value.asked, isLast: contentions.watched.count == 1, &batch)
-        }
-        contentions.remove(index)
+        let index = contentions.add(Contention(key: key, head: place))
+        members[place] = .contending(Int32(index), nil)
+        if isHeld { (contentions[index].isHeld, contentions[index].busySince) = (true, now) }
+        return index
     }
 }
 
-// MARK: - Requests of this process
+// MARK: - The queue in this process
 
 extension Waiting {
     /// Adds a request. Returns the bytes of the key, which all requests for the resource share, and a turn follows.
     ///
-    /// Returns nil if the resource is new to this process, as it is for most requests. The request then tries at once, and gets no turn.
-    mutating func join(
-        _ place: Int, _ key: ResourceKey, deadline: Instant, hasRows: Bool, _ batch: inout Batch
-    ) -> [UInt8]? {
+    /// Returns nil if the resource is new to this process. The request then tries at once, and gets no turn.
+    mutating func join(_ place: Int, _ key: ResourceKey, deadline: Instant, at moment: borrowing Moment) -> [UInt8]? {
         while members.count <= place { members.append(.none) }
         guard case .none = members[place] else { preconditionFailure("a request joins once") }
-        guard let index = index(of: key, &batch) else {
-            if hasRows {
-                // It would not stay alone anyway: the grant makes room for the next request.
-                let contention = Contention(key: key, tryingFor: place, deadline: deadline, hasRows: hasRows)
-                members[place] = .contending(nil, contentions.add(contention))
-            } else {
-                members[place] = .tryingAlone(key, deadline: deadline)
-                loners[key.shortDigest] = Int32(place)
-            }
+        // Rarely, that request is alone with another resource. A contention does it no harm.
+        if let other = loners[key.shortDigest] { _ = makeContention(for: Int(other), at: moment.now) }
+        guard let index = contentions.index(of: key) else {
+            (members[place], loners[key.shortDigest]) = (.alone(key, isHeld: false), Int32(place))
             return nil
         }
-        members[place] = .contending(nil, contentions.id(of: index))
-        apply(.joined(place: place, deadline: deadline, hasRows: hasRows), at: index, &batch)
+        if contentions[index].isIdle {
+            (contentions[index].head, contentions[index].lingersUntil) = (place, .distantFuture)
+            members[place] = .contending(Int32(index), nil)
+            turns.append((place, .tryNow))
+        } else {
+            members[place] = .contending(Int32(index), contentions[index].queue.append(Waiter(place: place)))
+            turns.append((place, .queued(behind: contentions[index].queue.count)))
+            if deadline <= moment.now { endWait(of: place, moment.policy) }
+        }
         return contentions[index].key.bytes
     }
 
-    /// Applies an input to the contention of a request. A request that adopts a lease has none.
-    mutating func apply(_ input: Input, for place: Int, _ batch: inout Batch) {
-        if case .granted = input, place < members.count, case .tryingAlone(let key, let deadline) = members[place] {
-            members[place] = .holdingAlone(key, deadline: deadline)
-        } else if let index = index(of: place) ?? makeContention(for: place, &batch) {
-            apply(input, at: index, &batch)
+    /// Takes out a request that does not want the lock any more, has lost it, or holds it beside others.
+    mutating func leave(_ place: Int) {
+        switch member(place) {
+        case .none: return
+        case .alone(let key, _): loners[key.shortDigest] = nil
+        case .contending(let index, let queued?):
+            if contentions[Int(index)].queue.remove(queued).isOverdue { contentions[Int(index)].overdueCount -= 1 }
+        case .contending(let index, nil):
+            (contentions[Int(index)].head, contentions[Int(index)].isHeld) = (nil, false)
+            vacated.append(Int(index))
         }
+        members[place] = .none
     }
 
-    /// Takes out a request that does not want the lock any more, or has lost it.
-    mutating func leave(_ place: Int, hasEnded: Bool, _ batch: inout Batch) {
-        if removeLoner(place) { return }
-        if let index = index(of: place), members[place].queueIndex != nil || contentions.front(at: index) == place {
-            apply(.left(place: place, members[place].queueIndex.take()), at: index, &batch)
+    /// Makes the next request the head of a contention whose head has left; false if there is no such contention.
+    @inline(__always)
+    mutating func advance(_ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
+        guard let index = vacated.popLast() else { return false }
+        guard let ends = contentions[index].queue.ends else {
+            retire(index, &nodes, &batch)
+            return true
         }
-        if hasEnded, place < members.count { members[place] = .none }
+        let next = batch.moment.rules.next(oldest: Int(ends.oldest), newest: Int(ends.newest))
+        let waiter = contentions[index].queue.remove(WaiterQueue.Index(next))
+        if waiter.isOverdue { contentions[index].overdueCount -= 1 }
+        contentions[index].head = waiter.place
+        members[waiter.place] = .contending(Int32(index), nil)
+        turns.append((waiter.place, turnOfNewHead(index, at: &batch.moment)))
+        return true
     }
 
-    /// Ends the wait of a queued request.
-    mutating func endWait(of place: Int, _ batch: inout Batch) {
-        if let index = members[place].queueIndex { apply(.waitOver(index), for: place, &batch) }
+    /// Without wait queues, the tasks of one process could keep the lock for ever. So after a fallback delay they pause once.
+    private mutating func turnOfNewHead(_ index: Int, at moment: inout Moment) -> Turn {
+        guard !moment.parameters.hasQueues, contentions[index].busySince <= moment.now - moment.parameters.fallbackDelay
+        else { return .tryNow }
+        contentions[index].busySince = .distantFuture
+        return .pause(until: moment.now + moment.policy.retryDelay(random: moment.random()))
     }
 
-    /// Vacates the front of a holder that releases. True if no other process needs to know of the release, because
-    /// the next request of this process takes over. That is never so with lines: they may have another request first.
-    mutating func release(_ place: Int, _ token: Token, announcer: Int?, _ batch: inout Batch) -> Bool {
-        if removeLoner(place) { return false }
-        // A lost lease has left the front already, and its successor may hold the lock.
-        guard let index = index(of: place), contentions.front(at: index) == place else { return false }
-        apply(.released(token), at: index, &batch)
-        if !batch.moment.parameters.hasLines, contentions.handsOver(at: index) { return true }
-        if isWatching, let announcer { apply(.announced(by: announcer), at: index, &batch) }
-        return false
+    /// - Parameter isShared: Whether others can hold the resource beside it, so that the next request may ask.
+    mutating func granted(_ place: Int, isShared: Bool, at moment: borrowing Moment) {
+        if case .alone(let key, _) = member(place) {
+            members[place] = .alone(key, isHeld: true)
+        } else if let index = contention(of: place) {
+            (contentions[index].isHeld, contentions[index].latestRefusal) = (true, nil)
+            contentions[index].busySince = min(contentions[index].busySince, moment.now)
+            if !isShared { answerOverdue(index, moment.policy) }
+        }
+        if isShared { leave(place) }
     }
 
-    /// Moves the estimate of the round trip towards the duration of one attempt.
-    mutating func measureRoundTrip(_ sample: Nanoseconds) {
-        roundTrip = max(roundTrip + (sample - roundTrip) / 8, .microseconds(20))
+    /// Notes a refusal of the head. Split votes answer no other request, until they count as an outage.
+    mutating func refused(_ place: Int, _ refusal: Refusal, _ policy: Policy) {
+        guard let index = contention(of: place) else { return }
+        contentions[index].latestRefusal = refusal.isSplit && refusal.reason == .heldByAnother ? nil : refusal
+        contentions[index].busySince = .distantFuture
+        answerOverdue(index, policy)
     }
 
-    /// Adds to a refusal which request of this process was ahead.
-    func addAhead(_ refusal: inout Refusal, _ place: Int) {
-        if let index = index(of: place) { contentions[index].addAhead(&refusal, members[place].queueIndex) }
+    /// Ends the wait of a queued request. If nothing is known yet, its answer follows when the head has one.
+    mutating func endWait(of place: Int, _ policy: Policy) {
+        guard case .contending(let short, let queued?) = member(place), case let index = Int(short) else { return }
+        if contentions[index].isHeld, let holder = contentions[index].head {
+            turns.append((place, .refuseBesideHolder(holder)))
+        } else if var refusal = contentions[index].latestRefusal {
+            (refusal.attempts, refusal.ahead, refusal.pause) = (0, .contender, nil)
+            turns.append((place, .refuse(refusal)))
+        } else {
+            guard !exchange(&contentions[index].queue[queued].isOverdue, with: true) else { return }
+            contentions[index].overdueCount += 1
+            return turns.append((place, .overdue))
+        }
+        leave(place)
     }
 
-    /// False for a request that is alone.
-    func isFront(_ place: Int) -> Bool { index(of: place).flatMap { contentions.front(at: $0) } == place }
-
-    /// The front of a request's contention, if a request behind it has no time left and waits for its outcome.
-    func frontWithOverdue(of place: Int) -> Int? {
-        index(of: place).flatMap { contentions[$0].overdueCount > 0 ? contentions.front(at: $0) : nil }
+    private mutating func answerOverdue(_ index: Int, _ policy: Policy) {
+        guard contentions[index].overdueCount > 0, policy.rules.answersOverdueWaiters else { return }
+        var overdue: [Int] = []
+        let queue = contentions[index].queue
+        queue.forEach { if queue[$0].isOverdue { overdue.append(queue[$0].place) } }
+        for place in overdue { endWait(of: place, policy) }
     }
 
-    /// The node that announced the last release of the request's resource.
-    func arbiter(for place: Int) -> Int? { index(of: place).flatMap { contentions.arbiter(at: $0) } }
+    /// What is ahead of a request in this process; nil unless it is queued.
+    func ahead(of place: Int) -> Refusal.Ahead? {
+        guard case .contending(let index, _?) = member(place) else { return nil }
+        return contentions[Int(index)].isHeld ? .holder : .contender
+    }
+
+    /// The head of a request's contention, if a request behind it has no time left and waits for its outcome.
+    func headWithOverdue(of place: Int) -> Int? {
+        contention(of: place).flatMap { contentions[$0].overdueCount > 0 ? contentions[$0].head : nil }
+    }
 }
 
-// MARK: - Other processes
+// MARK: - Subscriptions
 
 extension Waiting {
-    /// The contentions that a message about this name concerns.
-    mutating func audience(of message: Channel.Message, about name: ResourceKey, _ batch: inout Batch) -> [ContentionID]
-    {
-        let own = index(of: name, &batch).map { [$0] } ?? []
-        // A request for several names follows a call at each of them, to keep that name reserved.
-        let isCall = if case .turn = message { true } else { false }
-        let lists = contentions.lists(with: name).filter { isCall || contentions[$0].isKeptOut(by: name) }
-        return (own + lists).map { contentions.id(of: $0) }
+    func isListening(for place: Int) -> Bool {
+        contention(of: place).map { contentions[$0].subscribed != nil } ?? false
     }
 
-    /// Applies an input to a contention, unless that is gone.
-    mutating func apply(_ input: Input, to id: ContentionID?, _ batch: inout Batch) {
-        if let index = contentions.index(of: id) { apply(input, at: index, &batch) }
+    /// Subscribes to the channels of a request's resource, until the resource has not been wanted for a while.
+    mutating func listen(for place: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+        guard !isListening(for: place), contentions.listeningCount < Limits.watchedResources, !batch.isShuttingDown,
+            let index = makeContention(for: place, at: batch.now)
+        else { return }
+        contentions.beginListening(index)
+        for node in nodes.all { subscribe(index, on: node, &nodes, &batch) }
     }
-
-    /// The place of the request in front.
-    func front(of id: ContentionID) -> Int? { contentions.index(of: id).flatMap { contentions.front(at: $0) } }
 
     mutating func subscribeAll(on node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        for index in contentions.watched { subscribe(index, on: node, &nodes, &batch) }
+        for index in contentions.listening { subscribe(index, on: node, &nodes, &batch) }
     }
 
     private mutating func subscribe(_ index: Int, on node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        guard nodes.subscribe(to: contentions[index].key, on: node, for: contentions.id(of: index), &batch) else {
-            return
+        if nodes.subscribe(to: contentions[index].key, on: node, for: contentions.id(of: index), &batch) {
+            contentions[index].subscribed?.insert(node)
         }
-        contentions.markSubscribing(index, node)
     }
 
-    mutating func forgetSubscriptions(on node: Int, _ batch: inout Batch) {
-        for index in contentions.watched { apply(.unsubscribed(node: node), at: index, &batch) }
+    /// Forgets the subscriptions on a node: of one contention, or of all.
+    mutating func forgetSubscriptions(on node: Int, of id: ContentionID? = nil) {
+        let indices = id.map { id in contentions.index(of: id).map { [$0] } ?? [] } ?? contentions.listening
+        for index in indices { contentions[index].subscribed?.remove(node) }
     }
 
-    /// Learns whether other processes wait, from the number of subscribers that a node reports with a release.
-    mutating func countRivals(_ subscribers: Int, after release: Command, on node: Int, _ batch: inout Batch) {
-        guard release.notice != .nothing, !batch.isShuttingDown else {
-            return
+    /// The heads that a message about this name concerns.
+    func heads(listeningTo name: ResourceKey) -> [Int] {
+        contentions.listeners(to: name).compactMap { contentions[$0].head }
+    }
+
+    func head(of id: ContentionID) -> Int? { contentions.index(of: id).flatMap { contentions[$0].head } }
+
+    var deadline: Instant { lingering.first?.until ?? .distantFuture }
+
+    mutating func timer(_ nodes: inout Nodes, _ batch: inout Batch) {
+        while let (id, until) = lingering.first, until <= batch.now {
+            _ = lingering.popFirst()
+            if let index = contentions.index(of: id), contentions[index].lingersUntil == until {
+                remove(index, &nodes, &batch)
+            }
         }
-        let key = ResourceKey(bytes: release.key, isList: release.mode == .several)
-        // Otherwise there are no rivals, and a request that is alone can stay so.
-        let mayHaveRivals = subscribers > 0 || isWatching
-        if let index = mayHaveRivals ? index(of: key, &batch) : contentions.index(of: key) {
-            let isOurs = contentions[index].watch?.value.asked.contains(node) == true
-            apply(.rivals(contentions.hasRivals(index, subscribers, isOurs: isOurs)), at: index, &batch)
-        } else if subscribers > 0 {
-            // This process has just had the resource.
-            let index = contentions.add(Contention(key: key, grantsInARow: 1)).index
-            apply(.rivals(true), at: index, &batch)
-            contentions.scheduleAdvance(index)
-        }
+    }
+
+    /// Ends a contention without requests. A worker often asks again at once, so subscriptions stay for a while.
+    private mutating func retire(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+        guard contentions[index].subscribed != nil, !batch.isShuttingDown else { return remove(index, &nodes, &batch) }
+        let end = batch.now + Limits.contentionLinger
+        (contentions[index].latestRefusal, contentions[index].busySince) = (nil, .distantFuture)
+        contentions[index].lingersUntil = end
+        lingering.append((contentions.id(of: index), end))
+    }
+
+    private mutating func remove(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+        let (key, subscribed) = (contentions[index].key, contentions[index].subscribed)
+        contentions.remove(index)
+        guard let subscribed else { return }
+        let names = key.names.filter { contentions.listeners(to: $0).isEmpty }
+        nodes.unsubscribe(from: names, on: subscribed, isLast: !isListening, &batch)
     }
 }
 
 // MARK: - For the check of the engine
 
 extension Waiting {
-    /// Where a request stands in its contention; nil if it is neither in front nor queued.
+    /// Where a request stands in its contention; nil if it is in none.
     func standing(of place: Int) -> Standing? {
-        if place < members.count, let (key, _, isHeld) = members[place].alone {
-            guard loners[key.shortDigest] == Int32(place), contentions.index(of: key) == nil else { return nil }
-            return isHeld ? .held : .acquiring
-        }
-        guard let index = index(of: place) else { return nil }
-        if let queued = members[place].queueIndex {
-            return contentions[index].queue[queued].place == place ? .queued : nil
-        }
-        guard contentions.front(at: index) == place else { return nil }
-        return switch contentions[index].state {
-        case .vacant: nil
-        case .acquiring: .acquiring
-        case .waiting: .waiting
-        case .held: .held
+        switch member(place) {
+        case .none: nil
+        case .alone(let key, let isHeld):
+            loners[key.shortDigest] != Int32(place) || contentions.index(of: key) != nil
+                ? nil : isHeld ? .held : .asking
+        case .contending(let index, let queued?): contentions[Int(index)].queue[queued].place == place ? .queued : nil
+        case .contending(let index, nil):
+            contentions[Int(index)].head != place ? nil : contentions[Int(index)].isHeld ? .held : .asking
         }
     }
 

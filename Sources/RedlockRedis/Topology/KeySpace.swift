@@ -12,6 +12,10 @@ package struct KeySpace: Hashable, Sendable {
     package private(set) var tag: [UInt8] = []
     package private(set) var isOnCluster = false
 
+    /// Ends the names of the channels on which only this client is notified, so that a release wakes one waiter and not all.
+    /// Hexadecimal digits. Clients that share them only hear too much.
+    package var ownChannel = "0"
+
     /// The keys on a single server.
     package init(prefix: [UInt8] = [], partition: Partition = Partition()) {
         (self.prefix, self.partition) = (prefix, partition)
@@ -46,6 +50,7 @@ package struct KeySpace: Hashable, Sendable {
 
     func untagged(_ push: Push) -> Push {
         guard case .message(let message, let key) = push else { return push }
-        return .message(message, key: [UInt8](key.dropFirst(tag.count)))
+        let suffix = if case .turn = message { ownChannel.utf8.count + 1 } else { 0 }
+        return .message(message, key: [UInt8](key.dropFirst(tag.count).dropLast(suffix)))
     }
 }

@@ -17,7 +17,7 @@ enum Snippets {
     static func overview() async throws {
         let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
 
-        // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait: it makes one attempt.
+        // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
         let receipt = try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(30)) { lease in
             // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
             try await charge()
@@ -29,7 +29,7 @@ enum Snippets {
 
     static func scope() async throws {
         try await Redlock.withClient(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]) { redlock in
-            // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait: it makes one attempt.
+            // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
             try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { lease in
                 // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
                 print(try await charge())

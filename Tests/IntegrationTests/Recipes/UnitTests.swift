@@ -140,7 +140,7 @@ struct UnitTests {
         var requests: [Task<Lease, any Error>] = []
         for other in others {
             requests.append(Task { try await other.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60)) })
-            await nodes.wait { [count = requests.count] in $0.lineLength(of: "job") == count }
+            await nodes.wait { [count = requests.count] in $0.queueLength(of: "job") == count }
             await clock.advance(by: .milliseconds(1))
         }
         await lease.release()

@@ -47,7 +47,7 @@ enum WholeAPI {
         try await redlock.once("report", slot: slots[0], rememberedFor: .seconds(86_400)) { _ in print(slots[0].name) }
 
         let candidacy = Candidacy()
-        try await redlock.lead("scheduler", priority: 1, pause: .seconds(1), candidacy: candidacy) { (term: Term) in
+        try await redlock.lead("scheduler", pause: .seconds(1), candidacy: candidacy) { (term: Term) in
             print(term.number, term.fencingToken, term.lease, candidacy.isWithdrawn)
             candidacy.withdraw()  // This term goes on. When it has ended, `lead` returns.
         }
@@ -153,7 +153,7 @@ enum WholeAPI {
         print(status.resource, status.state, status.kind, status.holders, status.keys, status.answers)
         print(status.waiting, status.hasWaitingWriter, status.permits ?? 0, status.fencingToken ?? 0)
         for waiter: LockStatus.Waiter in status.line {
-            print(waiter.name, waiter.kind, waiter.priority, status.holderCount)
+            print(waiter.name, waiter.kind, status.holderCount)
         }
         for node: LockStatus.Node in status.nodes {
             print(node.node, node.owners, [node.remaining, node.waiting, node.revision, node.failure] as [Any?])
@@ -176,7 +176,7 @@ enum WholeAPI {
 
         nodes.occupy("a", for: .seconds(60))  // As another process.
         await nodes.wait { $0.isHeld("a") }
-        print(nodes.hasKey("a"), nodes.holder(of: "a") ?? "nobody", nodes.waiters(for: "a"), nodes.lineLength(of: "a"))
+        print(nodes.hasKey("a"), nodes.holder(of: "a") ?? "nobody", nodes.waiters(for: "a"), nodes.queueLength(of: "a"))
         for case let key? in nodes.keys(of: "a") as [InMemoryNodes.Key?] { print(key.token, key.remaining) }
         nodes.takeAway("a")
 

@@ -25,8 +25,6 @@ final class HostileServer: Sendable {
         case answers(error: String)
         /// Grants everything, and answers INFO with this text.
         case says(info: String)
-        /// Says that it is Valkey 9, and does not know `DELIFEQ`. Keeps the name of each release.
-        case lacksDelete(releases: Locked<[String]>)
         /// Grants every lock with fencing, and reports this number as the highest that it has.
         case reports(number: Int64)
         /// Grants a SET, and sends bytes that are not valid protocol in the same write.
@@ -50,7 +48,6 @@ final class HostileServer: Sendable {
             case .sends(let text): "sends \(text.debugDescription)"
             case .answers(let error): "answers \(error)"
             case .says(let info): "says \(info.debugDescription)"
-            case .lacksDelete: "lacks DELIFEQ"
             case .reports(let number): "reports \(number)"
             case .grantsAndRaves: "grants and raves"
             case .floods: "floods"
@@ -196,20 +193,9 @@ final class HostileServer: Sendable {
                         command.contains("INFO") ? "$\(info.utf8.count)\r\n\(info)\r\n" : "+OK\r\n"
                     guard send(answer, to: connection) else { return }
                 }
-            case .lacksDelete(let releases):
-                let info = "valkey_version:9.0.0\r\nrun_id:a\r\nuptime_in_seconds:5000\r\nrole:master\r\n"
-                let answers = [
-                    "INFO": "$\(info.utf8.count)\r\n\(info)", "DELIFEQ": "-ERR unknown command", "EVAL": ":1",
-                    "EVALSHA": ":1",
-                ]
-                for command in commands(text) {
-                    let name = String(command.split(separator: "\r\n")[2])
-                    if name != "INFO", answers[name] != nil { releases.withLock { $0.append(name) } }
-                    guard send((answers[name] ?? "+OK") + "\r\n", to: connection) else { return }
-                }
             case .reports(let number):
                 for command in commands(text) {
-                    let answer = command.contains(":fencing\r\n") ? "*2\r\n:2\r\n:\(number)\r\n" : "+OK\r\n"
+                    let answer = command.contains(":fencing\r\n") ? "*2\r\n$3\r\nlow\r\n:\(number)\r\n" : "+OK\r\n"
                     guard send(answer, to: connection) else { return }
                 }
             case .grantsAndRaves:

@@ -6,35 +6,36 @@ import RedlockRedis
 import TestSupport
 import Testing
 
-@Suite("Lines and crowds on real servers")
-struct LineTests {
-    /// Puts a writer into the line that will never come. Times are in seconds.
+@Suite("Wait queues and crowds on real servers")
+struct WaitQueueTests {
+    /// Puts a writer into the queue that will never come. Times are in seconds.
     private func plant(_ cluster: LocalCluster, number: Int = 1, endingIn end: Int, length: Int) {
-        let rank = Rank(arrival: .seconds(Int64(number)))
+        let order = WaitQueue.Order(arrival: .seconds(Int64(number)))
         cluster.onAll(
-            "ZADD", "r{r}:redlock-line", "0", "\(rank) \((time(nil) + end) * 1_000) \(length * 1_000) 200 x dead")
+            "ZADD", "r{r}:redlock-queue", "0", "\(order) \((time(nil) + end) * 1_000) \(length * 1_000) 0 x dead")
     }
 
     /// Gives the resource this many readers that never release it.
     private func plantReaders(_ count: Int, _ cluster: LocalCluster) {
         let script = """
             redis.call('set','r','redlock:readers','PX',600000) \
-            for i=1,\(count) do redis.call('zadd','r{r}:redlock-ends',\((time(nil) + 600) * 1_000),string.format('%040x',i)) end
+            for i=1,\(count) do redis.call('zadd','r{r}:redlock-holders',\((time(nil) + 600) * 1_000),string.format('r %040x',i)) end
             """
         cluster.onAll("EVAL", script, "0")
     }
 
-    @Test("Waiters that have died are passed over long before their places end", .timeLimit(.minutes(1)))
+    @Test("Waiters that have died are passed over when their entries end", .timeLimit(.minutes(1)))
     func dead() async throws {
         let cluster = try await startCluster(nodes: 3)
-        for number in 1...3 { plant(cluster, number: number, endingIn: 3_000, length: 3_600) }
+        for number in 1...3 { plant(cluster, number: number, endingIn: 2, length: 3) }
         let redlock = try Redlock.patient(cluster.urls)
         try await redlock.withLock("r", .shared, waitingUpTo: .seconds(50)) { _ in }
         await redlock.shutdown()
     }
 
     @Test(
-        "A place keeps readers out, unless the node's clock was set back since", arguments: [(3_600, true), (3, false)])
+        "An entry keeps readers out, unless the node's clock was set back since",
+        arguments: [(3_600, true), (3, false)])
     func setBack(length: Int, counts: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
         plantReaders(1, cluster)
@@ -44,18 +45,16 @@ struct LineTests {
         await redlock.shutdown()
     }
 
-    /// No waiter retries by the clock, and none is passed over, so only a call can give it the lock.
-    @Test("A waiter that cannot reach the arbiter keeps its turn", .timeLimit(.minutes(2)))
+    /// No waiter retries by the clock, and none is passed over, so only a notification can give it the lock.
+    @Test("A waiter that cannot reach one node keeps its turn", .timeLimit(.minutes(2)))
     func cutOff() async throws {
         let cluster = try await startCluster(nodes: 3)
-        // A node that lacks the script when it refuses gives the place only at the next retry.
-        cluster.onAll("SCRIPT", "LOAD", Script.locks)
         func client(_ urls: [String]) throws -> Redlock {
             try Redlock.observed(urls) { ($0.fallbackDelay, $0.nodeTimeout) = (.seconds(600), .seconds(30)) }.redlock
         }
-        func waitForLine(_ lengths: [Int64]) async throws {
-            try await eventually("the lines are \(lengths)") {
-                cluster.nodes.map { $0.command("ZCARD", "r{r}:redlock-line") } == lengths.map { .integer(.init($0)) }
+        func waitForQueues(_ lengths: [Int64]) async throws {
+            try await eventually("the queues are \(lengths)") {
+                cluster.nodes.map { $0.command("ZCARD", "r{r}:redlock-queue") } == lengths.map { .integer(.init($0)) }
             }
         }
         let clients = try [cluster.urls, cluster.urls.prefix(2) + ["redis://127.0.0.1:1"], cluster.urls].map(client)
@@ -69,36 +68,20 @@ struct LineTests {
                         order.withLock { $0.append(number) }
                     }
                 })
-            try await waitForLine(lengths)
+            try await waitForQueues(lengths)
         }
-        // The release of a brief hold does not look for a line.
-        try await Task.sleep(for: .milliseconds(110))
         await lease.release()
         for waiter in waiters { try await waiter.value }
         #expect(order.withLock { $0 } == [1, 2])
         for client in clients { await client.shutdown() }
     }
 
-    @Test(
-        "An attempt that the arbiter has granted passes a dead waiter, but not one behind it that is cut off",
-        arguments: ["", "!"])
-    func behindDead(mark: String) async throws {
-        let cluster = try await startCluster(nodes: 1)
-        plant(cluster, endingIn: 3_000, length: 3_600)
-        let member = "\(Rank(arrival: .seconds(2))) \((time(nil) + 3_000) * 1_000) 3600000 200\(mark) x"
-        cluster.onAll("ZADD", "r{r}:redlock-line", "0", member)
-        let take = ["\(Token(number: 1))", "", "acquire", "9000", "", "x", "\(Rank.last)", "0", "200", "arbiter"]
-        #expect(
-            (cluster.nodes[0].command(["EVAL", Script.locks, "2", "r", "r{r}:redlock-line"] + take) == .status("OK"))
-                == mark.isEmpty)
-    }
-
-    @Test("A reader passes other readers in the line, up to the limit", arguments: [(0, true), (1, false)])
+    @Test("A reader passes other readers in the queue, up to the limit", arguments: [(0, true), (1, false)])
     func passing(beyondLimit: Int, isGranted: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let entry = "string.format('ff%014x \((time(nil) + 3_000) * 1_000) 3600000 200 r',i)"
-        let count = Limits.passedInLine + beyondLimit
-        cluster.onAll("EVAL", "for i=1,\(count) do redis.call('zadd','r{r}:redlock-line',0,\(entry)) end", "0")
+        let entry = "string.format('%016x \((time(nil) + 3_000) * 1_000) 3600000 200 r',i)"
+        let count = Limits.passedWaiters + beyondLimit
+        cluster.onAll("EVAL", "for i=1,\(count) do redis.call('zadd','r{r}:redlock-queue',0,\(entry)) end", "0")
         let redlock = try Redlock.patient(cluster.urls)
         #expect(try await (redlock.tryLock("r", .shared, ttl: .seconds(10)) != nil) == isGranted)
         await redlock.shutdown()
@@ -144,17 +127,18 @@ struct LineTests {
         await redlock.shutdown()
     }
 
-    @Test("A full line takes no more requests")
+    @Test("A full queue takes no more requests")
     func fullLine() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let entry = "string.format('ff%014x \((time(nil) + 3_000) * 1_000) 3600000 200 x',i)"
-        cluster.onAll("EVAL", "for i=1,\(Limits.line) do redis.call('zadd','r{r}:redlock-line',0,\(entry)) end", "0")
+        let entry = "string.format('%016x \((time(nil) + 3_000) * 1_000) 3600000 200 x',i)"
+        cluster.onAll(
+            "EVAL", "for i=1,\(Limits.waiters) do redis.call('zadd','r{r}:redlock-queue',0,\(entry)) end", "0")
         cluster.onAll("SET", "r", "other")
         let (redlock, events) = try Redlock.observed(cluster.urls)
         let waiter = Task { try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .seconds(600)) }
-        await events.wait { $0.kind == .queued && $0.position == Limits.line + 1 }
-        #expect(cluster.nodes[0].command("ZCARD", "r{r}:redlock-line") == .integer(.init(Limits.line)))
-        #expect(try await redlock.status(of: "r").line.count == Limits.reportedLine)
+        await events.wait { $0.kind == .queued && $0.position == Limits.waiters + 1 }
+        #expect(cluster.nodes[0].command("ZCARD", "r{r}:redlock-queue") == .integer(.init(Limits.waiters)))
+        #expect(try await redlock.status(of: "r").line.count == Limits.reportedWaiters)
         waiter.cancel()
         await redlock.shutdown()
     }
@@ -178,48 +162,12 @@ struct LineTests {
         await redlock.shutdown()
     }
 
-    @Test("A leader steps down only for a request in its own database")
-    func otherDatabase() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let redlock = try Redlock.patient(cluster.urls)
-        let lease = try await redlock.acquire("r", .candidate(priority: 0), ttl: .seconds(60))
-        let (channel, rank) = ("redlock:r", Rank(priority: 1, arrival: .seconds(1)))
-        try await eventually("it listens") {
-            cluster.nodes[0].command("PUBLISH", channel, "wanted \(rank)") == .integer(1)
-        }
-        try await eventually("it has asked") {
-            "\(cluster.nodes[0].command("INFO", "commandstats") as Any)".contains("zrange:")
-        }
-        try await lease.extend()
-        #expect(lease.isValid)
-        cluster.onAll("ZADD", "r{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
-        cluster.onAll("PUBLISH", channel, "wanted \(rank)")
-        #expect(await lease.waitForLoss()?.message.contains("steps down") == true)
-        await lease.release()
-        await redlock.shutdown()
-    }
-
-    @Test("A leader finds a request that was announced before it listened", .timeLimit(.minutes(1)))
-    func missedChallenge() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let rank = Rank(priority: 1, arrival: .seconds(1))
-        cluster.onAll("ZADD", "r{r}:redlock-line", "0", "\(rank) \((time(nil) + 600) * 1_000) 700000 200 x")
-        let redlock = try Redlock.patient(cluster.urls)
-        // As a leader does: it may be asked to step down before this task continues.
-        var wait = try redlock.wait(upTo: .zero, for: "r")
-        let lease = try await redlock.acquire(
-            "r", .candidate(priority: 0), ttl: .seconds(60), &wait, extendingItself: false)
-        #expect(await lease.waitForLoss()?.message == RedlockError.steppingDown)
-        await lease.release()
-        await redlock.shutdown()
-    }
-
     @Test("A leader subscribes again after a node has refused that for a while")
     func busyNode() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
         let redlock = try Redlock.patient(cluster.urls)
-        let lease = try await redlock.acquire("r", .candidate(priority: 0), ttl: .seconds(60))
+        let lease = try await redlock.acquire("r", .candidate, ttl: .seconds(60))
         try await eventually("it listens") { node.command("PUBLISH", "redlock:r", "1") == .integer(1) }
         // Only newer servers refuse it.
         cluster.onAll("CONFIG", "SET", "maxmemory", "1")
@@ -233,15 +181,15 @@ struct LineTests {
         await redlock.shutdown()
     }
 
-    @Test("A release by ticket, and a break, keep the lock for the first of the line", arguments: [false, true])
+    @Test("A release by ticket, and a break, keep the lock for the head of the queue", arguments: [false, true])
     func byOthers(isBroken: Bool) async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.patient(cluster.urls)
         let lease = try await redlock.acquire("r", ttl: .seconds(60))
         let ticket = try await lease.detach()
         cluster.onAll(
-            "ZADD", "r{r}:redlock-line", "0",
-            "\(Rank(arrival: .seconds(1))) \((time(nil) + 600) * 1_000) 700000 60000 x"
+            "ZADD", "r{r}:redlock-queue", "0",
+            "\(WaitQueue.Order(arrival: .seconds(1))) \((time(nil) + 600) * 1_000) 700000 60000 x"
         )
         if isBroken {
             _ = try await redlock.breakLock("r", token: lease.id)
@@ -252,17 +200,40 @@ struct LineTests {
         await redlock.shutdown()
     }
 
-    @Test("A reader does not delete a lock that is named like its rows")
+    @Test("A reader does not delete a lock that is named like the key of its holders")
     func collision() async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.patient(cluster.urls)
-        for name in ["r{r}:redlock-ends", "r{r}:redlock-holders"] {
-            try await redlock.withLock(name) { lease in
-                await #expect(throws: RedlockError.self) { try await redlock.acquire("r", .shared, ttl: .seconds(10)) }
-                _ = try await lease.extend()
-            }
+        try await redlock.withLock("r{r}:redlock-holders") { lease in
+            await #expect(throws: RedlockError.self) { try await redlock.acquire("r", .shared, ttl: .seconds(10)) }
+            _ = try await lease.extend()
         }
         await redlock.shutdown()
+    }
+
+    @Test("A free lock that is kept for a waiter is not called held")
+    func reserved() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let redlock = try Redlock.patient(cluster.urls)
+        try await redlock.withLock("r") { _ in plant(cluster, endingIn: 3_000, length: 3_600) }
+        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(10)) }
+        #expect(error?.message.hasPrefix("the lock is reserved") == true)
+        await redlock.shutdown()
+    }
+
+    @Test("Of processes that ask at the same moment and do not wait, one gets the lock")
+    func splitVotes() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        // Each client writes to another node first.
+        let clients = try (0..<3).map { try Redlock.patient(Array(cluster.urls[$0...] + cluster.urls[..<$0])) }
+        for round in 1...100 {
+            let tries = clients.map { client in Task { try await client.tryLock("r\(round)", ttl: .seconds(60)) } }
+            var leases: [Lease] = []
+            for attempt in tries { if let lease = try await attempt.value { leases.append(lease) } }
+            #expect(leases.count == 1)
+            for lease in leases { await lease.release() }
+        }
+        for client in clients { await client.shutdown() }
     }
 
     @Test("The resources r and {r} share nothing beside their keys")

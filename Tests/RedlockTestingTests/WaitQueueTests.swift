@@ -47,11 +47,11 @@ private final class Scene: Sendable {
             await lease.release()
         }
         // Without the clock guard, a process has no rank before its first retry.
-        while !processes[0].configuration.clockGuard, nodes[0].lineLength(of: resource) < place {
+        while !processes[0].configuration.clockGuard, nodes[0].queueLength(of: resource) < place {
             await nodes.wait { $0.waiters(for: resource) == place }
             await clock.advance(by: .milliseconds(50))
         }
-        await nodes.wait { $0.allSatisfy { $0.lineLength(of: resource.all[0]) == place } }
+        await nodes.wait { $0.allSatisfy { $0.queueLength(of: resource.all[0]) == place } }
         // Two requests of the same moment may draw the same rank, and would share one place.
         await clock.advance(by: .milliseconds(1))
         return task
@@ -70,7 +70,7 @@ private final class Scene: Sendable {
 }
 
 @Suite("The line of a resource", .timeLimit(.minutes(1)))
-struct LineTests {
+struct WaitQueueTests {
     @Test("Processes get a lock in the order in which they came, and learn their places", arguments: [true, false])
     func order(clockGuard: Bool) async throws {
         let scene = try Scene(processes: 7) { configuration, _ in configuration.clockGuard = clockGuard }
@@ -91,7 +91,7 @@ struct LineTests {
         let first = await scene.queue(0, as: 1)
         for node in scene.nodes { node.setClock(ahead: .seconds(-3_600)) }
         await scene.clock.advance(by: .seconds(120))
-        try #require(scene.nodes.lineLength(of: "r") == 1)
+        try #require(scene.nodes.queueLength(of: "r") == 1)
         let second = await scene.queue(1, as: 2)
         scene.nodes.takeAway("r")
         await scene.clock.advance(by: .seconds(5))
@@ -121,7 +121,7 @@ struct LineTests {
         }
         #expect(try await scene.processes[2].status(of: "r").hasWaitingWriter)
         writer.cancel()
-        await scene.nodes.wait { $0.allSatisfy { $0.lineLength(of: "r") == 0 } }
+        await scene.nodes.wait { $0.allSatisfy { $0.queueLength(of: "r") == 0 } }
         #expect(try await !scene.isRefused(2, "r", .shared))
         await reader.release()
         try await scene.end()
@@ -190,150 +190,19 @@ struct LineTests {
         await redlock.shutdown()
     }
 
-    @Test("A free name is reserved for requests for several names, until the holder of another has waited for a minute")
+    @Test("A free name is reserved for a request for several names, until that gives way to the holder of another")
     func several() async throws {
-        let scene = try Scene(processes: 3)
+        let scene = try Scene(processes: 2)
         let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), extendingItself: true)
-        let both = [await scene.queue(1, as: 1, ["a", "b"]), await scene.queue(2, as: 2, ["a", "b"])]
+        let both = await scene.queue(1, as: 1, ["a", "b"])
         #expect(try await scene.isRefused(0, "a", .exclusive))
         #expect(try await scene.processes[0].status(of: "a").state == .reserved)
-        let nested = await scene.queue(0, as: 3, "a")
-        await scene.clock.advance(by: .seconds(58))
-        #expect(try await scene.processes[0].status(of: "a").line.count == 3)
+        let nested = await scene.queue(0, as: 2, "a")
         await scene.clock.advance(by: .seconds(6))
         try await nested.value
         await b.release()
-        await scene.clock.advance(by: .milliseconds(100))
-        try await scene.end(both)
-        #expect(scene.order == [0, 1, 2])
-    }
-
-    @Test("A request gets a name that is only reserved within its wait")
-    func patience() async throws {
-        let scene = try Scene(processes: 4)
-        let b = try await scene.hold(0, "b")
-        let both = await scene.queue(1, as: 1, ["a", "b"])
-        // The leases outlast the test: one that ends before its task runs is acquired anew.
-        let first = Task { try await scene.processes[2].acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(20)) }
-        await scene.nodes.wait { $0.allSatisfy { $0.lineLength(of: "a") == 2 } }
-        await scene.clock.advance(by: .milliseconds(1))
-        let second = await scene.queue(3, as: 3, "a", ttl: .seconds(60), wait: .seconds(20))
-        await scene.clock.advance(by: .seconds(11))
-        try #require(scene.nodes.isHeld("a"))
-        try await first.value.release()
-        // The one that passes first does not make the other wait anew.
-        await scene.clock.advance(by: .seconds(3))
-        try #require(scene.nodes.lineLength(of: "a") == 1)
-        try await second.value
-        both.cancel()
-        await b.release()
-        try await scene.end()
-    }
-
-    @Test("A request passes a reservation after half of its wait, also before its next retry")
-    func shortWait() async throws {
-        let scene = try Scene(processes: 3)
-        let b = try await scene.hold(0, "b")
-        let both = await scene.queue(1, as: 1, ["a", "b"])
-        #expect(scene.positions.withLock { $0[1] } == nil, "a node that names a taken name does not count the line")
-        let single = Task {
-            try await scene.processes[2].acquire("a", ttl: .seconds(1), waitingUpTo: .milliseconds(800))
-        }
-        await scene.nodes.wait { $0.lineLength(of: "a") == 2 }
-        await scene.clock.advance(by: .milliseconds(390))
-        #expect(!scene.nodes.isHeld("a"))
-        await scene.clock.advance(by: .milliseconds(20))
-        #expect(scene.nodes.isHeld("a"))
-        await scene.clock.advance(by: .milliseconds(400))
-        await (try await single.value).release()
-        both.cancel()
-        await b.release()
-        try await scene.end()
-    }
-
-    @Test("A leader does not step down if that frees too few of the nodes at which the other request waits")
-    func strayKey() async throws {
-        let scene = try Scene(processes: 2)
-        _ = scene.nodes[0].occupy("r", for: .seconds(60))
-        let hasEnded = Locked(false)
-        let leader = Task {
-            try await scene.processes[0].lead("r") { _ in
-                try? await Task.sleep(for: .seconds(600))
-                hasEnded.withLock { $0 = true }
-            }
-        }
-        await scene.nodes.wait { $0.isHeld("r") && $0.waiters(for: "r") == 1 }
-        let holder = scene.nodes.holder(of: "r")
-        // A request has no rank before its process has read the clocks.
-        _ = try await scene.processes[1].status(of: "r")
-        scene.nodes[2].hang()
-        let request = Task { try await scene.processes[1].handOver("r", waitingUpTo: .seconds(600)) }
-        await scene.nodes.wait { $0[1].lineLength(of: "r") == 1 }
-        await scene.clock.advance(by: .milliseconds(500))
-        #expect(scene.nodes.holder(of: "r") == holder)
-        #expect(!hasEnded.withLock { $0 })
-        request.cancel()
-        leader.cancel()
-        scene.nodes[2].resume()
-        try await scene.end()
-    }
-
-    @Test("A client with a long node timeout passes a reservation too")
-    func slowClient() async throws {
-        let scene = try Scene(processes: 3) { if $1 == 2 { $0.nodeTimeout = .seconds(2) } }
-        let slow = scene.processes[2]
-        let b = try await scene.hold(0, "b")
-        let both = await scene.queue(1, as: 1, ["a", "b"])
-        let single = Task { try await slow.acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(20)) }
-        await scene.nodes.wait { $0.lineLength(of: "a") == 2 }
-        await scene.clock.advance(by: .seconds(21))
-        await (try await single.value).release()
-        both.cancel()
-        await b.release()
-        try await scene.end()
-    }
-
-    @Test("The reservation of a request that retries faster than the nodes answer is passed too")
-    func hastyRequest() async throws {
-        let scene = try Scene(processes: 3) { if $1 == 2 { $0.fallbackDelay = .milliseconds(1) } }
-        let hasty = scene.processes[2]
-        let b = try await scene.hold(0, "b")
-        let both = Task { try await hasty.acquire(["a", "b"], ttl: .seconds(10), waitingUpTo: .seconds(600)) }
-        await scene.nodes.wait { $0.lineLength(of: "a") == 1 }
-        await scene.clock.advance(by: .milliseconds(1))
-        let single = Task { try await scene.processes[1].acquire("a", ttl: .seconds(60), waitingUpTo: .seconds(4)) }
-        await scene.nodes.wait { $0.lineLength(of: "a") == 2 }
-        for node in scene.nodes { node.delay(by: .milliseconds(40)) }
-        await scene.clock.advance(by: .seconds(5))
-        for node in scene.nodes { node.delay(by: .zero) }
-        both.cancel()
-        await scene.clock.advance(by: .milliseconds(100))
-        await (try await single.value).release()
-        await b.release()
-        try await scene.end()
-    }
-
-    @Test("A request that has met a reservation passes nobody when that is over")
-    func afterReservation() async throws {
-        let scene = try Scene(processes: 5)
-        let b = try await scene.hold(0, "b")
-        let both = await scene.queue(1, as: 1, ["a", "b"])
-        let reading = Task {
-            try await scene.processes[2].acquire(
-                "a", .shared, ttl: .seconds(10), waitingUpTo: .seconds(600), extendingItself: true)
-        }
-        await scene.nodes.wait { $0.lineLength(of: "a") == 2 }
-        await scene.clock.advance(by: .milliseconds(1))
-        let tasks = [await scene.queue(3, as: 3, "a"), await scene.queue(4, as: 4, "a", .shared)]
-        await scene.clock.advance(by: .seconds(5))
-        both.cancel()
-        let reader = try await reading.value
-        await b.release()
-        await scene.clock.advance(by: .seconds(70))
-        #expect(try await scene.processes[0].status(of: "a").line.count == 2)
-        await reader.release()
-        try await scene.end(tasks)
-        #expect(scene.order == [3, 4])
+        try await scene.end([both])
+        #expect(scene.order == [0, 1])
     }
 
     @Test("A leader that steps down keeps its lock until its work has ended")
@@ -371,7 +240,7 @@ struct LineTests {
         let waiter = await scene.queue(1, as: 1)
         scene.nodes[0].forget()
         scene.nodes[0].refuse(with: "ERR broken")
-        #expect(scene.nodes.lineLength(of: "r") == 1)
+        #expect(scene.nodes.queueLength(of: "r") == 1)
         waiter.cancel()
         await lease.release()
         try await scene.end()
@@ -383,7 +252,7 @@ struct LineTests {
         let lease = try await scene.hold(0)
         let tasks = [await scene.queue(1, as: 1), await scene.queue(2, as: 2), await scene.queue(3, as: 3)]
         tasks[0].cancel()
-        await scene.nodes.wait { $0.lineLength(of: "r") == 2 }
+        await scene.nodes.wait { $0.queueLength(of: "r") == 2 }
         await lease.release()
         try await scene.end(Array(tasks[1...]))
         #expect(scene.order == [2, 3])
@@ -396,7 +265,7 @@ struct LineTests {
         let waiter = await scene.queue(1, as: 1)
         for node in 0...1 { scene.nodes[node].stop() }
         for _ in 0..<16 { await scene.clock.advance(by: .milliseconds(100)) }
-        await scene.nodes.wait { $0[2].lineLength(of: "r") == 0 }
+        await scene.nodes.wait { $0[2].queueLength(of: "r") == 0 }
         waiter.cancel()
         await lease.release()
         try await scene.end()

@@ -1,0 +1,102 @@
+package import RedlockCore
+
+// The wait queue of a resource. The functions do what those of the same names in the library's scripts do on Redis.
+
+extension StoredKeys {
+    /// An entry of a wait queue. Times are milliseconds of the node's wall clock.
+    package struct QueueEntry: Sendable {
+        package var waiter: WaitQueue.Waiter
+        package var expiresAt: Int64
+        package var lifetime: Int64
+
+        /// A clock that is set back ends it too.
+        package func counts(at wall: Int64) -> Bool { (0...lifetime).contains(expiresAt - wall) }
+    }
+
+    /// The entries in their order, with some that do not count any more, and the expiry of them all.
+    package struct Queue: Sendable {
+        package var entries: [QueueEntry] = []
+        package var expiresAt: Int64 = 0
+    }
+
+    /// The key of a resource, unless it is only reserved.
+    func held(_ resource: Int) -> Entry? { keys[resource].flatMap { $0.isReserved ? nil : $0 } }
+
+    /// The entry at this index, if its order is below the bound. Drops expired entries on the way.
+    mutating func entry(at index: Int, of resource: Int, before bound: WaitQueue.Order? = nil, _ wall: Int64)
+        -> QueueEntry?
+    {
+        while index < queues[resource].entries.count, case let entry = queues[resource].entries[index],
+            bound.map({ entry.waiter.order < $0 }) ?? true
+        {
+            if entry.counts(at: wall) { return entry }
+            queues[resource].entries.remove(at: index)
+        }
+        return nil
+    }
+
+    private func position(of command: Command, _ resource: Int) -> Int {
+        queues[resource].entries.firstIndex { $0.waiter.order >= command.order } ?? queues[resource].entries.count
+    }
+
+    mutating func countAhead(of command: Command, _ resource: Int, _ wall: Int64) -> Int {
+        entry(at: 0, of: resource, before: command.order, wall) == nil ? 0 : position(of: command, resource)
+    }
+
+    mutating func leave(_ command: Command, _ resource: Int) {
+        queues[resource].entries.removeAll { $0.waiter.order == command.order }
+    }
+
+    mutating func join(_ command: Command, _ resource: Int, _ wall: Int64) {
+        leave(command, resource)
+        guard case let lifetime = Int64(command.entry?.milliseconds ?? 0), lifetime > 0, !defects.keepsNoQueue else {
+            return
+        }
+        let end = position(of: command, resource)
+        for index in (max(end - 2, 0)..<end).reversed() where !queues[resource].entries[index].counts(at: wall) {
+            queues[resource].entries.remove(at: index)
+        }
+        guard queues[resource].entries.count < Limits.waiters else { return }
+        if queues[resource].entries.isEmpty { queues[resource].expiresAt = 0 }
+        let waiter = WaitQueue.Waiter(order: command.order, want: Want(command.mode))
+        let entry = QueueEntry(waiter: waiter, expiresAt: wall + lifetime, lifetime: lifetime)
+        queues[resource].entries.insert(entry, at: position(of: command, resource))
+        queues[resource].expiresAt = max(queues[resource].expiresAt, entry.expiresAt)
+    }
+
+    /// Notifies the head if it can have the resource now, and reserves a free key for it.
+    ///
+    /// - Parameter mayShare: Whether the holders may have room for one more of their kind.
+    mutating func serveHead(after command: Command, _ resource: Int, mayShare: Bool, _ wall: Int64) {
+        guard let head = entry(at: 0, of: resource, wall) else {
+            if keys[resource]?.isReserved == true { forget(resource) }
+            return
+        }
+        let (order, form) = (head.waiter.order, keys[resource]?.form)
+        let isFree = held(resource) == nil
+        if isFree, !defects.reservesNothing {
+            recordChange(resource)
+            keys[resource] = Entry(
+                token: .anonymous, expiresAt: max(head.expiresAt, wall + 1), origin: Origin(attempt: -1))
+            keys[resource]?.form = .reserved(order)
+        }
+        let isNews = isFree ? form != .reserved(order) : mayShare && form == .rows(head.waiter.want)
+        if isNews, order != command.order { published.append((resource, .turn(order))) }
+    }
+
+    mutating func afterRelease(_ command: Command, _ resource: Int, isDeleted: Bool, _ wall: Int64) {
+        guard hasQueues else { return isDeleted ? published.append((resource, .free)) : () }
+        guard isDeleted || command.entry?.milliseconds ?? 0 == 0 else { return }
+        join(command, resource, wall)
+        serveHead(after: command, resource, mayShare: true, wall)
+    }
+}
+
+extension Command {
+    var order: WaitQueue.Order { entry?.order ?? .last }
+}
+
+extension StoredKeys.Entry {
+    /// The owner that a refusal names.
+    var owner: Token { form == .lock ? token : .anonymous }
+}

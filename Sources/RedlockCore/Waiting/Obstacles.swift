@@ -1,0 +1,51 @@
+/// What the nodes that refused an attempt say about the lock.
+///
+/// Contenders that each win some nodes are all refused, although nobody holds the lock. The rule: *a refusal is conclusive only if one
+/// other client has a quorum, or earlier waiters have one.* Otherwise the votes are split, and the request asks
+/// again, even after the end of its wait. So of all contenders for a free lock, one gets it.
+struct Obstacles: Sendable {
+    private var owners: [(token: Token, nodes: NodeSet)] = []
+    /// The nodes that have an earlier waiter.
+    private var queued = NodeSet()
+    /// Whether a node would grant, but for such a waiter.
+    private var isKeptForWaiter = false
+    private(set) var waitersAhead = 0
+    /// When the first of the obstacles expires.
+    private(set) var firstExpiry = Instant.distantFuture
+    /// Of several names, the position of one that is held, and whether the request blocks a later waiter.
+    private(set) var heldName: (position: UInt8, blocksWaiter: Bool)?
+    var freePermits = FreePermits()
+
+    /// A key lives for whole milliseconds, and is gone after the last of them.
+    private static let expiryMargin = Nanoseconds.milliseconds(2)
+
+    mutating func add(_ answer: Answer, of node: Int, _ mode: Mode, at now: Instant) {
+        guard case .refused(let obstacle, let remaining, let owner, let ahead) = answer else { return }
+        if ahead > 0 { queued.insert(node) }
+        waitersAhead = max(waitersAhead, ahead)
+        if let remaining, remaining < .forever { firstExpiry = min(firstExpiry, now + remaining + Self.expiryMargin) }
+        switch (obstacle, mode) {
+        case (.waiter, _): return isKeptForWaiter = true
+        case (.name(let position, let blocksWaiter), .several): heldName = heldName ?? (position, blocksWaiter)
+        case (.permitTaken(let free), .permit(_, let count)) where free.count == count: freePermits.add(free)
+        default: break
+        }
+        if let index = owners.firstIndex(where: { $0.token == owner }) {
+            owners[index].nodes.insert(node)
+        } else {
+            owners.append((owner, NodeSet(node)))
+        }
+    }
+
+    /// Whether the refusals are conclusive, or would be with those of more nodes.
+    ///
+    /// While the list of nodes changes, a quorum of one list is enough, because the holder may know only that one.
+    func haveQuorum(_ quorum: Quorum, with others: NodeSet = NodeSet()) -> Bool {
+        (owners.map(\.nodes) + [queued]).contains { quorum.isMetInOneList(by: $0.union(others)) }
+    }
+
+    /// Whether nobody is seen to hold the lock, and it is kept for a waiter.
+    func showReservation(_ quorum: Quorum) -> Bool {
+        isKeptForWaiter && !owners.contains { quorum.isMetInOneList(by: $0.nodes) }
+    }
+}

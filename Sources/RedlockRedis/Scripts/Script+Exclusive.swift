@@ -1,0 +1,185 @@
+internal import RedlockCore
+
+extension Script {
+    /// Acquires the exclusive locks of one name or several, all or none, unless a waiter comes first.
+    ///
+    /// - KEYS: the names; their wait queues; with a fencing token, their counters and the low-water mark.
+    /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; optionally the fencing token that is proposed.
+    /// - Returns `OK`; `{'low', highest}` if the locks are set but the token is too low; or a refusal. Its reason is `held`, `done`,
+    ///   `waiter`, or for several names `name`, with the index of a held one and 1 if the request keeps a later
+    ///   waiter from a name that nobody holds exclusively.
+    package static let acquire = Script(
+        """
+        \(keyHelpers)
+        \(queueHelpers)
+        \(fencingHelpers)
+        local ttl, proposal = ARGV[6], ARGV[7]
+        local count = proposal and (#KEYS - 1) / 3 or #KEYS / 2
+
+        local function isShared(value)
+            return value == '\(StoredValue.readers)' or string.find(value, '^\(StoredValue.permitsPrefix)')
+        end
+
+        local function refuse(reason, index, value, ...)
+            for name = 1, count do
+                join(KEYS[count + name])
+                serveHead(KEYS[name], KEYS[count + name], false)
+            end
+            return {reason, redis.call('PTTL', KEYS[index]), ownerOf(value), countAhead(KEYS[count + index]), ...}
+        end
+
+        checkMemory(KEYS[1])
+        local heldIndex, heldValue
+        local blocksWaiter = false
+        for index = count, 1, -1 do
+            local value = readKey(KEYS[index])
+            if value then
+                heldIndex, heldValue = index, value
+            end
+            if count > 1 and (not value or isShared(value)) and countBehind(KEYS[count + index]) > 0 then
+                blocksWaiter = true
+            end
+        end
+        if heldIndex and count > 1 then
+            return refuse('name', heldIndex, heldValue, heldIndex - 1, blocksWaiter and 1 or 0)
+        elseif heldIndex and string.find(heldValue, '^\(Command.markerPrefix)') then
+            return {'done', redis.call('PTTL', KEYS[1]), '', 0}
+        elseif heldIndex then
+            return refuse('held', 1, heldValue)
+        end
+        for index = 1, count do
+            if waiterAt(KEYS[count + index], 0, beforeRequest) then
+                return refuse('waiter', index, '')
+            end
+        end
+
+        local highest = proposal and highestCounter(2 * count, count, proposal)
+        if type(highest) == 'table' then
+            return highest
+        end
+        for index = 1, count do
+            redis.call('SET', KEYS[index], ARGV[1], 'PX', ttl)
+            leave(KEYS[count + index])
+        end
+        return proposal and propose(2 * count, count, proposal, highest) or redis.status_reply('OK')
+        """)
+
+    /// Deletes the keys that have our owner ID, as the script in "Distributed locks with Redis" of the Redis documentation does, and
+    /// serves their wait queues.
+    ///
+    /// - KEYS: the names; their wait queues.
+    /// - ARGV: 1 to 5 of ``queueHelpers``.
+    /// - Returns 1 if a key was deleted, and 0 if not.
+    package static let release = Script(
+        """
+        \(keyHelpers)
+        local count = #KEYS / 2
+        local deleted = {}
+        for index = 1, count do
+            local value = readKey(KEYS[index])
+            if value and ownerOf(value) == ownerOf(ARGV[1]) then
+                redis.call('DEL', KEYS[index])
+                deleted[index] = true
+            end
+        end
+        local result = next(deleted) and 1 or 0
+        -- Most locks have no waiter.
+        if count == 1 and ARGV[4] == '0' and redis.pcall('ZCARD', KEYS[2]) == 0 then
+            return result
+        end
+
+        \(queueHelpers)
+        for index = 1, count do
+            afterRelease(KEYS[index], KEYS[count + index], deleted[index])
+        end
+        return result
+        """)
+
+    /// Raises the expiry of our keys, and never lowers it.
+    ///
+    /// - KEYS: the names.
+    /// - ARGV: the owner ID; the TTL in ms.
+    /// - Returns 1 if all keys last that long now, -1 if another lock has one, and 0 if one is missing.
+    package static let extend = Script(
+        """
+        \(keyHelpers)
+        \(ownershipHelpers)
+        local state = ownership(#KEYS)
+        for index = 1, state == 1 and #KEYS or 0 do
+            prolong(KEYS[index], ARGV[2])
+        end
+        return state
+        """)
+
+    /// Sets the keys that are free or reserved, and extends ours. `SET NX` would not do: it also fails for a key of ours, from a command
+    /// whose reply was lost.
+    ///
+    /// - KEYS: the names.
+    /// - ARGV: the value of the lock; the TTL in ms.
+    /// - Returns 1 if all keys are ours for that long now, and -1 if another lock has one.
+    package static let repair = Script(
+        """
+        \(keyHelpers)
+        \(ownershipHelpers)
+        if ownership(#KEYS) == -1 then
+            return -1
+        end
+        for _, key in ipairs(KEYS) do
+            if readKey(key) then
+                prolong(key, ARGV[2])
+            else
+                redis.call('SET', key, ARGV[1], 'PX', ARGV[2])
+            end
+        end
+        return 1
+        """)
+
+    /// Releases a lock, and leaves its key for a time: for a minimum hold, or as the record that the work is done.
+    ///
+    /// - KEYS: the name.
+    /// - ARGV: the owner ID; the time in ms, or 0 to delete our record; `done` to leave the record, also if the key is missing.
+    /// - Returns 1 if the key is what our lock leaves, -1 if it is another client's, and 0 if there is none.
+    package static let leave = Script(
+        """
+        \(keyHelpers)
+        local key, owner, time = KEYS[1], ARGV[1], ARGV[2]
+        local record = ARGV[3] and '\(Command.markerPrefix)' .. string.reverse(owner)
+        local value = readKey(key)
+        local isRecorded = value and record and string.sub(value, 1, #record) == record
+        if time == '0' then
+            return isRecorded and redis.call('DEL', key) or 0
+        elseif value and ownerOf(value) ~= owner then
+            return isRecorded and 1 or -1
+        elseif not record then
+            return value and redis.call('PEXPIRE', key, time) or 0
+        end
+        local label = string.sub(value or '', \(Token.digits + 1))
+        redis.call('SET', key, record .. label, 'PX', time)
+        -- No waiter has a reason to go on waiting.
+        redis.pcall('PUBLISH', '\(Channel.prefix)' .. key, '\(String(decoding: Channel.Message.free.payload, as: UTF8.self))')
+        return 1
+        """)
+
+    /// Defines the functions for keys that are to be ours. It needs ``keyHelpers``, and the owner ID in `ARGV[1]`.
+    static let ownershipHelpers = """
+        -- For the first keys: 1 if all are ours, -1 if another lock has one, and 0 if one is missing.
+        local function ownership(count)
+            local state = 1
+            for index = 1, count do
+                local value = readKey(KEYS[index])
+                if not value then
+                    state = 0
+                elseif ownerOf(value) ~= ownerOf(ARGV[1]) then
+                    return -1
+                end
+            end
+            return state
+        end
+
+        local function prolong(key, ttl)
+            if redis.call('PTTL', key) < tonumber(ttl) then
+                redis.call('PEXPIRE', key, ttl)
+            end
+        end
+        """
+}

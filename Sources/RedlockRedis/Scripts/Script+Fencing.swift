@@ -1,0 +1,108 @@
+internal import NodeLinks
+internal import RedlockCore
+
+extension Script {
+    /// Defines the functions for fencing counters, which follow the key `KEYS[offset]`. The last key is the low-water mark, which stands
+    /// in for a missing counter.
+    ///
+    /// Counters have no expiry, because they must not depend on the node's clock. They are stored as the text that the client sent,
+    /// because Lua would round them. Several names have one token, which is higher than the counter of each.
+    static let fencingHelpers = """
+        -- Returns an error if a counter or the proposal cannot be right. Call it before anything is changed.
+        local function highestCounter(offset, count, proposal)
+            local highest = 0
+            for index = offset + 1, offset + count do
+                local name = 'the number'
+                local text = redis.pcall('GET', KEYS[index])
+                if not text then
+                    name = 'the floor (' .. KEYS[#KEYS] .. ')'
+                    text = redis.pcall('GET', KEYS[#KEYS]) or '0'
+                end
+                if type(text) == 'table' then
+                    return {err = 'FENCING the key of ' .. name .. ': ' .. text.err}
+                end
+                local counter = tonumber(string.match(text, '^%d+$'))
+                if not counter or counter >= \(Limits.fencingNumber) then
+                    local advice = '. Mend it: redlock doctor --resource'
+                    return {err = 'FENCING the key of ' .. name .. ' holds no whole number below \(Limits.fencingNumber)' .. advice}
+                end
+                highest = math.max(highest, counter)
+            end
+            if tonumber(proposal) > \(Limits.fencingNumber) then
+                return {err = 'FENCING the number offered is too high'}
+            end
+            return highest
+        end
+
+        local function propose(offset, count, proposal, highest)
+            if tonumber(proposal) <= highest then
+                return {'low', highest}
+            end
+            for index = offset + 1, offset + count do
+                redis.call('SET', KEYS[index], proposal)
+            end
+            return redis.status_reply('OK')
+        end
+        """
+
+    /// Proposes a higher fencing token for locks that are ours.
+    ///
+    /// - KEYS: the names; their counters; the low-water mark.
+    /// - ARGV: the owner ID; the token.
+    /// - Returns `OK`; `{'low', highest}`; -1 if another lock has a key; or 0 if one is missing.
+    package static let raise = Script(
+        """
+        \(keyHelpers)
+        \(ownershipHelpers)
+        \(fencingHelpers)
+        local count = (#KEYS - 1) / 2
+        local state = ownership(count)
+        if state ~= 1 then
+            return state
+        end
+        local highest = highestCounter(count, count, ARGV[2])
+        return type(highest) == 'table' and highest or propose(count, count, ARGV[2], highest)
+        """)
+
+    /// Does one step of deleting old numbers: raises the floor, and deletes the given numbers that are not above the cutoff. Each
+    /// step is atomic, so a number is deleted only after the floor has replaced it. A higher floor deletes nothing more, because it
+    /// may be a wrong one that an operator will lower. A floor that clients may refuse is an error.
+    ///
+    /// KEYS: the floor's key, and the keys of numbers. ARGV: the cutoff in µs since 1970, its age in µs, and `1` for a dry run. The
+    /// cutoff is limited to the node's own time minus the age. Returns the floor, and how many numbers were found, were deleted,
+    /// are implausibly high, and could not be read.
+    package static let forgetNumbers = Script(
+        """
+        local time = redis.call('time')
+        local cutoff = math.min(tonumber(ARGV[1]), time[1] * 1000000 + time[2] - tonumber(ARGV[2]))
+        local isDry = ARGV[3] == '1'
+
+        -- Returns nil for a missing key, and false for one that holds no number.
+        local function numberAt(key)
+            local text = redis.pcall('get', key)
+            if not text then return nil end
+            return type(text) == 'string' and tonumber(string.match(text, '^%d+$')) or false
+        end
+
+        local floor = numberAt(KEYS[1])
+        if floor == false or (floor or 0) > \(FencingFloor.highest) then
+            return {err = 'FENCING \(FencingFloor.refusal)'}
+        end
+        floor = string.format('%.0f', math.max(floor or 0, cutoff))
+        if not isDry then redis.call('set', KEYS[1], floor) end
+
+        local found, deleted, implausible, unreadable = 0, 0, 0, 0
+        for index = 2, #KEYS do
+            local number = numberAt(KEYS[index])
+            if number == false then unreadable = unreadable + 1 end
+            if number then found = found + 1 end
+            if number and number > \(Limits.fencingProposal) then
+                implausible = implausible + 1
+            elseif number and number <= cutoff then
+                deleted = deleted + 1
+                if not isDry then redis.call('del', KEYS[index]) end
+            end
+        end
+        return {floor, found, deleted, implausible, unreadable}
+        """)
+}

@@ -1,0 +1,187 @@
+internal import RedlockCore
+
+extension Script {
+    /// Defines the functions for the holders of a shared lock or a semaphore. It needs ``keyHelpers``, `now`, and `permit`.
+    ///
+    /// The key of the lock names only the kind, and lasts as long as the last holder. The holders are a sorted set beside it, by their
+    /// expiry; a member is `PERMIT OWNER LABEL`, with `r` for a reader. The cost does not grow with the number of readers.
+    static let holderHelpers = """
+        local key, holders, want = KEYS[1], KEYS[2], ARGV[2]
+        local member = permit .. ' ' .. ARGV[1]
+        local kind = want == 'r' and '\(StoredValue.readers)' or '\(StoredValue.permitsPrefix)' .. want
+        local value = readKey(key)
+        -- If the holders were evicted, the key keeps everybody out until it expires.
+        local isOurKind = value == kind and redis.call('ZCARD', holders) > 0
+        local isOtherKind = value and not isOurKind
+
+        local function expiryOf(name)
+            local expiry = isOurKind and tonumber(redis.call('ZSCORE', holders, name))
+            return expiry and expiry >= now and expiry
+        end
+
+        -- Returns the owner of each permit that is taken, how many are taken, and when the first of them expires.
+        local function takenPermits()
+            local owners = {}
+            local rows = isOurKind and want ~= 'r' and redis.call('ZRANGEBYSCORE', holders, now, '+inf', 'WITHSCORES') or {}
+            for index = 1, #rows, 2 do
+                local taken, rest = string.match(rows[index], '^(%w*) ?(.*)')
+                owners[taken] = ownerOf(rest)
+            end
+            return owners, #rows / 2, tonumber(rows[2])
+        end
+
+        local function deleteHolders()
+            -- DEL blocks the server for 2 microseconds a member.
+            if redis.call('ZCARD', holders) <= 256 or type(redis.pcall('UNLINK', holders)) == 'table' then
+                redis.call('DEL', holders)
+            end
+        end
+
+        -- Lets the key last as long as the last holder.
+        local function updateKey()
+            local last = tonumber(redis.call('ZRANGE', holders, -1, -1, 'WITHSCORES')[2])
+            if last and last >= now then
+                redis.call('SET', key, kind, 'PX', math.max(last - now, 1))
+                redis.call('PEXPIRE', holders, last - now + 1000)
+            else
+                deleteHolders()
+                redis.call('DEL', key)
+            end
+        end
+
+        -- Returns an error if there are too many readers.
+        local function addHolder(ttl)
+            if not isOurKind then
+                deleteHolders()
+            elseif redis.call('ZCOUNT', holders, now, '+inf') >= \(Limits.readers) then
+                return {err = 'ERR the resource has \(Limits.readers) readers, which is the limit'}
+            end
+            local expired = redis.call('ZCOUNT', holders, '-inf', now - 1)
+            if expired > 0 then
+                redis.call('ZREMRANGEBYRANK', holders, 0, math.min(expired, 64) - 1)
+            end
+            redis.call('ZADD', holders, now + ttl, member)
+            updateKey()
+        end
+        """
+
+    /// Adds a reader or the holder of a permit, unless a waiter comes first.
+    ///
+    /// - KEYS: the name; its holders; its wait queue.
+    /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; the permit, or `r`.
+    /// - Returns `OK`; `{'permits', count}` if the semaphore has another number of permits; or a refusal. Its reason is `held`, `waiter`,
+    ///   or `permit` with a digit for each permit: 1 if it is free.
+    package static let acquireShared = Script(
+        """
+        \(keyHelpers)
+        \(queueHelpers)
+        if not now then
+            return time
+        end
+        local queue, ttl, permit = KEYS[3], ARGV[6], ARGV[7]
+        \(holderHelpers)
+
+        local function refuse(reason, milliseconds, owner, ...)
+            join(queue)
+            serveHead(key, queue, false)
+            return {reason, milliseconds, owner, countAhead(queue), ...}
+        end
+
+        -- A request passes waiters of its own kind, while there is room for each of them and for itself.
+        local function firstNotPassed(room)
+            for index = 0, \(Limits.passedWaiters) do
+                local waiter = waiterAt(queue, index, beforeRequest)
+                if not waiter or waiter.want ~= want or index + 1 >= room or index == \(Limits.passedWaiters) then
+                    return waiter
+                end
+            end
+        end
+
+        checkMemory(key)
+        if isOtherKind then
+            local permits = want ~= 'r' and value ~= kind and tonumber(string.match(value, '^\(StoredValue.permitsPrefix)(%d+)$'))
+            return permits and {'permits', permits} or refuse('held', redis.call('PTTL', key), ownerOf(value))
+        end
+        local owners, taken, firstExpiry = takenPermits()
+        local room = want == 'r' and math.huge or want - taken
+        local waiter = room > 0 and firstNotPassed(room)
+        if waiter then
+            return refuse('waiter', waiter.left, '')
+        elseif owners[permit] then
+            local free = {}
+            for number = 0, want - 1 do
+                free[number + 1] = owners[tostring(number)] and 0 or 1
+            end
+            return refuse('permit', firstExpiry - now, owners[permit], table.concat(free))
+        end
+
+        local failure = addHolder(ttl)
+        if failure then
+            return failure
+        end
+        leave(queue)
+        serveHead(key, queue, room > 1)
+        return redis.status_reply('OK')
+        """)
+
+    /// Raises the expiry of a reader or the holder of a permit, and never lowers it. A repair adds the holder if it is missing.
+    ///
+    /// - KEYS: the name; its holders.
+    /// - ARGV: the value of the lock; the ``Want``; the TTL in ms; the permit, or `r`; `repair` for a repair.
+    /// - Returns 1 if the holder lasts that long now, -1 if another lock is in its way, and 0 if it is missing.
+    package static let extendShared = Script(
+        """
+        \(keyHelpers)
+        local time = redis.call('TIME')
+        local now = time[1] * 1000 + math.floor(time[2] / 1000)
+        local ttl, permit, isRepair = ARGV[3], ARGV[4], ARGV[5]
+        \(holderHelpers)
+
+        local expiry = expiryOf(member)
+        if expiry then
+            -- The first write needs no free memory.
+            redis.call('PEXPIRE', holders, redis.call('PTTL', key) + 1000)
+            redis.call('ZADD', holders, math.max(expiry, now + ttl), member)
+            updateKey()
+            return 1
+        elseif isRepair then
+            checkMemory(key)
+        end
+        if isOtherKind or takenPermits()[permit] then
+            return -1
+        end
+        return not isRepair and 0 or addHolder(ttl) or 1
+        """)
+
+    /// Removes a reader or the holder of a permit, and serves the wait queue.
+    ///
+    /// - KEYS: the name; its holders; its wait queue.
+    /// - ARGV: 1 to 5 of ``queueHelpers``; the permit, `r`, or `?` if neither the permit nor the label is known.
+    /// - Returns 1 if the holder was there, and 0 if not.
+    package static let releaseShared = Script(
+        """
+        \(keyHelpers)
+        \(queueHelpers)
+        if not now then
+            return time
+        end
+        local permit = ARGV[6]
+        \(holderHelpers)
+
+        if permit == '?' and isOurKind then
+            local cursor = '0'
+            repeat
+                local page = redis.call('ZSCAN', holders, cursor, 'MATCH', '* ' .. ownerOf(ARGV[1]) .. '*', 'COUNT', 1000)
+                cursor = page[1]
+                member = page[2][1] or member
+            until cursor == '0' or page[2][1]
+        end
+        local isDeleted = expiryOf(member)
+        if isDeleted then
+            redis.call('ZREM', holders, member)
+            updateKey()
+        end
+        afterRelease(key, KEYS[3], isDeleted)
+        return isDeleted and 1 or 0
+        """)
+}

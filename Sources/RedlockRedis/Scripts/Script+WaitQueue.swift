@@ -1,0 +1,103 @@
+internal import RedlockCore
+
+extension Script {
+    /// Defines `request` and the functions of a ``WaitQueue``. It needs ``keyHelpers``.
+    ///
+    /// - ARGV 1 to 5: the value of the lock; the ``Want``; the order of the request; the lifetime of its entry in ms, or 0 to leave; the
+    ///   number of its process's channel.
+    ///
+    /// A queue is a sorted set whose scores are all zero, so its members are sorted by their first word. A member is
+    /// `ORDER EXPIRY LIFETIME CHANNEL WANT LABEL`, with times in ms of the node's clock.
+    static let queueHelpers = """
+        local request = {want = ARGV[2], order = ARGV[3], lifetime = tonumber(ARGV[4]), channel = ARGV[5]}
+        local beforeRequest = '(' .. request.order
+        local time = redis.pcall('TIME')
+        local now = time[1] and time[1] * 1000 + math.floor(time[2] / 1000)
+
+        -- Errors are ignored: a user who may not use the queue still gets locks, in no order.
+        local function onQueue(command, queue, ...)
+            local reply = now and redis.pcall(command, queue, ...)
+            return not (type(reply) == 'table' and reply.err) and reply
+        end
+
+        -- Returns the waiter, or drops its entry if that has expired. A clock that is set back ends an entry too.
+        local function readWaiter(queue, member)
+            local order, expiry, lifetime, channel, want = string.match(member, '^(%x+) (%d+) (%d+) (%x+) (%w+)')
+            local left = order and expiry - now
+            if left and left >= 0 and left <= tonumber(lifetime) then
+                return {order = order, left = left, channel = channel, want = want}
+            end
+            onQueue('ZREM', queue, member)
+        end
+
+        -- The waiter at this index, if its order is below the bound.
+        local function waiterAt(queue, index, bound)
+            for _ = 0, \(Limits.waiters) do
+                local member = (onQueue('ZRANGEBYLEX', queue, '-', bound, 'LIMIT', index, 1) or {})[1]
+                local waiter = member and readWaiter(queue, member)
+                if waiter or not member then
+                    return waiter
+                end
+            end
+        end
+
+        local function countAhead(queue)
+            return waiterAt(queue, 0, beforeRequest) and onQueue('ZLEXCOUNT', queue, '-', beforeRequest) or 0
+        end
+
+        local function countBehind(queue)
+            return onQueue('ZLEXCOUNT', queue, beforeRequest .. 'z', '+') or 0
+        end
+
+        local function leave(queue)
+            onQueue('ZREMRANGEBYLEX', queue, '[' .. request.order, beforeRequest .. 'z')
+        end
+
+        -- Adds or renews the entry of the request, or removes it if its lifetime is zero.
+        local function join(queue)
+            leave(queue)
+            if request.lifetime == 0 then
+                return
+            end
+            -- So dead entries behind a live head do not fill the queue.
+            for _, member in ipairs(onQueue('ZREVRANGEBYLEX', queue, beforeRequest, '-', 'LIMIT', 0, 2) or {}) do
+                readWaiter(queue, member)
+            end
+            if (onQueue('ZCARD', queue) or \(Limits.waiters)) >= \(Limits.waiters) then
+                return
+            end
+            local times = string.format(' %.0f %.0f ', now + request.lifetime, request.lifetime)
+            local label = string.sub(ARGV[1], \(Token.digits + 1))
+            onQueue('ZADD', queue, 0, request.order .. times .. request.channel .. ' ' .. request.want .. label)
+            if (onQueue('PTTL', queue) or math.huge) <= request.lifetime then
+                onQueue('PEXPIRE', queue, request.lifetime + 1)
+            end
+        end
+
+        -- Notifies the head if it can have the lock now. A free key is reserved for it, so that a plain SET NX fails.
+        -- mayShare: whether the holders may have room for one more of their kind.
+        local function serveHead(key, queue, mayShare)
+            local head = waiterAt(queue, 0, '+')
+            local value, reservedFor = readKey(key)
+            if not head then
+                return reservedFor and redis.call('DEL', key)
+            end
+            if not value then
+                redis.call('SET', key, '\(StoredValue.reservedPrefix)' .. head.order, 'PX', math.max(head.left, 1))
+            end
+            local kind = head.want == 'r' and '\(StoredValue.readers)' or '\(StoredValue.permitsPrefix)' .. head.want
+            local isNews = not value and reservedFor ~= head.order or mayShare and value == kind
+            if isNews and head.order ~= request.order then
+                redis.pcall('PUBLISH', '\(Channel.prefix)' .. key .. ' ' .. head.channel, head.order)
+            end
+        end
+
+        -- A request that goes on waiting gets its entry back with its key. A release that is late must not bring it back.
+        local function afterRelease(key, queue, isDeleted)
+            if isDeleted or request.lifetime == 0 then
+                join(queue)
+                serveHead(key, queue, true)
+            end
+        end
+        """
+}

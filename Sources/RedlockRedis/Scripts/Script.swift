@@ -1,0 +1,85 @@
+internal import RedlockCore
+
+/// A Lua script that runs on the nodes.
+///
+/// The value of a lock is its owner ID of 40 digits, and after it the holder's label if there is one. A script that is refused
+/// returns a *refusal*: `{reason, milliseconds, owner, waiters ahead, details…}`. Every script declares all its keys.
+package struct Script: Sendable {
+    package let source: String
+    package let digest: String
+
+    package init(_ source: String) { (self.source, digest) = (source, sha1(of: source)) }
+}
+
+extension Script {
+    /// Defines the functions that read the key of a lock.
+    static let keyHelpers = """
+        local function ownerOf(value)
+            return string.sub(value, 1, \(Token.digits))
+        end
+
+        -- Returns the value of a lock, or else false and the order of the waiter for which the key is reserved.
+        local function readKey(key)
+            local value = redis.pcall('GET', key)
+            if type(value) == 'table' then
+                -- A key of another type excludes us. Any other error ends the script.
+                return string.find(value.err, 'WRONGTYPE') and '' or redis.call('GET', key)
+            end
+            local reservedFor = value and string.match(value, '^\(StoredValue.reservedPrefix)(.*)')
+            return not reservedFor and value, reservedFor
+        end
+
+        -- A server without free memory refuses only the first write of a script. So this comes first, and changes nothing.
+        local function checkMemory(key)
+            redis.call('SET', key, '', 'PX', 1, redis.call('PTTL', key) == -2 and 'XX' or 'NX')
+        end
+        """
+
+    /// Replaces the ``NodeRecord`` if it is the expected one.
+    ///
+    /// - KEYS: the record.
+    /// - ARGV: the new text; the expected text, unless none is expected.
+    /// - Returns 1 if it was replaced, and 0 if not.
+    package static let replaceRecord = Script(
+        """
+        if redis.call('GET', KEYS[1]) ~= (ARGV[2] or false) then
+            return 0
+        end
+        redis.call('SET', KEYS[1], ARGV[1])
+        return 1
+        """)
+
+    /// Reads what is beside a key, and changes nothing.
+    ///
+    /// - KEYS: the lock, its wait queue, its shared holders.
+    /// - Returns the number of shared holders; the last to expire, as lines of `OWNER LABEL`; and the first waiters, as lines of
+    ///   `ORDER WANT LABEL`.
+    package static let report = Script(
+        """
+        local time = redis.call('TIME')
+        local now = time[1] * 1000 + math.floor(time[2] / 1000)
+
+        local function read(...)
+            local reply = redis.pcall(...)
+            return not (type(reply) == 'table' and reply.err) and reply
+        end
+
+        local function asLine(text)
+            return (string.gsub(string.sub(text, 1, \(Limits.labelBytes + Token.digits + 2)), '\\n', ' '))
+        end
+
+        local holders = {}
+        for _, member in ipairs(read('ZREVRANGEBYSCORE', KEYS[3], '+inf', now, 'LIMIT', 0, \(Limits.reportedRows)) or {}) do
+            holders[#holders + 1] = asLine(string.match(member, ' (.*)') or '')
+        end
+        local waiters = {}
+        for _, member in ipairs(read('ZRANGE', KEYS[2], 0, \(Limits.reportedWaiters - 1)) or {}) do
+            local order, expiry, lifetime, rest = string.match(member, '^(%x+) (%d+) (%d+) %x+( .*)')
+            if order and expiry - now >= 0 and expiry - now <= tonumber(lifetime) then
+                waiters[#waiters + 1] = asLine(order .. rest)
+            end
+        end
+        local count = read('ZCOUNT', KEYS[3], now, '+inf') or 0
+        return {count, table.concat(holders, '\\n'), table.concat(waiters, '\\n')}
+        """)
+}
