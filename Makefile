@@ -144,7 +144,7 @@ fuzz:
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Simulation Tests \
-		$(addprefix docs/examples/service/,Package.swift Sources Tests) $(addprefix docs/examples/web/,Package.swift Sources)
+		$(addprefix docs/examples/service/,Package.swift Sources)
 
 sim:
 	@$(needs)

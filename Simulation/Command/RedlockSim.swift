@@ -8,7 +8,7 @@ enum RedlockSim {
     static let program = Program(
         "redlock-sim", summary: "runs the lock's own code in simulated and real failures", version: version,
         notes: """
-            exit: 0 as expected, 1 safety, 2 inconclusive, 3 liveness; docs/simulation.md
+            exit: 0 as expected, 1 safety, 2 inconclusive, 3 liveness
             """,
         [
             RunCommand.subcommand, SweepCommand.sweep, SearchCommand.subcommand, ReplayCommand.replay,

@@ -72,15 +72,15 @@ final class Contender: Sendable {
         asked.resource = resource
         asked.value = asked.at + wait
         output.write(asked)
-        do throws(RedlockError) {
+        do {
             let lease = try await redlock.acquire(
                 Resource(LiveKeys.key(of: resource)), ttl: .nanoseconds(ttl), waitingUpTo: .nanoseconds(wait),
-                extendingItself: extendsItself)
+                autoRenew: extendsItself)
             granted(lease, resource)
         } catch {
             var refused = ClientReport(.refused, at: MachineClock.now(), worker: number)
             refused.resource = resource
-            refused.text = error.code.rawValue
+            refused.text = ((error as? RedlockError)?.code ?? .cancelled).rawValue
             state.withLock { $0.isAcquiring = false }
             output.write(refused)
         }
@@ -99,7 +99,7 @@ final class Contender: Sendable {
             state.holding = holding
             state.reportedEnd = end
         }
-        report(.granted, holding, at: now, value: end, other: lease.fencingToken ?? 0)
+        report(.granted, holding, at: now, value: end, other: lease.fencingTokenIfAny ?? 0)
         Task {
             guard let loss = await lease.waitForLoss() else { return }
             let now = MachineClock.now()

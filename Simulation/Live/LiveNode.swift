@@ -276,7 +276,7 @@ final class LiveNode: @unchecked Sendable {
         }
     }
 
-    /// One step of `redlock forget-numbers` that scans all keys.
+    /// One step of `redlock admin forget-counters` that scans all keys.
     ///
     /// - Parameter age: In nanoseconds.
     func forgetNumbers(olderThan age: Int64) {

@@ -146,7 +146,7 @@ extension LiveRun {
             nodes[node].beginShortage(policy)
         case .scriptFlush: nodes[node].flushScripts()
         case .nodeBadNumber: nodes[node].setNumbers(to: fault.amount, resources: options.resources)
-        case .nodeForgetNumbers: nodes[node].forgetNumbers(olderThan: fault.amount)
+        case .nodeForgetCounters: nodes[node].forgetNumbers(olderThan: fault.amount)
         default: break
         }
     }

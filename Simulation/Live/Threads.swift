@@ -19,7 +19,7 @@ final class Signal: Sendable {
 /// Runs blocking work on a new thread, because the thread pools of tasks and of Dispatch are small.
 func runOnThread(_ body: @escaping @Sendable () -> Void) {
     do throws(ThreadError) {
-        try startThread(body)
+        try startThread("live", body)
     } catch {
         preconditionFailure("\(error)")
     }

@@ -9,7 +9,6 @@ extension BenchReport {
                 + "times in µs; x: to the floor in the same round"
         ]
         if !rows.isEmpty { lines += [""] + loadLines }
-        if rows.contains(where: { $0.onItsThread != nil }) { lines += [""] + threadLines }
         if rows.contains(where: { $0.tasks != nil }) {
             lines += [""] + floorLines("floor of tasks") { $0.tasks }
         }
@@ -97,16 +96,6 @@ extension BenchReport {
                         Self.text(row.floor.cyclesPerSecond, 0), Self.text(row.floor.median), Self.text(row.floor.p99),
                         row.floor.cpuPerCycle.map { Self.text($0) } ?? "-",
                     ]
-                })
-    }
-
-    private var threadLines: [String] {
-        Columns.aligned(
-            [["callers on its thread"] + Self.loadColumns]
-                + rows.compactMap { row in
-                    row.onItsThread.map { own in
-                        [row.benchCase.rawValue] + Self.load(row.callers, own.figures, own.ratios)
-                    }
                 })
     }
 
@@ -296,10 +285,6 @@ extension BenchReport.Row {
         object.add("floor", floor.json)
         if let healthy { object.add("healthy", healthy.json) }
         object.add("to_floor", ratios.json)
-        if let onItsThread {
-            object.add("on_its_thread", onItsThread.figures.json)
-            object.add("on_its_thread_to_floor", onItsThread.ratios.json)
-        }
         if let tasks {
             object.add("task_floor", tasks.figures.json)
             object.add("to_task_floor", tasks.ratios.json)

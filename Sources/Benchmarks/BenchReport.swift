@@ -9,9 +9,6 @@ struct BenchReport: Sendable {
         /// The library with all nodes healthy, in the same rounds; nil in the healthy case itself.
         var healthy: Figures?
         var ratios: Ratios
-        /// The library with callers on the coordinator's own thread, and the ratios to the floor; nil if it was not
-        /// measured.
-        var onItsThread: (figures: Figures, ratios: Ratios)?
         /// The floor with tasks as callers, and the library's ratios to it; nil if it was not measured.
         var tasks: (figures: Figures, ratios: Ratios)?
         /// The wire with hiredis in its usual form, and the library's ratios to it; nil if it was not measured.
@@ -87,14 +84,12 @@ struct RoundResult: Sendable {
     var floor: Figures
     var library: Figures
     var healthy: Figures?
-    var onItsThread: Figures?
     var tasks: Figures?
     var hiredis: Figures?
     var secure: Figures?
 
     static func row(_ benchCase: BenchOptions.Case, callers: Int, _ rounds: [RoundResult]) -> BenchReport.Row {
         let healthy = rounds.compactMap(\.healthy)
-        let onItsThread = rounds.compactMap(\.onItsThread)
         let tasks = rounds.compactMap(\.tasks)
         let hiredis = rounds.compactMap(\.hiredis)
         let secure = rounds.compactMap(\.secure)
@@ -103,8 +98,7 @@ struct RoundResult: Sendable {
             floor: Figures(medianOf: rounds.map(\.floor)),
             healthy: healthy.isEmpty ? nil : Figures(medianOf: healthy),
             ratios: ratios(rounds, to: { $0.floor }),
-            onItsThread: onItsThread.isEmpty
-                ? nil : (Figures(medianOf: onItsThread), ratios(rounds, of: { $0.onItsThread! }, to: { $0.floor })),
+
             tasks: tasks.isEmpty ? nil : (Figures(medianOf: tasks), ratios(rounds, to: { $0.tasks! })),
             hiredis: hiredis.isEmpty ? nil : (Figures(medianOf: hiredis), ratios(rounds, to: { $0.hiredis! })),
             secure: secure.isEmpty

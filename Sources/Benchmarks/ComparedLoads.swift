@@ -32,10 +32,6 @@ struct ComparedLoads {
             result = RoundResult(floor: try await measureFloor(depth: callers), library: figures)
         }
         result.secure = secure
-        if benchCase == .healthy || benchCase == .inMemory {
-            result.onItsThread = try await measureLibrary(
-                callers: callers, "library, on its thread", onItsThread: true)
-        }
         if let tasks {
             progress("\(prefix): floor of tasks, \(callers) callers")
             result.tasks = try await tasks.run(callers: callers, for: time)
@@ -48,13 +44,13 @@ struct ComparedLoads {
     }
 
     func measureLibrary(
-        callers: Int, _ what: String = "library", onItsThread: Bool = false
+        callers: Int, _ what: String = "library"
     ) async throws -> Figures {
         try Task.checkCancellation()
         progress("\(prefix): \(what), \(callers) callers")
         // The CPU time of the proxy belongs to no client.
         return try await library.run(
-            callers: callers, for: time, countsCPU: benchCase != .delay, onItsThread: onItsThread)
+            callers: callers, for: time, countsCPU: benchCase != .delay)
     }
 
     private func measureTLS(callers: Int) async throws -> Figures? {

@@ -55,7 +55,7 @@ extension Contention {
             while let node = StandardInput.line(), !node.isEmpty { nodes.append(node) }
             let redlock = try Redlock(nodes: nodes, configuration: .measuring)
             let warmUp = Resource("\(resource):\(getpid())")
-            await (try redlock.acquire(warmUp, ttl: ttl, waitingUpTo: LibraryLoad.wait)).release()
+            await (try redlock.acquire(warmUp, ttl: ttl, waitingUpTo: LibraryLoad.wait, autoRenew: false)).release()
             put("ready")
             guard let end = StandardInput.line().flatMap({ Int64($0) }) else { return 1 }
             let contention = Contention(nodes: nodes, resource: resource, contenders: 1, time: .zero)

@@ -47,7 +47,9 @@ struct Contention: Sendable {
 
     private func inOneProcess() async throws -> Outcome {
         try await withRedlock(nodes) { redlock in
-            await (try redlock.acquire(Resource(resource), ttl: Self.ttl, waitingUpTo: LibraryLoad.wait)).release()
+            await
+                (try redlock.acquire(Resource(resource), ttl: Self.ttl, waitingUpTo: LibraryLoad.wait, autoRenew: false))
+                .release()
             return try await measure { end in
                 let before = await redlock.commandsSent
                 let holdings = try await withThrowingTaskGroup(of: [Holding].self) { group in
@@ -88,10 +90,9 @@ struct Contention: Sendable {
     private func lease(_ redlock: Redlock, until end: Int64) async throws -> Lease? {
         let left = Duration.nanoseconds(max(0, end - Stopwatch.nanoseconds))
         do {
-            return try await redlock.acquire(Resource(resource), ttl: Self.ttl, waitingUpTo: left)
-        } catch {
-            if error.code == .heldByAnother || error.code == .cancelled { return nil }
-            throw error
+            return try await redlock.acquire(Resource(resource), ttl: Self.ttl, waitingUpTo: left, autoRenew: false)
+        } catch RedlockError.heldByAnother, is CancellationError {
+            return nil
         }
     }
 }

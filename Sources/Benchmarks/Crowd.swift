@@ -57,7 +57,7 @@ struct Crowd: Sendable {
             for index in indices {
                 group.addTask {
                     try await redlock.acquire(
-                        "\(keyPrefix)held:\(index)", ttl: Self.ttl, waitingUpTo: Self.wait, extendingItself: true)
+                        "\(keyPrefix)held:\(index)", ttl: Self.ttl, waitingUpTo: Self.wait, autoRenew: true)
                 }
             }
             return try await group.reduce(into: []) { $0.append($1) }
@@ -73,7 +73,7 @@ struct Crowd: Sendable {
                 for index in 0..<count {
                     group.addTask {
                         let lease = try? await redlock.acquire(
-                            "\(keyPrefix)burst:\(index)", ttl: Self.ttl, waitingUpTo: Self.wait)
+                            "\(keyPrefix)burst:\(index)", ttl: Self.ttl, waitingUpTo: Self.wait, autoRenew: false)
                         await lease?.release()
                         return lease == nil
                     }

@@ -52,13 +52,14 @@ struct FencingUse {
                     let redlock = try coordinator(fencing: true) { event in
                         switch event.kind {
                         case .acquired: count.withLock { $0.grants += 1 }
-                        case .numberRaised: count.withLock { $0.raises += 1 }
+                        case .fencingTokenRaised: count.withLock { $0.raises += 1 }
                         default: break
                         }
                     }
                     let end = ContinuousClock.now + time
                     repeat {
-                        let lease = try await redlock.acquire("fencing", ttl: .seconds(10), waitingUpTo: .seconds(60))
+                        let lease = try await redlock.acquire(
+                            "fencing", ttl: .seconds(10), waitingUpTo: .seconds(60), autoRenew: false)
                         await lease.release()
                     } while ContinuousClock.now < end
                     await redlock.shutdown()
@@ -76,7 +77,8 @@ struct FencingUse {
         let end = clock.now + time / (2 * Self.turns)
         repeat {
             let start = clock.now
-            let lease = try await redlock.acquire("fencing-cost", ttl: .seconds(10), waitingUpTo: .seconds(10))
+            let lease = try await redlock.acquire(
+                "fencing-cost", ttl: .seconds(10), waitingUpTo: .seconds(10), autoRenew: false)
             await lease.release()
             times.append(start.duration(to: clock.now) / .microseconds(1))
         } while clock.now < end

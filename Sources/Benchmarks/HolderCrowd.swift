@@ -31,7 +31,7 @@ struct HolderCrowd {
     }
 
     private func measure(
-        _ load: KindOfLoad, _ kind: LockKind, _ counts: [Int], _ redlock: Redlock, _ progress: (Int) -> Void
+        _ load: KindOfLoad, _ kind: LockKind<Lease>, _ counts: [Int], _ redlock: Redlock, _ progress: (Int) -> Void
     ) async throws -> [Row] {
         var (crowds, held): ([OneMore], [Lease]) = ([], [])
         for count in counts {
@@ -61,10 +61,10 @@ struct HolderCrowd {
 private struct OneMore: Locking {
     let redlock: Redlock
     let resource: Resource
-    let kind: LockKind
+    let kind: LockKind<Lease>
 
     func acquire(_ caller: Int) async throws -> Lease {
-        try await redlock.acquire(resource, kind, ttl: .seconds(60), waitingUpTo: LibraryLoad.wait)
+        try await redlock.acquire(resource, kind, ttl: .seconds(60), waitingUpTo: LibraryLoad.wait, autoRenew: false)
     }
 
     func release(_ lease: Lease) async { await lease.release() }

@@ -16,7 +16,7 @@ enum KindOfLoad: String, CaseIterable, Sendable {
     /// Work that the nodes remember for a second.
     case once
 
-    fileprivate var lockKind: LockKind {
+    fileprivate var lockKind: LockKind<Lease> {
         switch self {
         case .exclusive, .several: .exclusive
         case .shared: .shared
@@ -78,13 +78,16 @@ private struct KindLocks: Locking {
 
     func acquire(_ caller: Int) async throws -> Lease {
         let resource = resource(of: caller)
-        var wait = try redlock.wait(upTo: LibraryLoad.wait, for: resource)
-        return try await redlock.acquire(resource, kind.lockKind, ttl: LibraryLoad.ttl, &wait, extendingItself: false)
+        var wait = redlock.wait(upTo: LibraryLoad.wait)
+        return try await redlock.acquire(resource, kind.lockKind, ttl: LibraryLoad.ttl, &wait, autoRenew: false)
     }
 
     func release(_ lease: Lease) async {
         lease.beginWork(kind.lockKind)
-        guard kind == .once else { return await lease.release() }
+        guard kind == .once else {
+            await lease.release()
+            return
+        }
         // If the nodes cannot be told, the next cycle works all the same.
         try? await lease.finish(.succeeded, kind.lockKind)
     }

@@ -11,13 +11,12 @@ struct LibraryLoad: Sendable {
 
     /// - Parameters:
     ///   - countsCPU: Whether this process does nothing else meanwhile.
-    ///   - onItsThread: Whether the callers are tasks on the coordinator's own thread.
     func run(
-        callers: Int, for time: Duration, countsCPU: Bool = true, onItsThread: Bool = false
+        callers: Int, for time: Duration, countsCPU: Bool = true
     ) async throws -> Figures {
         let resources = (0..<callers).map { Resource("\(keyPrefix)\($0)") }
         return try await TaskLoad(locks: LibraryLocks(redlock: redlock, resources: resources)).run(
-            callers: callers, for: time, countsCPU: countsCPU, on: onItsThread ? redlock.taskExecutor : nil)
+            callers: callers, for: time, countsCPU: countsCPU)
     }
 }
 
@@ -26,7 +25,8 @@ private struct LibraryLocks: Locking {
     let resources: [Resource]
 
     func acquire(_ caller: Int) async throws -> Lease {
-        try await redlock.acquire(resources[caller], ttl: LibraryLoad.ttl, waitingUpTo: LibraryLoad.wait)
+        try await redlock.acquire(
+            resources[caller], ttl: LibraryLoad.ttl, waitingUpTo: LibraryLoad.wait, autoRenew: false)
     }
 
     func release(_ lease: Lease) async {

@@ -62,7 +62,8 @@ struct MemoryUse: Sendable {
                 for index in start..<min(start + Self.atOnce, count) {
                     group.addTask {
                         try await redlock.acquire(
-                            Resource("\(keyPrefix)\(index)"), ttl: Self.ttl, waitingUpTo: .seconds(120))
+                            Resource("\(keyPrefix)\(index)"), ttl: Self.ttl, waitingUpTo: .seconds(120),
+                            autoRenew: false)
                     }
                 }
                 return try await group.reduce(into: []) { $0.append($1) }
@@ -101,19 +102,22 @@ struct MemoryUse: Sendable {
 
     private func bytesPerWaiter(_ redlock: Redlock) async throws -> (bytes: Double, cancelMicroseconds: Double) {
         let resource = Resource("\(keyPrefix)waited-for")
-        let held = try await redlock.acquire(resource, ttl: Self.ttl, waitingUpTo: LibraryLoad.wait)
+        let held = try await redlock.acquire(resource, ttl: Self.ttl, waitingUpTo: LibraryLoad.wait, autoRenew: false)
         let before = ProcessUsage.residentBytes
         var waiters: [Task<Void, Never>] = []
         waiters.reserveCapacity(count)
         for start in stride(from: 0, to: count, by: Self.atOnce) where !Task.isCancelled {
             for _ in start..<min(start + Self.atOnce, count) {
                 waiters.append(
-                    Task { _ = try? await redlock.acquire(resource, ttl: Self.ttl, waitingUpTo: .seconds(3_600)) })
+                    Task {
+                        _ = try? await redlock.acquire(
+                            resource, ttl: Self.ttl, waitingUpTo: .seconds(3_600), autoRenew: false)
+                    })
             }
             // The marker reaches the loop after the waiters. It is granted only after their first attempt, if they
             // make one.
             let marker = Resource("\(keyPrefix)marker")
-            await (try redlock.acquire(marker, ttl: Self.ttl, waitingUpTo: .seconds(120))).release()
+            await (try redlock.acquire(marker, ttl: Self.ttl, waitingUpTo: .seconds(120), autoRenew: false)).release()
         }
         let bytes = Double(ProcessUsage.residentBytes - before) / Double(max(1, waiters.count))
         let start = Stopwatch.nanoseconds

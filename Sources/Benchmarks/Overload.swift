@@ -58,7 +58,7 @@ struct Overload: Sendable {
     /// Acquires and releases. Returns the milliseconds until the refusal; nil if the lock was granted.
     private func refusalTime(of resource: Resource, _ redlock: Redlock) async -> Double? {
         let start = Stopwatch.nanoseconds
-        guard let lease = try? await redlock.acquire(resource, ttl: LibraryLoad.ttl) else {
+        guard let lease = try? await redlock.acquire(resource, ttl: LibraryLoad.ttl, autoRenew: false) else {
             return Double(Stopwatch.nanoseconds - start) / 1e6
         }
         await lease.release()

@@ -22,22 +22,15 @@ struct TaskLoad<Locks: Locking>: Sendable {
     ///
     /// - Parameters:
     ///   - countsCPU: Whether this process does nothing else meanwhile.
-    ///   - executor: The executor of the tasks; nil for the default executor.
     func run(
-        callers: Int, for time: Duration, countsCPU: Bool = true, on executor: (any TaskExecutor)? = nil
+        callers: Int, for time: Duration, countsCPU: Bool = true
     ) async throws -> Figures {
         let cpu = ProcessUsage.cpuSeconds
         let start = Stopwatch.nanoseconds
         let end = start + time.nanoseconds
         let all = try await withThrowingTaskGroup(of: Outcome.self) { group in
             for caller in 0..<callers {
-                // Do not pass a nil executor. The tasks would run at the same place, but they would keep a preference
-                // for no executor, and look it up under a lock whenever they are resumed or call a function.
-                if let executor {
-                    group.addTask(executorPreference: executor) { try await cycles(of: caller, until: end) }
-                } else {
-                    group.addTask { try await cycles(of: caller, until: end) }
-                }
+                group.addTask { try await cycles(of: caller, until: end) }
             }
             return try await group.reduce(into: Outcome()) { all, one in
                 all.cycles.add(one.cycles)

@@ -10,10 +10,6 @@ void cprocess_adopt_orphans(void) {
     prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
-void cprocess_hide_memory(void) {
-    prctl(PR_SET_DUMPABLE, 0);
-}
-
 // When one end of a pipe is closed, the kernel signals the owner of the other end. It closes both when this process
 // ends, in either order.
 struct cprocess_tether cprocess_tether(pid_t group) {
@@ -34,8 +30,6 @@ void cprocess_untether(struct cprocess_tether tether) {
 }
 #else
 void cprocess_adopt_orphans(void) {}
-
-void cprocess_hide_memory(void) {}
 
 struct cprocess_tether cprocess_tether(pid_t group) {
     (void)group;

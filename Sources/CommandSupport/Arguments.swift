@@ -15,6 +15,8 @@ package struct Arguments: Sendable {
     package private(set) var operands: [[UInt8]] = []
     private let declared: [Option]
     private var found: [(name: String, value: [UInt8])] = []
+    /// The variable that each option has its value from, if it was not given.
+    private var variables: [String: String] = [:]
 
     package enum Order: Sendable {
         /// Options may stand between and after operands, up to a `--`.
@@ -111,10 +113,11 @@ package struct Arguments: Sendable {
         if case .bytes = kind { return }
         guard let text = String(validating: value, as: UTF8.self) else {
             // The error does not repeat the value, because it may contain a password.
-            throw UsageError("--\(option.name) is not UTF-8 text")
+            throw UsageError("\(source(of: option.name)) is not UTF-8 text")
         }
         if case .choice(_, let choices) = kind, !choices.contains(text) {
-            throw UsageError("--\(option.name) is '\(text.withoutCredentials)'; it must be \(choices.alternatives)")
+            throw UsageError(
+                "\(source(of: option.name)) is '\(text.withoutCredentials)'; it must be \(choices.alternatives)")
         }
     }
 
@@ -137,6 +140,38 @@ package struct Arguments: Sendable {
         }
         return candidate
     }
+}
+
+// MARK: - Defaults
+
+extension Arguments {
+    /// The file of settings unless `--config` names another.
+    package static let usualFile = "/etc/redlock.conf"
+
+    /// Gives the options that are missing the values of their variables.
+    ///
+    /// - Parameter known: The variables of all subcommands. Any other in the file is a mistake, and must not go unnoticed.
+    mutating func addDefaults(known: Set<String>) throws(UsageError) {
+        guard let config = declared.first(where: { $0.name == "config" }) else { return }
+        let path = (bytes("config") ?? config.variable.flatMap(Settings.ofEnvironment)).map {
+            String(decoding: $0, as: UTF8.self)
+        }
+        let settings = try Settings(file: path ?? Self.usualFile, isNeeded: path != nil)
+        if let unknown = settings.names.first(where: { !known.contains($0) }) {
+            throw UsageError(
+                "\(unknown) in \((path ?? Self.usualFile).withoutCredentials) is none of \(known.sorted().alternatives)"
+            )
+        }
+        for option in declared where !has(option.name) {
+            guard let variable = option.variable, let value = settings[variable] else { continue }
+            variables[option.name] = variable
+            var rest: ArraySlice<[UInt8]> = []
+            try take(option, variable, attached: value[...], &rest)
+        }
+    }
+
+    /// For messages: the option, or the variable that has given its value.
+    package func source(of name: String) -> String { variables[name] ?? "--\(name)" }
 }
 
 // MARK: - Values
@@ -164,28 +199,23 @@ extension Arguments {
         guard let text = value(name) else { return otherwise }
         guard let number = Int(text), range.contains(number) else {
             throw UsageError(
-                "--\(name) is '\(text.withoutCredentials)'; it must be a number from \(range.lowerBound) to \(range.upperBound)"
+                "\(source(of: name)) is '\(text.withoutCredentials)'; it must be a number from \(range.lowerBound) to \(range.upperBound)"
             )
         }
         return number
     }
 
-    /// A number with a unit: `500ms`, `10s`, `1.5m`, `2h`. At most about thirty years.
-    ///
-    /// - Parameter unit: The unit of a number without one; nil if a unit is required.
-    package func time(
-        _ name: String, _ range: ClosedRange<Duration>? = nil, withoutUnit unit: Duration.Unit? = nil
-    ) throws(UsageError) -> Duration? {
+    /// A number of seconds, or a number with a unit: `500ms`, `10s`, `1.5m`, `2h`. At most about thirty years.
+    package func time(_ name: String, _ range: ClosedRange<Duration>? = nil) throws(UsageError) -> Duration? {
         guard let text = value(name) else { return nil }
-        guard let time = Duration(argument: text) ?? unit.flatMap({ Duration(argument: text + $0.rawValue) }) else {
-            let units = "a number and a unit, as in 500ms, 10s, 1.5m, 2h"
+        guard let time = Duration(argument: text) else {
             throw UsageError(
-                "--\(name) '\(text.withoutCredentials)' is not a time; write \(unit == nil ? "" : "seconds, or ")\(units)"
+                "\(source(of: name)) '\(text.withoutCredentials)' is not a time; write seconds, or a number and a unit, as in 500ms, 1.5m, 2h"
             )
         }
         if let range, !range.contains(time) {
             throw UsageError(
-                "--\(name) is \(text.withoutCredentials); it must be from \(range.lowerBound.argument) to \(range.upperBound.argument)"
+                "\(source(of: name)) is \(text.withoutCredentials); it must be from \(range.lowerBound.argument) to \(range.upperBound.argument)"
             )
         }
         return time
@@ -237,8 +267,8 @@ extension Duration {
 
     /// Creates a duration from an argument such as `500ms`; nil if the text is none.
     package init?(argument text: String) {
-        guard let unit = Unit.allCases.first(where: { text.hasSuffix($0.rawValue) }) else { return nil }
-        let number = text.dropLast(unit.rawValue.count)
+        let named = Unit.allCases.first { text.hasSuffix($0.rawValue) }
+        let (unit, number) = (named ?? .seconds, text.dropLast(named?.rawValue.count ?? 0))
         guard let value = Double(number), number.allSatisfy({ $0.isNumber || $0 == "." }) else { return nil }
         let seconds = value * (unit.length / .seconds(1))
         // Beyond this, the number of nanoseconds would overflow.

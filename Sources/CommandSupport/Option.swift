@@ -33,6 +33,12 @@ package struct Option: Sendable {
     let replacement: String?
     /// Whether the help lists it. Completion knows all options.
     package var isListed = true
+    /// The heading under which the help lists it.
+    var group = ""
+    /// Another long name, as flock(1) has it.
+    var alias: String?
+    /// The environment variable that gives the value if the option is missing.
+    var variable: String?
 
     package init(_ name: String, short: Character? = nil, _ value: Value, _ help: String) {
         self.init(name, short, value, help, replacement: nil)
@@ -67,6 +73,22 @@ package struct Option: Sendable {
         return option
     }
 
+    package func also(_ alias: String) -> Option {
+        var option = self
+        option.alias = alias
+        return option
+    }
+
+    /// The same option, with a default from the ``Settings``.
+    package func orVariable(_ variable: String) -> Option {
+        var option = self
+        option.variable = variable
+        return option
+    }
+
+    /// The help, with the alias and the variable.
+    var fullHelp: String { help + (alias.map { "; also --\($0)" } ?? "") + (variable.map { " [\($0)]" } ?? "") }
+
     /// The option as the help shows it.
     var label: String {
         (short.map { "-\($0), " } ?? "") + "--" + name + (value.map { " \($0.placeholder)" } ?? "")
@@ -74,6 +96,17 @@ package struct Option: Sendable {
 
     /// The spellings of the option on a command line.
     var spellings: [String] {
-        ["--\(name)"] + (short.map { ["-\($0)"] } ?? [])
+        ["--\(name)"] + (alias.map { ["--\($0)"] } ?? []) + (short.map { ["-\($0)"] } ?? [])
+    }
+}
+
+extension [Option] {
+    /// The same options, which the help lists under this heading.
+    package func under(_ heading: String) -> [Option] {
+        map { option in
+            var option = option
+            option.group = heading
+            return option
+        }
     }
 }

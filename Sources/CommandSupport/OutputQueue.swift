@@ -29,7 +29,7 @@ final class OutputQueue: Sendable {
     init(to descriptor: Int32, droppedLine: @escaping @Sendable (Int) -> String) throws(ThreadError) {
         self.descriptor = descriptor
         self.droppedLine = droppedLine
-        try startThread { [self] in writeForever() }
+        try startThread("redlock-output") { [self] in writeForever() }
     }
 
     /// The problem of the first write that had one.

@@ -35,8 +35,6 @@ extension Program {
             page.section("NOTES")
             page.verbatim(notes)
         }
-        page.section("FILES")
-        page.paragraph("share/doc/\(name)/docs, below the prefix of the installation: the pages called docs/ here.")
         return page.text
     }
 
@@ -62,7 +60,7 @@ extension Program {
 extension Option {
     /// The help, and the words that the option takes if there are only a few.
     fileprivate var explanation: String {
-        guard case .choice(let placeholder, let choices) = value else { return help }
-        return "\(help); \(placeholder) is \(choices.alternatives)"
+        guard case .choice(let placeholder, let choices) = value else { return fullHelp }
+        return "\(fullHelp); \(placeholder) is \(choices.alternatives)"
     }
 }

@@ -34,18 +34,29 @@ package struct Program: Sendable {
         do {
             let subcommand = try subcommand(alias)
             found = subcommand
-            let arguments = try Arguments(
+            var arguments = try Arguments(
                 words.dropFirst(), options: subcommand.options + subcommand.missing, order: subcommand.order)
             guard !arguments.has("help") else {
                 Console.say(subcommand.help(of: name))
                 return 0
             }
+            try arguments.addDefaults(known: Set(subcommands.flatMap(\.options).compactMap(\.variable)))
             try arguments.checkOutputs()
             return try await subcommand.run(arguments)
         } catch let error as UsageError {
             complain(error, about: found, words)
             return Self.usageCode
         }
+    }
+
+    /// This program as a subcommand of another one.
+    package func asSubcommand(_ word: String) -> Subcommand {
+        Subcommand(
+            word, operands: "SUBCOMMAND [options] [...]", summary: summary, order: .optionsFirst,
+            choices: subcommands.map(\.name),
+            notes: Page.table(subcommands.map { ($0.name, $0.summary) })
+                + "\n\n`\(name) help SUBCOMMAND` has the details.",
+            run: { try await run($0.operands) })
     }
 
     var all: [Subcommand] {
@@ -96,6 +107,9 @@ package struct Program: Sendable {
 
     func subcommand(_ name: String) throws(UsageError) -> Subcommand {
         guard let subcommand = (all + [manualSubcommand]).first(where: { $0.name == name }) else {
+            if let parent = subcommands.first(where: { $0.order == .optionsFirst && $0.choices.contains(name) }) {
+                throw UsageError("write `\(self.name) \(parent.name) \(name)`")
+            }
             throw UsageError("there is no subcommand '\(name.withoutCredentials)'; there are \(names)")
         }
         return subcommand

@@ -41,14 +41,15 @@ package struct Subcommand: Sendable {
     /// The summary as a sentence.
     var sentence: String { summary.prefix(1).uppercased() + summary.dropFirst() + "." }
 
-    /// The help for a terminal of 24 lines and 80 columns.
+    /// The help for a terminal of 80 columns.
     func help(of program: String) -> String {
-        let rows = options.filter(\.isListed).map { (left: $0.label, right: $0.help) }
-        return """
-            usage: \(usage(of: program))
-            \(Page.wrapped(sentence).joined(separator: "\n"))
-
-            \(Page.table(rows))
-            """ + (notes.isEmpty ? "" : "\n\n" + notes)
+        let listed = options.filter(\.isListed)
+        let groups = listed.map(\.group).reduce(into: [String]()) { if !$0.contains($1) { $0.append($1) } }
+        let tables = groups.map { group in
+            (group.isEmpty ? "" : group + ":\n")
+                + Page.table(listed.filter { $0.group == group }.map { ($0.label, $0.fullHelp) })
+        }
+        let head = "usage: \(usage(of: program))\n" + Page.wrapped(sentence).joined(separator: "\n")
+        return ([head] + tables + (notes.isEmpty ? [] : [notes])).joined(separator: "\n\n")
     }
 }

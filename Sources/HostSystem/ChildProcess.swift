@@ -172,6 +172,12 @@ extension ChildProcess {
         }
     }
 
+    /// Whether this process has any child.
+    package static var hasAny: Bool {
+        var info = unsafe siginfo_t()
+        return unsafe waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0
+    }
+
     /// An ended child, without taking its status; nil if there is none.
     private static func endedChild() -> pid_t? {
         var info = unsafe siginfo_t()

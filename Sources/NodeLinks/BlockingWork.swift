@@ -29,7 +29,7 @@ package final class BlockingWork<Value> {
             loop.perform { worker.content.finish(number, result.content) }
         }
         do throws(ThreadError) {
-            try startThread { finish(Passage(work())) }
+            try startThread("redlock-worker") { finish(Passage(work())) }
         } catch {
             finish(Passage(failure(error.description)))
         }

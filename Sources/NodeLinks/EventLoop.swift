@@ -35,8 +35,6 @@ internal import Platform
     package let time: TimeSource
     private let poller: Poller
     let gate = TurnGate()
-    /// Tasks that run on the loop's thread.
-    let jobs = Locked(Jobs())
     /// Nil once the loop has stopped. Actions that will never run must not be kept, because they may hold a reference
     /// to the loop.
     private let actions = Locked<[@Sendable () -> Void]?>([])
@@ -56,8 +54,6 @@ internal import Platform
     private var onTimer: () -> Void = {}
     private var isBusy = false
     private var turnThread: ThreadID?
-    /// The jobs that the loop's thread is running. Empty at other times, and kept for its capacity.
-    var runningJobs: [UnownedJob] = []
 
     /// An error of the operating system, usually that no descriptor is left.
     package struct SystemError: Error, CustomStringConvertible {
@@ -92,7 +88,7 @@ extension EventLoop {
         self.onTimer = onTimer
         self.onTurn = onTurn
         do throws(ThreadError) {
-            try startThread { [self] in run() }
+            try startThread("redlock-loop") { [self] in run() }
             if case .manual(let time) = time { time.register(self) }
         } catch {
             // The handlers refer to the owner of this loop: break the cycle.
@@ -187,20 +183,16 @@ extension EventLoop {
 
     private func run() {
         unsafe withEventBuffer { buffer in
-            beginJobs()
             while true {
-                var events = unsafe wait(buffer, blocks: !hasJobs)
+                var events = unsafe wait(buffer, blocks: true)
                 switch gate.enter() {
                 case .entered: break
                 // The thread that was in the turn may have served these events.
                 case .enteredLate: unsafe events = wait(buffer, blocks: false)
-                case .stopped: return endJobs()
+                case .stopped: return
                 }
                 turnThread = .current
                 unsafe serve(events, buffer)
-                // Run the jobs in this turn, so that their commands are sent together with those that follow from the
-                // events.
-                runJobs()
                 runTurn(onTurn, isOwnThread: true)
             }
         }

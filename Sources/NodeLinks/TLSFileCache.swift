@@ -27,7 +27,7 @@ package final class TLSFileCache<Value: Sendable, Failure: Error>: Sendable {
         guard reading.withLock({ $0.insert(files).inserted }) else { return value }
         let end: @Sendable () -> Void = { [self] in reading.withLock { _ = $0.remove(files) } }
         do {
-            try startThread { [self] in
+            try startThread("redlock-tls") { [self] in
                 _ = try? read(settings)
                 end()
             }

@@ -329,6 +329,7 @@ extension StoredKeys {
         case .verb:
             guard knows(command) else { return (Self.unknownScript, .nothing) }
             return executeOnRows(command, origin, resource, Self.wall(reading))
+        case .note: return (.granted, .nothing)
         case .requestHandOver:
             published.append((resource, .stepDown(command.token)))
             return (.granted, .nothing)
@@ -401,7 +402,7 @@ extension StoredKeys {
     /// The lower bound for a proposal, which must be higher: the number, or the floor if there is none.
     package func highest(_ resource: Int) -> Int64 { numbers[resource] > 0 ? numbers[resource] : floor }
 
-    /// Does the same as `redlock forget-numbers --older-than`: raises the floor to the node's clock minus the age (nanoseconds),
+    /// Does the same as `redlock admin forget-counters --older-than`: raises the floor to the node's clock minus the age (nanoseconds),
     /// and deletes the numbers at or below it.
     package mutating func forgetNumbers(olderThan age: Int64, at reading: Int64) {
         let horizon = (reading - age) / 1_000
@@ -456,5 +457,11 @@ extension Answer {
     package static func error(_ text: String) -> Answer {
         let kinds: [Substring: NodeError.Kind] = ["NOPERM": .denied, "READONLY": .replica, "NOSCRIPT": .unknownScript]
         return .failed(kinds[text.prefix { $0 != " " }] ?? .other, text)
+    }
+}
+
+extension StoredKeys {
+    package mutating func moveCounter(from source: Int, to target: Int) {
+        (numbers[target], numbers[source]) = (numbers[source], 0)
     }
 }

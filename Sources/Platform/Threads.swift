@@ -11,7 +11,9 @@ package struct ThreadError: Error, Hashable, CustomStringConvertible {
 ///
 /// It does not use a Dispatch queue: if the system refuses a thread, Dispatch retries without end on the calling
 /// thread.
-package func startThread(_ body: @escaping @Sendable () -> Void) throws(ThreadError) {
+///
+/// - Parameter name: For debuggers and `ps`, at most 15 bytes.
+package func startThread(_ name: String = "redlock", _ body: @escaping @Sendable () -> Void) throws(ThreadError) {
     final class Body: Sendable {
         let run: @Sendable () -> Void
         init(_ run: @escaping @Sendable () -> Void) { self.run = run }
@@ -21,7 +23,11 @@ package func startThread(_ body: @escaping @Sendable () -> Void) throws(ThreadEr
     unsafe sigfillset(&all)
     unsafe pthread_sigmask(SIG_SETMASK, &all, &before)
     defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
-    let context = unsafe Unmanaged.passRetained(Body(body))
+    let context = unsafe Unmanaged.passRetained(
+        Body {
+            nameThisThread(name)
+            body()
+        })
     #if canImport(Glibc)
     var thread = pthread_t()
     #else
@@ -40,4 +46,16 @@ package func startThread(_ body: @escaping @Sendable () -> Void) throws(ThreadEr
         throw ThreadError(number: status)
     }
     pthread_detach(thread)
+}
+
+private func nameThisThread(_ name: String) {
+    #if canImport(Glibc)
+    // The Glibc module lacks the function.
+    typealias SetName = @convention(c) (pthread_t, UnsafePointer<CChar>) -> Int32
+    if let symbol = unsafe dlsym(nil, "pthread_setname_np") {
+        _ = unsafe unsafeBitCast(symbol, to: SetName.self)(pthread_self(), name)
+    }
+    #else
+    unsafe pthread_setname_np(name)
+    #endif
 }

@@ -5,17 +5,21 @@ internal import RedlockRedis
 extension Redlock {
     /// The settings of a ``Redlock``. The defaults suit nodes up to 150 ms away, and work that takes seconds.
     public struct Configuration: Sendable {
-        /// The range of ttls that callers may request. Default 10 ms to 15 s; at least 3 ms, at most 24 hours. The
-        /// shortest ttl must be longer than its drift.
+        /// The longest TTL that callers may request. Default 15 s; 10 ms to 24 hours.
         ///
-        /// The upper limit is the *maximum TTL*, which sets the length of the ``quarantine``. So keep it near the ttls that you
-        /// use. Longer work does not need a longer ttl: the lease is renewed. Give all clients of the same nodes the same
-        /// maximum TTL. The nodes record the largest, and clients with a smaller one report ``Event/Kind/maximumTTLDiffers``.
-        public var ttlLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(15)
+        /// It sets the length of the ``quarantine``, so keep it near the TTLs that you use. Longer work does not need a longer TTL,
+        /// because the lease is renewed. Give all clients of the same nodes the same value. The nodes record the largest, and clients
+        /// with a smaller one report ``Event/Kind/maximumTTLDiffers``.
+        public var maximumTTL: Duration {
+            get { ttlLimits.upperBound }
+            set { ttlLimits = min(ttlLimits.lowerBound, newValue)...newValue }
+        }
+        /// The TTLs that callers may request. Only tests lower the shortest.
+        package var ttlLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(15)
 
         /// Whether a node that may have lost locks waits before it grants new ones. Default on.
         ///
-        /// After its start, a failover or a `FLUSHALL`, a node grants no new lock for the maximum TTL (``ttlLimits``) and a third
+        /// After its start, a failover or a `FLUSHALL`, a node grants no new lock for the ``maximumTTL`` and a third
         /// of it more (1 to 5 s): about 20 s by default. Holders keep their locks meanwhile. The node records the end under the key
         /// `redlock:node` after the ``keyPrefix``, so all clients wait together, and only once. `redlock init` declares new nodes
         /// empty, so that nobody waits for them.
@@ -63,11 +67,11 @@ extension Redlock {
         /// 0 to 0.5. The validity is shorter than the ttl by this share and 2 ms.
         public var driftFactor: Double = 0.01
 
-        /// The pause after an attempt that too few nodes answered. Default 100 ms; 1 ms to 1 minute.
+        /// The pause after an attempt that too few nodes answered. Default 100 ms; 1 ms to 1 minute. Up to 100 ms are added at random.
         public var retryDelay: Duration = .milliseconds(100)
 
         /// The longest random time that is added to ``retryDelay``. Default 100 ms; 0 to 1 minute.
-        public var retryJitter: Duration = .milliseconds(100)
+        package var retryJitter: Duration = .milliseconds(100)
 
         /// How long a waiting caller that hears nothing pauses before it asks the nodes again. Default 1 s; 1 ms to
         /// 1 hour. The pause is random: from this to 1.5 times this.
@@ -81,28 +85,24 @@ extension Redlock {
         public var fallbackDelay: Duration = .seconds(1)
 
         /// The largest number of attempts in one wait; at least 1. Default nil: no limit until the wait is over.
-        public var maximumAttempts: Int?
+        package var maximumAttempts: Int?
 
         /// How long before the end of validity a holder learns that its lease is lost. Default nil: a tenth of the ttl.
         /// 0 to half of the ttl; a longer margin counts as half.
         public var lossMargin: Duration?
 
-        /// The longest time that a lease may be held, extensions included. Default 24 hours; at least 10 ms. Nil means
-        /// no limit: then a body that hangs keeps all others out for ever.
-        public var maximumHold: Duration? = .seconds(86_400)
+        /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a body that hangs
+        /// keeps all others out until its process ends.
+        public var maximumHold: Duration?
 
-        /// The prefix of every resource's name in its key, as text. Default empty: the key is the name. 0 to 1,023
-        /// bytes.
-        ///
-        /// Keys are made from ``keyPrefixBytes``. If these are not UTF-8, the text has replacement characters for the
-        /// invalid bytes.
+        /// The prefix of every resource's name in its key. Default empty: the key is the name. 0 to 1,023 bytes.
         public var keyPrefix: String {
             get { String(decoding: keyPrefixBytes, as: UTF8.self) }
             set { keyPrefixBytes = [UInt8](newValue.utf8) }
         }
 
-        /// The bytes of ``keyPrefix``: any bytes are allowed, as in a ``Resource``. Default empty. 0 to 1,023 bytes.
-        public var keyPrefixBytes: [UInt8] = []
+        /// The same as bytes, because the command takes any.
+        package var keyPrefixBytes: [UInt8] = []
 
         /// Into how many parts the names of locks are divided on a Redis Cluster. Default 1: all locks are on one shard. 1 to 256.
         ///
@@ -117,15 +117,8 @@ extension Redlock {
         /// Whether the client only looks at locks, so that connecting must store nothing.
         package var isReadOnly = false
 
-        /// Whether every exclusive lease gets a ``Lease/fencingToken``, a number that is higher than those of all earlier leases
-        /// of the resource. Default false.
-        ///
-        /// It usually costs no round trip. It costs one if this machine's wall clock is behind that of an earlier
-        /// holder. Each node keeps the highest number, without an expiry, under the key of the lock and `:fencing`; do
-        /// not lock a resource with such a name. Turn it on in all clients of a resource: a client without it is still
-        /// excluded, and excludes others, but has no number that the resource could refuse. The project's
-        /// docs/fencing.md says what is promised, and how a resource compares the numbers.
-        public var fencing = false
+        /// Whether every exclusive lock gets a fencing token, as for `redlock run --fencing`.
+        package var fencing = false
 
         /// How this client names itself on the nodes. Default ``Holder/process``: the name of its host, its process ID and its
         /// start time stand behind the token of each lock that it holds, and its connections have a name (`CLIENT SETNAME`).
@@ -151,17 +144,10 @@ extension Redlock {
         /// it is valid. If the closure throws, the connection fails with the error's text. After a minute its task is cancelled.
         public var credentials: (@Sendable (_ node: String) async throws -> Credentials?)?
 
-        /// Observers of events, in the order in which they were added. Add one by ``observe(_:)``.
-        public private(set) var observers: [@Sendable (Event) -> Void] = []
+        package private(set) var observers: [@Sendable (Event) -> Void] = []
 
-        /// Adds an observer of events. Each event goes to all observers, in the order in which they were added.
-        ///
-        /// Calls are in order, one at a time, on the thread of a caller or of the coordinator. An observer must be quick and
-        /// must not block: meanwhile no lease is extended, no loss is reported, and no body is cancelled. Standard error
-        /// blocks if nobody reads it, so hand events that you print to a task, by an `AsyncStream` that keeps the newest.
-        public mutating func observe(_ observer: @escaping @Sendable (Event) -> Void) {
-            observers.append(observer)
-        }
+        /// Adds an observer that runs on the event loop, and so must not block.
+        package mutating func observe(_ observer: @escaping @Sendable (Event) -> Void) { observers.append(observer) }
 
         /// Creates a configuration with the defaults.
         public init() {}
@@ -181,9 +167,9 @@ extension Redlock.Configuration {
         /// A file with the key of ``certificate``, as PEM, without a passphrase.
         public var key: String?
         /// The name that the certificates of servers must have, in place of the host of their URLs. Default nil.
-        public var serverName: String?
+        package var serverName: String?
         /// Whether to accept any certificate. Default false. If true, an attacker in the network can pose as a node.
-        public var acceptsAnyCertificateUnsafely = false
+        package var acceptsAnyCertificateUnsafely = false
 
         /// Creates settings with the defaults.
         public init() {}
@@ -246,8 +232,9 @@ extension Redlock.Configuration {
         guard driftFactor >= 0, driftFactor <= 0.5 else {
             throw RedlockError(.invalidArgument, "driftFactor is \(driftFactor); it must be from 0 to 0.5")
         }
+
+        try check("maximumTTL", ttlLimits.upperBound, Self.shortestTTL...Self.longestTTL)
         try check("ttlLimits.lowerBound", ttlLimits.lowerBound, Self.shortestTTL...Self.longestTTL)
-        try check("ttlLimits.upperBound", ttlLimits.upperBound, Self.shortestTTL...Self.longestTTL)
         if let lossMargin { try check("lossMargin", lossMargin, .zero...Self.longestTTL) }
         if let maximumAttempts, maximumAttempts < 1 {
             throw RedlockError(
@@ -298,7 +285,7 @@ extension Redlock.Configuration {
             throw RedlockError(
                 .invalidArgument,
                 "the ttl is \(ttl); it must be from \(ttlLimits.lowerBound) to \(ttlLimits.upperBound) "
-                    + "(Configuration.ttlLimits)",
+                    + "(Configuration.maximumTTL)",
                 resource: resource)
         }
     }

@@ -15,15 +15,19 @@ extension Driver {
         return event
     }
 
+    func event(_ kind: Redlock.Event.Kind, about lock: LockID) -> Redlock.Event? {
+        guard let client = clients[lock] else { return nil }
+        var event = Redlock.Event(kind: kind)
+        (event.resource, event.request) = (client.resource, client.number)
+        event.lease = client.lease.map { Lease.id(of: $0.token) }
+        return event
+    }
+
     func event(for report: Report) -> Redlock.Event? {
         func about(
             _ kind: Redlock.Event.Kind, _ lock: LockID, _ votes: [Vote] = [], after pause: Nanoseconds? = nil
         ) -> Redlock.Event? {
-            guard let client = clients[lock] else { return nil }
-            var event = Redlock.Event(kind: kind)
-            event.resource = client.resource
-            event.request = client.number
-            event.lease = client.lease.map { Lease.id(of: $0.token) }
+            guard var event = self.event(kind, about: lock) else { return nil }
             event.votes = self.votes(votes, after: pause)
             event.pause = pause.map { Duration($0) }
             return event
@@ -46,7 +50,7 @@ extension Driver {
             event = about(.vote, lock)
             event?.votes = [nodeVote(vote, of: node)]
         case .raised(let lock, let number, _):
-            event = about(.numberRaised, lock)
+            event = about(.fencingTokenRaised, lock)
             event?.fencingToken = number
         case .queued(let lock, let position):
             event = about(.queued, lock)
@@ -125,7 +129,7 @@ extension Driver {
         case .largerMaximumTTL(let node, let ttl):
             event = about(.maximumTTLDiffers, node: node)
             event?.reason =
-                "other clients have a maximum TTL of \(ttl.secondsRoundedUp) s (Configuration.ttlLimits); give all the same, or lower it by `redlock set-max-ttl`"
+                "other clients have a maximum TTL of \(ttl.secondsRoundedUp) s (Configuration.maximumTTL); give all the same, or lower it by `redlock admin set-max-ttl`"
         case .releaseDropped(let node):
             event = about(.releaseDropped, node: node)
         case .overloaded:

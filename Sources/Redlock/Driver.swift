@@ -16,13 +16,12 @@ final class Driver: @unchecked Sendable {
         case detach(LockID, Answering<Bool>)
         case extend(LockID, Resource, Nanoseconds, Answering<Result<Instant, RedlockError>>)
         case release(LockID)
+        /// The last reference to a lease is gone.
+        case drop(LockID)
         case survey(Survey, Answering<[Survey.Answers]>)
         case health(Answering<Health>)
         case pause(Pause)
         case cancelPause(Pause)
-        /// Refuses all later requests if no lock is held or waited for. The answer is the number of such locks.
-        case retire(Answering<Int>)
-        case isRetired(Answering<Bool>)
         /// The first observer was added, or the last one removed.
         case observersChanged
         case beginWork(LockID)
@@ -46,7 +45,7 @@ final class Driver: @unchecked Sendable {
         /// of all earlier messages.
         var needsEngineUpToDate: Bool {
             switch self {
-            case .health, .retire, .observersChanged, .afterEarlier: true
+            case .health, .observersChanged, .afterEarlier: true
             default: false
             }
         }
@@ -66,6 +65,7 @@ final class Driver: @unchecked Sendable {
     let observers: Observers
     /// The number of calls of `lead` that have not returned.
     let candidates = Locked(0)
+    let isShuttingDown = Locked(false)
     private let inbox = Locked(Inbox())
     /// The nodes' names in messages.
     let nodes: [String]
@@ -87,8 +87,8 @@ final class Driver: @unchecked Sendable {
     /// The number of entries in `broadcasts` that have not left.
     private var openVotes = 0
     private var isStarted = false
+    private var hasRequests = false
     private var isClosed = false
-    private var isRetired = false
     private var pauses = Pauses()
     private var progress = ProgressWatch()
     /// When the timer input of this turn began; nil if the turn has none.
@@ -119,7 +119,7 @@ final class Driver: @unchecked Sendable {
             onTurn: { self.takeTurn() })
         observers.attach(self)
         loop.perform {
-            self.core.engine.reports = !self.observers.isEmpty
+            self.core.engine.reports = self.observers.areWanted
             if !connectingOnDemand { self.connect() }
         }
     }
@@ -195,6 +195,9 @@ extension Driver {
             return .extend(lock, id, ttl: ttl)
         case .release(let lock):
             return .release(lock)
+        case .drop(let lock):
+            if let event = event(.dropped, about: lock) { observe(event) }
+            return .drop(lock)
         case .survey(let survey, let caller):
             surveyCount += 1
             let id = SurveyID(number: surveyCount)
@@ -209,17 +212,8 @@ extension Driver {
         case .cancelPause(let pause):
             pauses.remove(pause)
             return nil
-        case .retire(let caller):
-            let health = health()
-            let count = health.leases + health.waiting + core.engine.lostLeases
-            if count == 0 { isRetired = true }
-            caller.answer(count)
-            return nil
-        case .isRetired(let caller):
-            caller.answer(isRetired)
-            return nil
         case .observersChanged:
-            core.engine.reports = !observers.isEmpty
+            core.engine.reports = observers.areWanted
             return nil
         case .beginWork(let lock):
             return .beginWork(lock)
@@ -236,14 +230,18 @@ extension Driver {
     private func health() -> RedlockCore.Health {
         var health = core.engine.health(at: clock.now())
         // Between a term, its pause and the next request, a call of `lead` is none of them. It must not look idle then.
-        health.waiting = max(health.waiting + pauses.count, candidates.withLock { $0 } - health.leases)
+        health.waiting = max(health.waiting, candidates.withLock { $0 } - health.leases)
         return health
     }
 
     /// Returns the request's name in the engine; nil if it is refused at once.
     private func begin(_ request: LockRequest, of resource: Resource) -> LockID? {
+        if !exchange(&hasRequests, with: true) {
+            observers.stopKeepingEarlyEvents()
+            core.engine.reports = observers.areWanted
+        }
         let failure: RedlockError
-        switch isRetired ? nil : request.begin(as: { core.engine.newLock() }) {
+        switch request.begin(as: { core.engine.newLock() }) {
         case .begun(let lock):
             clients.insert(request, of: resource, as: lock)
             return lock
@@ -252,8 +250,6 @@ extension Driver {
         case .tooMany:
             let message = "\(Limits.locks) locks are held or waited for already"
             failure = RedlockError(.unavailable, message, resource: resource)
-        case nil:
-            failure = .retired(resource)
         }
         request.finish(.failure(failure))?.resume()
         return nil
@@ -403,7 +399,7 @@ extension Driver {
             clients.lease(of: lock)?.risk(true)
         case .recovered(let lock, _):
             clients.lease(of: lock)?.risk(false)
-        case .lost(let lock, let loss):
+        case .lost(let lock, let loss), .foundGone(let lock, let loss):
             guard let client = clients[lock] else { return }
             client.lease?.lost(
                 RedlockError(
@@ -450,6 +446,7 @@ extension Driver {
 
 extension Driver {
     private func shutDown(_ waiter: Suspension?) -> Input? {
+        isShuttingDown.withLock { $0 = true }
         pauses.shutDown()
         if let waiter {
             guard !isClosed else {

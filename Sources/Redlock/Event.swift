@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 extension Redlock {
-    /// Something that happened, for logs and metrics; see ``Configuration/observe(_:)``.
+    /// Something that happened, for logs and metrics; see ``Redlock/events(bufferingNewest:)``.
     public struct Event: Hashable, Sendable {
         /// The kinds of events. More may be added, so a `switch` over them needs a default.
         public struct Kind: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
@@ -24,7 +24,7 @@ extension Redlock {
             public static let vote = Kind(rawValue: "vote")
             /// The fencing number was too low, so the nodes are offered ``Event/fencingToken``. This takes another
             /// round trip.
-            public static let numberRaised = Kind(rawValue: "numberRaised")
+            public static let fencingTokenRaised = Kind(rawValue: "fencingTokenRaised")
             /// An attempt failed and will be repeated.
             public static let retry = Kind(rawValue: "retry")
             /// The lock was acquired. It is valid for ``Event/remaining``.
@@ -48,6 +48,8 @@ extension Redlock {
             public static let recovered = Kind(rawValue: "recovered")
             /// The lease is lost, and its holder knows it. Its validity ends in ``Event/remaining``.
             public static let lost = Kind(rawValue: "lost")
+            /// The last reference to a lease went away before its release. It is not renewed any more, and its lock expires.
+            public static let dropped = Kind(rawValue: "dropped")
             /// The lease was released.
             public static let released = Kind(rawValue: "released")
             /// A connection to a node was established.
@@ -78,7 +80,7 @@ extension Redlock {
             /// A node has a memory limit and evicts keys, locks among them. ``Event/reason`` names the policy. Reported once for
             /// each node.
             public static let nodeEvicts = Kind(rawValue: "nodeEvicts")
-            /// Other clients of a node have a larger upper limit of ``Configuration/ttlLimits``. This client uses it for the
+            /// Other clients of a node have a larger ``Configuration/maximumTTL``. This client uses it for the
             /// quarantine too. Reported once for each node.
             public static let maximumTTLDiffers = Kind(rawValue: "maximumTTLDiffers")
             /// A release that a node had not confirmed was given up. The key on that node expires after its ttl.
@@ -123,8 +125,7 @@ extension Redlock {
         /// How long this process did not run, at least, if that explains the event; nil in all other events. 50 ms or
         /// more.
         ///
-        /// The process was stopped, starved or suspended, or the coordinator's thread was blocked by an observer or
-        /// by a task on ``Redlock/taskExecutor``. After a pause, ``votes`` has only the answers to commands that were
+        /// The process was stopped, starved or suspended. After a pause, ``votes`` has only the answers to commands that were
         /// sent after it. The other votes are `pending`.
         public var pause: Duration?
         /// The reason in words; empty if there is nothing to say.
@@ -133,7 +134,7 @@ extension Redlock {
         /// events. It tells ordinary contention (`heldByAnother`) from an outage (`unavailable`).
         public var code: RedlockError.Code?
 
-        /// Creates an event with only a kind, for tests of observers. Set the other properties as the kind has them.
+        /// Creates an event with only a kind, for tests of code that reads events. Set the other properties as the kind has them.
         public init(kind: Kind) {
             self.kind = kind
         }

@@ -7,7 +7,7 @@ extension Redlock {
         public let nodes: Int
         /// How many nodes vote now: they are connected, do not hang, and are not barred from voting.
         public let voting: Int
-        /// How many votes a lock needs: ``Redlock/quorum``.
+        /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int
         /// How many of the voting nodes may fail, and locks can still be acquired.
         public let spare: Int

@@ -3,29 +3,28 @@ internal import RedlockCore
 
 /// A lock that is held until it is released or its validity ends.
 ///
-/// If the last reference to a lease goes away without ``release()``, the lease is released then. Rely on that only as
-/// a safety net.
-public final class Lease: Sendable {
+/// If the last reference goes away without ``release()``, the lease is no longer renewed. Its lock then lasts until the end of its TTL,
+/// and the event ``Redlock/Event/Kind/dropped`` says so.
+public class Lease: @unchecked Sendable {
     /// What is locked.
     public let resource: Resource
 
-    /// A number that is higher than those of all earlier leases of this resource. Pass it to the resource that the
-    /// lock protects. The resource refuses requests with a lower number than it has seen.
-    ///
-    /// From 1 to 2^53 - 1; nil unless ``Redlock/Configuration/fencing`` is on. It stays the same while the lease is
-    /// held. Numbers have gaps, and must not be read as timestamps.
-    public var fencingToken: Int64? { number > 0 ? number : nil }
+    /// The number of the permit, counted from zero; nil for a lock without permits. No other holder has the same number.
+    public var permit: Int? { if case .permit(let number, _) = mode { Int(number) } else { nil } }
+
+    package var fencingTokenIfAny: Int64? { number > 0 ? number : nil }
 
     let redlock: Redlock
     let driver: Driver
     let ttl: Nanoseconds
     let state: LeaseState
     /// The fencing token; zero for none.
-    private let number: Int64
+    fileprivate let number: Int64
     let lock: LockID
     let mode: Mode
 
-    init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver) {
+    required init(_ granted: Granted, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver)
+    {
         (state, number, lock, mode) = (granted.state, granted.fencingToken, granted.lock, granted.mode)
         self.resource = resource
         (self.redlock, self.driver) = (redlock, driver)
@@ -38,8 +37,17 @@ public final class Lease: Sendable {
     static func id(of token: Token) -> String { String(token.description.prefix(LockStatus.Owner.shownDigits)) }
 
     deinit {
-        if !state.releaseBegun { driver.post(.release(lock), here: false) }
+        if !state.releaseBegun { driver.post(.drop(lock), here: false) }
     }
+}
+
+/// The lease of a ``LockKind/fenced`` lock.
+public final class FencedLease: Lease, @unchecked Sendable {
+    /// A number that is higher than those of all earlier leases of this resource: 1 to 2^53 - 1, with gaps.
+    ///
+    /// Send it with each write. The protected resource refuses a token that is lower than one it has seen, and so stops a holder that
+    /// was paused beyond its lease (Martin Kleppmann, "How to do distributed locking").
+    public var fencingToken: Int64 { number }
 }
 
 // MARK: - Validity
@@ -50,12 +58,13 @@ extension Lease {
         driver.clock.time(of: state.validUntil)
     }
 
-    /// The rest of the validity. It is zero if the validity is over or the lease was released. It is also zero while
-    /// the lease is checked because the wall clock of this machine gained on its boot clock. A loss does not change it: if
-    /// the nodes have lost the keys, another client may hold the lock in this time.
+    /// The rest of the validity. It is zero whenever ``isValid`` is false.
     public var remaining: Duration {
         let now = driver.clock.now()
-        return Duration(state.withLock { $0.releaseBegun || $0.isDoubted ? .zero : max($0.validUntil - now, .zero) })
+        return Duration(
+            state.withLock {
+                $0.releaseBegun || $0.isDoubted || $0.loss != nil ? .zero : max($0.validUntil - now, .zero)
+            })
     }
 
     /// Whether the lease is valid now: it is not over, not released, and not reported lost.
@@ -125,7 +134,7 @@ extension Lease {
     /// task is cancelled, before that.
     ///
     /// A loss is reported before the end of validity, ``Redlock/Configuration/lossMargin`` ahead, unless this process
-    /// did not run in time, or an observer or a cancellation handler blocks. After a reported loss, the lease cannot be
+    /// did not run in time. After a reported loss, the lease cannot be
     /// extended.
     @discardableResult
     public func waitForLoss() async -> RedlockError? {
@@ -141,17 +150,12 @@ extension Lease {
 
     /// Cancels the task of a body when the lease is lost.
     ///
-    /// Cancelling a task runs its cancellation handlers, so a turn leaves it to a side thread. With a manual clock it does
+    /// Cancelling a task runs its cancellation handlers, so the event loop leaves it to a side thread. With a manual clock it does
     /// not: the body must be cancelled when `advance` returns.
-    ///
-    /// - Returns: The ID of the loss handler.
-    @discardableResult
-    func cancelAtLoss(_ body: Task<some Sendable, some Error>, orRelease: Bool = false) -> UInt64 {
-        state.onLoss { [state, isManual = driver.clock.isManual] loss in
-            guard loss != nil || orRelease else { return }
-            // A caller that begins the release cancels the body itself, before the lock is free.
-            let isFromCoordinator = loss != nil || state.withLock { $0.isReleased }
-            if isFromCoordinator, !isManual { SideThreads.shared.run { body.cancel() } } else { body.cancel() }
+    func cancelAtLoss(_ body: Task<some Sendable, some Error>) {
+        state.onLoss { [isManual = driver.clock.isManual] loss in
+            guard loss != nil else { return }
+            if isManual { body.cancel() } else { SideThreads.shared.run { body.cancel() } }
         }
     }
 }
@@ -159,7 +163,7 @@ extension Lease {
 extension Lease: CustomStringConvertible {
     /// One line for a log: the resource, the remaining validity, and the fencing token.
     public var description: String {
-        let token = fencingToken.map { ", fencing token \($0)" } ?? ""
+        let token = fencingTokenIfAny.map { ", fencing token \($0)" } ?? ""
         let left = Int((remaining / .milliseconds(1)).rounded(.down))
         let validity = isValid ? "valid for \(left) ms" : loss.map { "lost: \($0.message)" } ?? "over"
         return "lease of '\(resource)', \(validity)\(token)"
@@ -172,7 +176,7 @@ extension Lease {
     /// Makes the lease valid for a whole ttl from now, minus the drift. The validity never becomes shorter, and the
     /// lease is never held for longer than ``Redlock/Configuration/maximumHold``.
     ///
-    /// - Parameter ttl: Within ``Redlock/Configuration/ttlLimits``; nil for the ttl that the lease was acquired with.
+    /// - Parameter ttl: At most ``Redlock/Configuration/maximumTTL``; nil for the ttl that the lease was acquired with.
     /// - Returns: The new end of validity.
     /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease (it stays valid until
     ///   its previous end), `expired` if that end had passed, `lost` or `released` if the lease is over, or
@@ -195,7 +199,14 @@ extension Lease {
     /// passed. It never fails, even if the lease is over or was released before. Cancellation does not stop it.
     ///
     /// If the release has to leave the rest of a minimum hold, it is repeated until a quorum has that, for one ttl at most.
-    public func release() async { await release(by: .release(lock)) }
+    ///
+    /// - Returns: Whether the lock was held until now. If not, another client may have had it meanwhile, and ``loss`` says why.
+    @discardableResult
+    public func release() async -> Bool {
+        let wasValid = isValid || state.releaseBegun
+        await release(by: .release(lock))
+        return wasValid && loss == nil
+    }
 
     @inline(__always)
     func release(by message: Driver.Message) async {

@@ -16,21 +16,11 @@ struct LeaseState: Sendable {
         /// How many nodes are known to keep what the release left; nil if it was to leave nothing.
         var remembered: (count: UInt8, isQuorum: Bool)?
         var hasMinimumHold = false
-        /// The body of `withLock` has ended, and so have all bodies that joined it.
-        var haveBodiesEnded = false
-        /// The outer call has failed or was cancelled.
-        var cancelsJoinedBodies = false
 
         fileprivate var storedWatchers: Watchers? {
             if case .watchers(let watchers) = audience { watchers } else { nil }
         }
         var loss: RedlockError? { storedWatchers?.loss }
-
-        /// The tasks of reentrant calls that run under the lease.
-        var joinedBodies: Set<Task<Void, Never>> {
-            get { storedWatchers?.joinedBodies ?? [] }
-            _modify { yield &watchers().joinedBodies }
-        }
 
         fileprivate mutating func watchers() -> Watchers {
             if let storedWatchers { return storedWatchers }
@@ -77,7 +67,6 @@ struct LeaseState: Sendable {
     /// The loss of a lease, and the tasks and handlers that wait on it. Created at first use, because many leases have none.
     fileprivate final class Watchers {
         var loss: RedlockError?
-        var joinedBodies: Set<Task<Void, Never>> = []
         var releasing: [Suspension] = []
         /// Callers that are resumed when the lease is no longer in doubt.
         var doubting: [Suspension] = []
@@ -109,7 +98,7 @@ struct LeaseState: Sendable {
 
 extension LeaseState {
     /// Calls a handler once: with the loss, or with nil at the release. If either has already happened, it is called
-    /// at once. It may run in a turn, so it must run no code of the user: see ``Lease/cancelAtLoss(_:orRelease:)``.
+    /// at once. It may run in a turn, so it must run no code of the user: see ``Lease/cancelAtLoss(_:)``.
     @discardableResult
     func onLoss(_ handler: @escaping LossHandler) -> UInt64 {
         let (id, outcome): (UInt64, RedlockError??) = withLock { state in

@@ -1,7 +1,7 @@
 internal import PrintableText
 internal import RedlockCore
 
-/// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:extendingItself:)``.
+/// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
 ///
 /// It is one word of text: `redlock1.TOKEN.TTL.FENCING.RESOURCE.PREFIX.NODES`. The ttl is in milliseconds; the resource, the key
 /// prefix and a digest of each node's address are in hexadecimal digits.
@@ -25,7 +25,7 @@ public struct LeaseTicket: Hashable, Sendable {
     package init(_ lease: Lease) {
         resource = lease.resource
         ttl = Duration(lease.ttl)
-        fencingToken = lease.fencingToken
+        fencingToken = lease.fencingTokenIfAny
         token = lease.state.token
         origin = TicketOrigin(lease.redlock)
     }
@@ -142,23 +142,23 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - ticket: What ``Lease/detach()`` returned.
-    ///   - extendingItself: Whether the lease is extended by itself until it is released.
+    ///   - autoRenew: Whether the lease is renewed until it is released.
     /// - Throws: ``RedlockError`` with the code `lost` if the lease is over, with `unavailable` if too few nodes answered, or with
     ///   `expired` or `shutDown`; with `invalidArgument` if the ticket has another key prefix, or needs a larger quorum.
-    public func adopt(_ ticket: LeaseTicket, extendingItself: Bool = false) async throws(RedlockError) -> Lease {
+    public func adopt(_ ticket: LeaseTicket, autoRenew: Bool = true) async throws(RedlockError) -> Lease {
         let key = try configuration.key(of: ticket.resource)
         try checkOrigin(of: ticket)
         try configuration.checkTTL(ticket.ttl, ticket.resource)
         let (request, driver) = (LockRequest(), driver(for: key))
         var details = plainRequest
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ticket.ttl), driver.clock.now())
-        (details.maximumAttempts, details.extendsItself) = (1, extendingItself)
+        (details.maximumAttempts, details.extendsItself) = (1, autoRenew)
         driver.post(
             .adopt(request, ticket.resource, details, Adoption(ticket.token, fencingToken: ticket.fencingToken)))
         // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.
         await Suspension.wait { request.suspend($0) }
         do throws(RedlockError) {
-            return try request.takeLease(of: ticket.resource, ttl: details.ttl, from: self, driver).lease
+            return try request.takeLease(Lease.self, of: ticket.resource, ttl: details.ttl, from: self, driver).lease
         } catch {
             guard error.code == .heldByAnother else { throw error }
             guard await isOver(ticket, key) else {

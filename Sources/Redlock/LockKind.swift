@@ -3,27 +3,39 @@ internal import RedlockCore
 /// What a lock excludes, and what its release leaves on the nodes.
 ///
 /// ```swift
-/// let reader = try await redlock.acquire("catalogue", .shared, ttl: .seconds(10))
-/// let licence = try await redlock.tryLock("licences", .permit(of: 10), ttl: .seconds(10))
+/// let reader = try await redlock.acquire("catalogue", .shared)
+/// let licence = try await redlock.tryLock("licences", .permit(of: 10))
 /// ```
 ///
 /// An exclusive lock can have several names: see ``Resource``. For a lock that leaves a marker when its work is done, see
-/// ``Redlock/once(_:slot:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
+/// ``Redlock/once(_:run:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
 ///
 /// Shared locks, permits, several names and markers need a quorum of Redis or Valkey nodes. Without it, and for a number out of
 /// its range, a request fails at once with the code `invalidArgument`.
-public struct LockKind: Hashable, Sendable {
-    private enum Form: Hashable {
-        case exclusive
-        case shared
-        case permit(of: Int)
-        case minimumHold(Duration)
-        case once(rememberedFor: Duration)
-        case candidate(isLeader: Bool)
-    }
+public struct LockKind<Held: Lease>: Hashable, Sendable {
+    private let form: LockForm
+    /// Whether the lease gets a fencing token.
+    var isFenced: Bool { Held.self == FencedLease.self }
+}
 
-    private let form: Form
+private enum LockForm: Hashable {
+    case exclusive
+    case shared
+    case permit(of: Int)
+    case minimumHold(Duration)
+    case once(rememberedFor: Duration)
+    case candidate
+}
 
+extension LockKind where Held == FencedLease {
+    /// An exclusive lock whose lease has a ``FencedLease/fencingToken``.
+    ///
+    /// It usually costs no round trip. Each node keeps a fencing counter without an expiry, under the key `{NAME}:fencing`. A client
+    /// that asks for no token still excludes and is excluded.
+    public static var fenced: LockKind { LockKind(form: .exclusive) }
+}
+
+extension LockKind where Held == Lease {
     /// One holder, and nobody beside it. It is the lock of other Redlock clients too.
     public static var exclusive: LockKind { LockKind(form: .exclusive) }
 
@@ -55,26 +67,28 @@ public struct LockKind: Hashable, Sendable {
     /// the same length, the next run finds the lock still held.
     ///
     /// If this process dies, the lock expires with its ttl. Nodes that are restarted without their data forget the rest of
-    /// the time: see "Work that is done once" in docs/algorithm.md.
+    /// the time.
     ///
     /// - Parameter minimum: For how long nobody else gets the lock, from its acquisition: zero to 366 days.
     public static func exclusive(holdingAtLeast minimum: Duration) -> LockKind { LockKind(form: .minimumHold(minimum)) }
 
-    /// An exclusive lock that leaves a marker for this time if its work is done.
+}
+
+extension LockKind {
+    /// An exclusive lock that leaves a completion record for this time if its work is done.
     package static func once(rememberedFor memory: Duration) -> LockKind {
         LockKind(form: .once(rememberedFor: memory))
     }
 
     /// An exclusive lock whose holder can be asked to step down.
-    package static var candidate: LockKind { LockKind(form: .candidate(isLeader: false)) }
+    package static var candidate: LockKind { LockKind(form: .candidate) }
 
-    /// The same with a fencing token and without a maximum hold, whatever the configuration says.
-    static var leader: LockKind { LockKind(form: .candidate(isLeader: true)) }
+    var isExclusive: Bool { form == .exclusive }
 
     /// The numbers of permits that a resource may have.
-    package static let permits = 1...Limits.permits
+    package static var permits: ClosedRange<Int> { 1...Limits.permits }
     /// The longest minimum hold, and the longest time for which nodes remember that work is done: 366 days.
-    package static let longest = Duration.seconds(366 * 86_400)
+    package static var longest: Duration { .seconds(366 * 86_400) }
 }
 
 // MARK: - What follows from a kind
@@ -110,10 +124,8 @@ extension LockKind {
         case .shared: (request.mode, hasFencing) = (.shared, false)
         case .permit(let count): (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
-        case .once: (request.mode, hasFencing) = (.once, false)
-        case .candidate(let isLeader):
-            request.stepsDown = true
-            if isLeader { (request.maximumHold, hasFencing) = (nil, true) }
+        case .once: request.mode = .once
+        case .candidate: request.stepsDown = true
         }
     }
 

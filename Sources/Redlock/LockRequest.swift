@@ -52,12 +52,12 @@ extension LockRequest {
 
     /// Returns the lease of a finished request, and the number of attempts that it took. Call it exactly once, because only a
     /// lease releases its lock.
-    func takeLease(
-        of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver
-    ) throws(RedlockError) -> (lease: Lease, attempts: Int) {
+    func takeLease<Held: Lease>(
+        _ type: Held.Type, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver
+    ) throws(RedlockError) -> (lease: Held, attempts: Int) {
         driver.callerContinues()
         let granted = try state.withLock { $0.outcome.take() }.get()
-        return (Lease(granted, of: resource, ttl: ttl, from: redlock, driver), Int(granted.attempts))
+        return (Held(granted, of: resource, ttl: ttl, from: redlock, driver), Int(granted.attempts))
     }
 }
 

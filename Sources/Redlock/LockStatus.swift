@@ -1,7 +1,7 @@
 internal import PrintableText
 internal import RedlockCore
 
-/// Who holds a lock, since when and for how long, as its nodes say it; see ``Redlock/status(of:)-(Resource)``.
+/// Who holds a lock, since when and for how long, as its nodes say it; see ``Redlock/status(of:)``.
 ///
 /// It is true for the moment at which the nodes answered, and for people. Never decide by it whether to write: acquire the lock.
 public struct LockStatus: Hashable, Sendable {
@@ -28,7 +28,7 @@ public struct LockStatus: Hashable, Sendable {
         public static let leftover = State(rawValue: "leftover")
         /// Nobody holds the lock, and nobody can acquire it until keys expire: several attempts share the nodes.
         public static let split = State(rawValue: "split")
-        /// Nobody holds the lock, and the nodes keep it for the first request of ``LockStatus/line``.
+        /// Nobody holds the lock, and the nodes keep it for the first request of ``LockStatus/waiters``.
         public static let reserved = State(rawValue: "reserved")
         /// Too few nodes answered.
         public static let unclear = State(rawValue: "unclear")
@@ -53,18 +53,18 @@ public struct LockStatus: Hashable, Sendable {
         /// Readers, who hold the lock beside each other.
         public static let shared = Kind(rawValue: "shared")
         /// Holders of permits.
-        public static let permits = Kind(rawValue: "permits")
+        public static let semaphore = Kind(rawValue: "semaphore")
         /// Nobody holds the lock: the nodes remember that its work is done, and who did it.
         public static let done = Kind(rawValue: "done")
     }
 
     /// A client that has keys.
     public struct Owner: Hashable, Sendable {
-        /// The token of the lease: 40 hexadecimal digits. For a client of another library, the first 128 bytes that it stores.
-        public let token: String
+        /// The owner ID of the lease: 40 hexadecimal digits. For a client of another library, the first 128 bytes that it stores.
+        public let id: String
         /// How the client names itself (``Redlock/Configuration/holder``); empty if it does not. It is cut after 128 bytes.
         ///
-        /// Anybody who may write to the nodes can put any characters here, and into a foreign ``token``. ``description`` escapes
+        /// Anybody who may write to the nodes can put any characters here, and into a foreign ``id``. ``description`` escapes
         /// them.
         public let name: String
         /// Whether the value is none of this library's.
@@ -75,7 +75,7 @@ public struct LockStatus: Hashable, Sendable {
     public struct Waiter: Hashable, Sendable {
         /// How its client names itself; see ``Owner/name``.
         public let name: String
-        /// What it waits for: `exclusive`, `shared` or `permits`.
+        /// What it waits for: `exclusive`, `shared` or `semaphore`.
         public let kind: Kind
     }
 
@@ -86,15 +86,15 @@ public struct LockStatus: Hashable, Sendable {
         /// Whose key the node has: several for readers and permits, at most 256; empty for no key.
         public let owners: [Owner]
         /// The first of them; nil for no key.
-        public var owner: Owner? { owners.first }
+        package var owner: Owner? { owners.first }
         /// How long the node keeps the key; nil if there is no key, or if the key has no expiry.
         public let remaining: Duration?
         /// The highest fencing number that the node accepted; nil for none.
         public let fencingToken: Int64?
         /// How many processes wait there for the release; nil if the node does not say it.
-        public let waiting: Int?
+        package let waiting: Int?
         /// The revision of etcd at which the key was last changed, as `etcdctl` prints it (`mod_revision`); nil for other stores.
-        public let revision: Int64?
+        package let revision: Int64?
         /// Why the node did not say whose key it has; nil if it did.
         public let failure: NodeVote?
     }
@@ -111,13 +111,13 @@ public struct LockStatus: Hashable, Sendable {
     public let holderCount: Int
     /// The requests that wait, in the order in which they get the lock: the first of each process, and at most 64. Empty on stores
     /// other than Redis and Valkey.
-    public let line: [Waiter]
+    public let waiters: [Waiter]
     /// What the nodes have keys of; `exclusive` if they have none.
     public let kind: Kind
     /// The number of permits that the resource has; nil if it has none.
     public let permits: Int?
     /// How many nodes have a key of ``owner``.
-    public let keys: Int
+    package let keys: Int
     /// How long this state lasts if no client does anything; holders extend their leases. Nil in the states `free` and `unclear`,
     /// and if keys have no expiry.
     ///
@@ -127,16 +127,16 @@ public struct LockStatus: Hashable, Sendable {
     /// - `leftover`: until the last key of ``owner`` is gone.
     public let remaining: Duration?
     /// Whether new readers are refused because a writer waits, or a request for a permit.
-    public let hasWaitingWriter: Bool
+    package let hasWaitingWriter: Bool
     /// Each node, in the order of the list.
     public let nodes: [Node]
 
     /// The highest fencing number that a node accepted; nil for none.
     public var fencingToken: Int64? { nodes.compactMap(\.fencingToken).max() }
     /// How many processes wait for the release, as far as the nodes know; a process may be counted for a second after its wait.
-    public var waiting: Int { nodes.compactMap(\.waiting).max() ?? 0 }
+    package var waiting: Int { nodes.compactMap(\.waiting).max() ?? 0 }
     /// How many nodes said whose key they have.
-    public var answers: Int { nodes.count { $0.failure == nil } }
+    package var answers: Int { nodes.count { $0.failure == nil } }
 }
 
 // MARK: - From the nodes' replies
@@ -164,7 +164,7 @@ extension LockStatus {
         owner = report.value.map { Owner($0) }
         holders = report.holders.map { Owner($0) }
         holderCount = report.holderCount
-        line = report.waiters.map { Waiter($0) }
+        waiters = report.waiters.map { Waiter($0) }
         (kind, permits) =
             switch report.key {
             case .rows(let want, _): (Kind(want), want.permits)
@@ -197,8 +197,8 @@ extension LockStatus.Owner {
     init(_ value: StoredValue) {
         switch value {
         case .lock(let token, let label), .done(let token, let label):
-            self.init(token: token.description, name: label, isForeign: false)
-        case .other(let bytes): self.init(token: StoredValue.cut(bytes), name: "", isForeign: true)
+            self.init(id: token.description, name: label, isForeign: false)
+        case .other(let bytes): self.init(id: StoredValue.cut(bytes), name: "", isForeign: true)
         case .rows, .reserved: preconditionFailure("it has not one owner")
         }
     }
@@ -216,7 +216,7 @@ extension LockStatus.Kind {
             switch want {
             case .whole: .exclusive
             case .share: .shared
-            case .permit: .permits
+            case .permit: .semaphore
             }
     }
 }
@@ -224,14 +224,14 @@ extension LockStatus.Kind {
 // MARK: - Words
 
 extension LockStatus.Owner: CustomStringConvertible {
-    /// The name, and the first digits of the token.
+    /// The name, and the first digits of the owner ID.
     public var description: String {
-        if isForeign { return "another client (\(token.printable))" }
+        if isForeign { return "another client (\(id.printable))" }
         return (name.isEmpty ? "a client without a name" : name.printable)
-            + " (token \(token.prefix(Self.shownDigits)))"
+            + " (owner \(id.prefix(Self.shownDigits)))"
     }
 
-    /// Digits of a token that ``Redlock/breakLock(_:token:ifHolder:)`` accepts in its place.
+    /// Digits of an owner ID that ``Redlock/breakLock(_:ownerID:ifHolder:)`` accepts in its place.
     package static let shownDigits = 12
 }
 
@@ -243,7 +243,7 @@ extension LockStatus.Waiter: CustomStringConvertible {
 }
 
 extension LockStatus: CustomStringConvertible {
-    /// One line: `'invoice:42' is held by web-3 pid=4711 (token 9f86d081884c) for another 7.2 s, on 4 of 5 nodes`.
+    /// One line: `'invoice:42' is held by web-3 pid=4711 (owner 9f86d081884c) for another 7.2 s, on 4 of 5 nodes`.
     public var description: String {
         let of = "\(keys) of \(nodes.count) nodes"
         let time = remaining.map { "for another \(Self.seconds($0))" }
@@ -256,7 +256,7 @@ extension LockStatus: CustomStringConvertible {
             "'\(resource)' is held by \(who) \(time ?? "for ever: its keys have no expiry"), on \(of)"
                 + (hasWaitingWriter ? "; a request that excludes readers waits, so new ones are refused" : "")
         case .reserved:
-            "nobody holds '\(resource)'; it is reserved for \(line.first?.description ?? "a client that waits")"
+            "nobody holds '\(resource)'; it is reserved for \(waiters.first?.description ?? "a client that waits")"
         case .free: "'\(resource)' is free"
         case .leftover where kind == .done:
             "'\(resource)' is free; only \(of) remember that its work is done, by \(who)"
@@ -277,7 +277,7 @@ extension LockStatus: CustomStringConvertible {
         let names = holders.listed(of: holderCount, \.description)
         return switch kind {
         case .shared: (holderCount == 1 ? "a reader: " : "\(holderCount) readers: ") + names
-        case .permits: "\(holders.count) of \(permits ?? 0) permits: \(names)"
+        case .semaphore: "\(holders.count) of \(permits ?? 0) permits: \(names)"
         default: names
         }
     }

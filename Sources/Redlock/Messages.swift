@@ -84,6 +84,7 @@ extension Refusal.Reason {
         switch self {
         case .heldByAnother: .heldByAnother
         case .unavailable: .unavailable
+        case .denied: .accessDenied
         case .expired: .expired
         case .cancelled: .cancelled
         case .shutDown: .shutDown
@@ -96,6 +97,7 @@ extension Refusal.Reason {
         switch self {
         case .heldByAnother: "another client holds the lock"
         case .unavailable: "too few nodes could be reached or could vote"
+        case .denied: "too many nodes refuse this user; check the password and the permissions with `redlock doctor`"
         case .expired: "the validity ended before a quorum of nodes granted the lock"
         case .cancelled: "the task was cancelled"
         case .shutDown: "the coordinator is shut down"

@@ -6,13 +6,13 @@ extension Redlock {
     ///
     /// Spaces around an entry and blank lines are ignored: `a,b`, `a, b` and `a,\nb\n` are the same two nodes. An
     /// empty entry is an error, whether it is between two commas, before the first comma or after the last: a missing
-    /// node would silently change the quorum. ``init(nodes:replacing:configuration:)`` checks the entries themselves.
+    /// node would silently change the quorum. ``init(nodes:configuration:)`` checks the entries themselves.
     ///
     /// Hosts that follow the URL of a cluster or of Sentinels after commas are more members: `redis+cluster://a,b,c`,
     /// `redis+sentinel://a,b,c/main` and `etcd://a,b,c` are one node each.
     ///
     /// While the list of nodes changes, `|` stands between the old list and the new one: `a,b,c | a,b,d`. In the
-    /// result, it is an entry of its own, which ``init(nodes:replacing:configuration:)`` understands. So operators can change the list
+    /// result, it is an entry of its own, which ``init(nodes:configuration:)`` understands. So operators can change the list
     /// of a service that reads it this way, without a change of its code.
     ///
     /// ```swift

@@ -19,7 +19,7 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
         /// The node acquired, extended or deleted the key.
         public static let granted = Kind(rawValue: "granted")
         /// The node acquired the key, but not with the proposed fencing number: it has seen a higher one.
-        public static let numberTooLow = Kind(rawValue: "numberTooLow")
+        public static let fencingTokenTooLow = Kind(rawValue: "fencingTokenTooLow")
         /// The node's key holds the token of another client.
         public static let heldByAnother = Kind(rawValue: "heldByAnother")
         /// The node does not have the key, or no longer has it.
@@ -84,7 +84,7 @@ extension NodeVote {
             switch vote {
             case .pending: (.pending, "")
             case .granted: (.granted, "")
-            case .numberTooLow(let highest): (.numberTooLow, "it has \(highest)")
+            case .fencingTokenTooLow(let highest): (.fencingTokenTooLow, "it has \(highest)")
             case .heldByAnother: (.heldByAnother, "")
             case .missing: (.missing, "")
             case .notAsked: (.notAsked, "")

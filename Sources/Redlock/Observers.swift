@@ -1,70 +1,77 @@
 internal import Platform
 
-/// The observers of one ``Redlock``, and of those that follow it when the list of nodes changes. Any thread adds and removes
-/// them; events are delivered in turns of a loop.
+/// Who gets the events of one ``Redlock``. Any thread adds and removes observers, and the event loop calls them.
+///
+/// Observers are code of this package, and never block. Users get ``Redlock/Events``.
 final class Observers: Sendable {
     typealias Observer = @Sendable (Redlock.Event) -> Void
 
+    /// The most events that are kept for observers that come before the first request.
+    static let earlyEvents = 256
+
     private struct State {
-        var observers: [(id: UInt64, observer: Observer)]
-        var count: UInt64
+        var observers: [(id: Int, observer: Observer)]
+        var count: Int
+        /// The events so far, until there is a request for a lock.
+        var early: [Redlock.Event]?
         /// The drivers that run. A weak reference would slow down every retain of a driver.
         var drivers: [Driver] = []
+        /// Called when the last driver has stopped; nil after that.
+        var endings: [Int: @Sendable () -> Void]? = [:]
     }
 
     private let state: Locked<State>
 
     init(_ observers: [Observer]) {
-        let numbered = observers.enumerated().map { (id: UInt64($0.offset), observer: $0.element) }
-        state = Locked(State(observers: numbered, count: UInt64(observers.count)))
+        let numbered = observers.enumerated().map { (id: $0.offset, observer: $0.element) }
+        state = Locked(State(observers: numbered, count: observers.count, early: observers.isEmpty ? [] : nil))
     }
 
-    var isEmpty: Bool { state.withLock { $0.observers.isEmpty } }
+    /// Whether the engines must make reports, which cost time.
+    var areWanted: Bool { state.withLock { !$0.observers.isEmpty || $0.early != nil } }
 
     func attach(_ driver: Driver) { state.withLock { $0.drivers.append(driver) } }
-    func detach(_ driver: Driver) { state.withLock { $0.drivers.removeAll { $0 === driver } } }
 
-    func add(_ observer: @escaping Observer) -> UInt64 {
-        defer { announceChange() }
-        return state.withLock { state in
-            state.count += 1
-            state.observers.append((state.count, observer))
-            return state.count
+    func detach(_ driver: Driver) {
+        let endings = state.withLock { state in
+            state.drivers.removeAll { $0 === driver }
+            return state.drivers.isEmpty ? state.endings.take() : nil
         }
+        for ending in (endings ?? [:]).values { ending() }
     }
 
-    func remove(_ id: UInt64) {
-        state.withLock { $0.observers.removeAll { $0.id == id } }
+    /// - Parameter ending: Called after the last event, unless the observer was removed.
+    func add(_ observer: @escaping Observer, ending: @escaping @Sendable () -> Void = {}) -> Int {
+        let (id, isOver) = state.withLock { state in
+            for event in state.early ?? [] { observer(event) }
+            state.count += 1
+            state.observers.append((state.count, observer))
+            state.endings?[state.count] = ending
+            return (state.count, state.endings == nil)
+        }
+        if isOver { ending() } else { announceChange() }
+        return id
+    }
+
+    func remove(_ id: Int) {
+        state.withLock { state in
+            state.observers.removeAll { $0.id == id }
+            state.endings?[id] = nil
+        }
         announceChange()
     }
 
-    /// An engine makes reports only while there is an observer.
+    func stopKeepingEarlyEvents() { state.withLock { $0.early = nil } }
+
     private func announceChange() {
         for driver in state.withLock({ $0.drivers }) { driver.post(.observersChanged, here: false) }
     }
 
-    /// Not under the mutex, because an observer may add or remove observers.
     func tell(_ event: Redlock.Event) {
-        for (_, observer) in state.withLock({ $0.observers }) { observer(event) }
-    }
-}
-
-extension Redlock {
-    /// An observer that was added to a running ``Redlock``; see ``Redlock/observe(_:)``.
-    public struct Observation: Sendable {
-        fileprivate let id: UInt64
-        fileprivate let observers: Observers
-
-        /// Removes the observer. An event that is being delivered on another thread may still reach it.
-        public func cancel() { observers.remove(id) }
-    }
-
-    /// Adds an observer of events from now on. Observers of the ``Configuration`` come first, and get all events from the start.
-    ///
-    /// The rules of ``Configuration/observe(_:)`` apply. The observer stays if the returned value is dropped. Instances that
-    /// ``replacingNodes(with:keeping:)`` connects share their observers, and two of them may call one at the same time.
-    @discardableResult
-    public func observe(_ observer: @escaping @Sendable (Event) -> Void) -> Observation {
-        Observation(id: driver.observers.add(observer), observers: driver.observers)
+        let observers = state.withLock { state in
+            if state.early?.count ?? .max < Self.earlyEvents { state.early?.append(event) }
+            return state.observers
+        }
+        for (_, observer) in observers { observer(event) }
     }
 }

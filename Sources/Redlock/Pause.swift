@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The time for which a leader stands back between two terms.
+/// A wait that is not for a lock: between two terms of a leader, or for the next scheduled run.
 ///
 /// The driver times it, so that it follows the instance's clock, ends at a shutdown, and counts as waiting.
 final class Pause: Sendable {
@@ -11,29 +11,33 @@ final class Pause: Sendable {
         self.end = end
     }
 
-    /// Returns at the end of the pause, at a shutdown, or when the task is cancelled. Call it once.
+    /// Returns at the end of the pause, at a shutdown, or when the task or its ``WaitScope`` is cancelled. Call it once.
     func wait(on driver: Driver) async {
-        await over.waitCancellably(or: {}, { driver.post(.pause(self)) })
-        if Task.isCancelled { driver.post(.cancelPause(self)) }
+        driver.post(.pause(self))
+        await WaitScope.wait({ await over.wait() }, interrupt: { driver.post(.cancelPause(self), here: false) })
     }
 
     fileprivate func finish() { over.answer(()) }
 }
 
-/// The pauses that a driver times: at most one for each call of `lead`.
+/// The pauses that a driver times.
 struct Pauses {
     private var running = Agenda<Pause>()
     private var isShutDown = false
 
-    var count: Int { running.count }
     var nextEnd: Instant? { running.nextTime }
 
     mutating func add(_ pause: Pause) {
-        if isShutDown { pause.finish() } else { running.add(pause, at: pause.end) }
+        if isShutDown {
+            pause.finish()
+        } else {
+            running.add(pause, at: min(pause.end, .distantFuture - Nanoseconds(1)))
+        }
     }
 
     mutating func remove(_ pause: Pause) {
         running.remove(pause)
+        pause.finish()
     }
 
     mutating func finish(dueAt now: Instant) {

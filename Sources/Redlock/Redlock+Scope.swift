@@ -1,3 +1,5 @@
+internal import RedlockCore
+
 extension Redlock {
     /// Creates an instance, runs `body` with it, and shuts it down, also if `body` throws.
     ///
@@ -11,18 +13,31 @@ extension Redlock {
     /// them.
     ///
     /// - Parameters:
-    ///   - nodes: 1 to 15 URLs, as in ``init(nodes:replacing:configuration:)``.
-    ///   - old: The list that `nodes` replaces, while clients change from one to the other. Default nil.
-    ///   - configuration: Times, limits and observers.
+    ///   - nodes: 1 to 15 URLs, as in ``init(nodes:configuration:)``.
+    ///   - configuration: Times and limits.
+    ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: The code that uses the instance.
     /// - Returns: The value that `body` returned.
-    /// - Throws: The error that `body` threw, or what ``init(nodes:replacing:configuration:)`` throws.
+    /// - Throws: The error that `body` threw, or what ``init(nodes:configuration:)`` throws.
     public static func withClient<Value>(
-        nodes: [String], replacing old: [String]? = nil, configuration: Configuration = Configuration(),
+        nodes: [String], configuration: Configuration = Configuration(), isolation: isolated (any Actor)? = #isolation,
         _ body: (Redlock) async throws -> Value
     ) async throws -> Value {
-        let redlock = try Redlock(nodes: nodes, replacing: old, configuration: configuration)
+        let redlock = try Redlock(nodes: nodes, configuration: configuration)
         return try await redlock.shuttingDown { try await body(redlock) }
+    }
+
+    /// Waits until `signal` returns or the task is cancelled, and then shuts down. The instance works without it.
+    ///
+    /// With swift-service-lifecycle, conform to `Service` by a `run()` that passes `gracefulShutdown`.
+    public func run(until signal: () async throws -> Void) async {
+        try? await signal()
+        await shutdown()
+    }
+
+    /// Waits until the task is cancelled or ``shutdown()`` is called, and returns when the instance is shut down.
+    public func run() async throws {
+        await run { await Pause(until: .distantFuture).wait(on: driver) }
     }
 
     /// Runs the body, and shuts down after it, so that releases reach the nodes before the program ends.

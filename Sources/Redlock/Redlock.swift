@@ -11,7 +11,7 @@ internal import RedlockRedis
 /// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
 ///
 /// // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
-/// let receipt = try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(30)) { lease in
+/// try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(30)) { lease in
 ///     // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
 ///     try await charge()
 /// }
@@ -28,7 +28,7 @@ public final class Redlock: Sendable {
     public let nodes: [String]
     /// The number of votes that make a quorum: more than half of the nodes. For two lists, it is the least number of
     /// nodes that are more than half of each list.
-    public let quorum: Int
+    package let quorum: Int
 
     /// The databases that hold the keys, one for each node: its endpoint and the number or name of the database.
     package let databases: [String]
@@ -37,14 +37,13 @@ public final class Redlock: Sendable {
     let lists: [NodeSet]
     /// What each node can do; nil if all can do everything.
     private let stores: [Capabilities]?
+    /// Whether a password can change while the instance runs.
+    private let hasChangingCredentials: Bool
     var hasRedisNode: Bool { stores?.contains(.redis) ?? true }
     /// What all requests begin with, so that they share its options.
     let plainRequest: AcquireRequest
     /// One for each partition.
     let drivers: [Driver]
-    /// The drivers of the instance that this one follows after a change of the nodes.
-    let previous: [Driver]
-    let lineage: Lineage
 
     /// Checks the arguments and starts to connect.
     ///
@@ -58,24 +57,19 @@ public final class Redlock: Sendable {
     ///     with the trait `Etcd` `etcd://[user:password@]host[:port]`. One lock may have nodes of all stores.
     ///     Sentinels are `redis+sentinel://[[user]:password@]a:26379,b:26379,c:26379/NAME[/database]`. A cluster is the
     ///     URL of any member, or `redis+cluster://a,b,c`. `valkey://` and `valkeys://` mean the same as `redis://` and `rediss://`.
-    ///   - old: The list that `nodes` replaces, while clients change from one to the other. Then every lock needs more
-    ///     than half of the nodes of each list, and both have at most 15 nodes together. Default nil: the list does not
-    ///     change. The project's docs/operations.md has the steps. A result of ``nodes(inList:named:)`` that has both
-    ///     lists needs no `old`.
-    ///   - configuration: Times, limits and observers. A value out of its range is an error.
+    ///     While the list of nodes changes, it has both lists: see ``nodes(inList:named:)``.
+    ///   - configuration: Times and limits. A value out of its range is an error.
     /// - Throws: ``RedlockError`` with the code `invalidArgument`, or with `system` if the process may not open another
     ///   file descriptor.
     public convenience init(
-        nodes: [String], replacing old: [String]? = nil, configuration: Configuration = Configuration()
+        nodes: [String], configuration: Configuration = Configuration()
     ) throws(RedlockError) {
-        try self.init(nodes: Self.entries(of: nodes, after: old), configuration: configuration, defect: nil)
+        try self.init(nodes: nodes, configuration: configuration, defect: nil)
     }
 
-    /// - Parameters:
-    ///   - defect: A safeguard that is turned off, for tests.
-    ///   - previous: The instance that this one follows.
+    /// - Parameter defect: A safeguard that is turned off, for tests.
     convenience init(
-        nodes: [String], configuration: Configuration, defect: Defect?, after previous: Redlock? = nil
+        nodes: [String], configuration: Configuration, defect: Defect?
     ) throws(RedlockError) {
         let given: NodeLists
         do throws(NodeAddress.ParseError) {
@@ -92,7 +86,8 @@ public final class Redlock: Sendable {
         try self.init(
             nodes: addresses.map(\.description), databases: addresses.map(\.databaseDescription), lists: given.lists,
             stores: addresses.map(\.store.capabilities),
-            configuration: configuration, defect: defect, after: previous
+            hasChangingCredentials: addresses.contains { configuration.source(of: $0) != nil },
+            configuration: configuration, defect: defect
         ) { StoreLinks.make(to: addresses, loop: $0, configuration, Partition($1, of: configuration.partitions)) }
     }
 
@@ -103,22 +98,20 @@ public final class Redlock: Sendable {
     ///   - databases: See ``databases``.
     ///   - lists: The places of the nodes of the old and of the new list, while the list changes.
     ///   - stores: What each node can do.
-    ///   - previous: The instance that this one follows.
     ///   - time: The clocks of the instance.
     ///   - links: Makes the links to the nodes, in the order of their names.
     package init(
         nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities] = [],
+        hasChangingCredentials: Bool = false,
         configuration: Configuration,
-        defect: Defect? = nil, after previous: Redlock? = nil, time: TimeSource = .machine,
+        defect: Defect? = nil, time: TimeSource = .machine,
         links: (EventLoop, _ partition: Int) -> ClientLinks
     ) throws(RedlockError) {
         var parameters = try configuration.parameters(nodes: nodes.count)
         parameters.lists = lists
         parameters.adapt(to: stores)
-        self.lists = lists
+        (self.lists, self.hasChangingCredentials) = (lists, hasChangingCredentials)
         self.stores = stores.allSatisfy { $0 == .redis } ? nil : stores
-        self.previous = previous?.drivers ?? []
-        lineage = previous?.lineage ?? Lineage()
         quorum = parameters.quorum
         self.configuration = configuration
         self.nodes = nodes
@@ -126,7 +119,7 @@ public final class Redlock: Sendable {
         plainRequest = AcquireRequest(
             key: [], ttl: .zero, deadline: .distantFuture, maximumAttempts: configuration.maximumAttempts,
             maximumHold: configuration.maximumHold.map { Nanoseconds($0) })
-        let observers = previous?.driver.observers ?? Observers(configuration.observers)
+        let observers = Observers(configuration.observers)
         let isPartitioned = configuration.partitions > 1
         var drivers: [Driver] = []
         do throws(EventLoop.SystemError) {
@@ -150,137 +143,100 @@ public final class Redlock: Sendable {
         for driver in drivers { driver.post(.shutdown(nil), here: false) }
     }
 
-    /// An executor that runs tasks on the coordinator's own thread, for tasks that lock often and do little else.
-    ///
-    /// ```swift
-    /// try await withTaskExecutorPreference(redlock.taskExecutor) {
-    ///     let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(30))
-    ///     await lease.release()
-    /// }
-    /// ```
-    ///
-    /// Such a task sends its commands and gets its answers without waking another thread. So a cycle takes less time
-    /// and less CPU (docs/performance.md has figures). **The task must neither block nor compute for long**: meanwhile
-    /// the coordinator receives no answers, extends no leases and reports no losses.
-    /// The body of ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` is a
-    /// task of its own, and runs elsewhere. So does all code of actors: a task leaves the thread while it is on an actor.
-    /// After ``shutdown()`` the tasks run on the global executor.
-    public var taskExecutor: any TaskExecutor { driver.loop }
 }
 
 // MARK: - Locking
 
 extension Redlock {
-    /// Acquires the lock, runs `body` while extending the lock, and releases it at the end.
+    /// Acquires the lock, runs `body` while the lock is renewed, and releases it.
     ///
-    /// The function reads the clock right before `body` starts. If the lease is over by then, because this process was
-    /// paused after the grant, `body` does not start. The lease is released, and the function waits for the lock again
-    /// until the same deadline.
+    /// If the lease cannot be kept, `body` is cancelled before the validity ends, ``Configuration/lossMargin`` ahead. So `body` must heed
+    /// cancellation. The function then throws `lost`, whatever `body` returned or threw. It does so too if the release finds the lock gone.
     ///
-    /// If the lease cannot be kept, the task that runs `body` is cancelled before the validity ends,
-    /// ``Configuration/lossMargin`` ahead. When `body` has returned, the function throws an error with the code `lost`,
-    /// whatever `body` returned or threw. So `body` must heed cancellation. It runs in a task of its own, with the
-    /// task-local values and the priority of the caller. If the caller is cancelled, that task is cancelled too.
-    ///
-    /// `body` runs on the caller's actor. So it may change the actor's properties, and use and return values that are not
-    /// `Sendable`.
+    /// `body` runs on the caller's actor, with its task-local values, priority and executor preference. If the lease is over before
+    /// `body` can start, because this process was paused, the function waits for the lock again until the same deadline.
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
-    ///   - kind: What the lock excludes. Default: every other holder.
-    ///   - ttl: How long the lock outlives a client that dies: within ``Configuration/ttlLimits``. Default 10 s.
-    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
-    ///     The default, zero, does not wait for a holder. After this time the request asks again only while contenders
-    ///     split the votes, ten times at most. An overloaded process throws `unavailable` at once if this time will not be enough.
-    ///   - reentrant: What happens if the calling task holds the lock already, because it runs in the body of another call. If
-    ///     true, `body` runs at once under that lease, which the outer call releases. That lease must be of the same kind, or
-    ///     exclusive for a reader; the inner call can have no minimum hold. If false, the default, the function throws
-    ///     `alreadyHeld` at once, because the task would wait for itself.
-    ///
-    ///     A task that was started in the outer body counts as running in it. The outer call keeps the lock until the inner
-    ///     `body` has ended too. It cancels the inner `body` if the lock is lost, or if it fails or is cancelled itself.
-    ///     **Bodies under one lease do not exclude each other**: those of two such tasks run at the same time.
+    ///   - kind: What the lock excludes, and whether it has a fencing token.
+    ///   - ttl: How long the lock outlives a client that dies: 10 ms to ``Configuration/maximumTTL``. Default 10 s.
+    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. The default, zero, does not wait
+    ///     for a holder, and neither does a negative time. Split votes are repeated even after this time, ten times at most.
+    ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
+    ///     that lease, which must be of the same kind, or exclusive for a reader. If false, the default, the function throws `alreadyHeld`.
+    ///     Other tasks wait for the lock, even if they were started in that body.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: The work that needs the lock. Its argument is the lease.
     /// - Returns: The value that `body` returned.
-    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock;
-    ///   or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `lost`, `shutDown` or
-    ///   `invalidArgument`. A reentrant call throws `released` if the lease was released by hand while `body` ran.
-    public func withLock<Value>(
-        _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration = .seconds(10),
+    /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError`` with
+    ///   the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `lost`, `shutDown` or `invalidArgument`.
+    public func withLock<Held, Value>(
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = .seconds(10),
         waitingUpTo wait: Duration = .zero, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
-        _ body: (Lease) async throws -> Value
+        _ body: (Held) async throws -> Value
     ) async throws -> Value {
         let resource = resource.lockResource
-        if reentrant, let lease = HeldLeases.lease(of: resource, by: self),
-            let value = try await lease.join(for: resource, kind, isolation: isolation, body)
-        {
-            return value
+        if reentrant, let outer = HeldLeases.lease(of: resource, by: self) {
+            let lease = try outer.covering(resource, kind)
+            if let loss = await lease.lossOrLapse() { throw loss }
+            return try await body(lease)
         }
-        var wait = try self.wait(upTo: wait, for: resource)
+        var wait = self.wait(upTo: wait)
+        return try await hold(resource, kind, ttl: ttl, &wait, isolation: isolation, body)
+    }
+
+    /// Acquires the lock and runs `body`. If a lease is over before `body` begins, the wait goes on.
+    func hold<Held, Value>(
+        _ resource: Resource, _ kind: LockKind<Held>, ttl: Duration, _ wait: inout Wait,
+        isolation: isolated (any Actor)?,
+        _ body: (Held) async throws -> Value
+    ) async throws -> Value {
         while true {
-            let lease: Lease
-            do throws(RedlockError) {
-                lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: true)
-            } catch {
-                // Throw what `body` would have thrown, so that callers have one error to catch for one cancellation.
-                throw error.code == .cancelled ? CancellationError() : error as any Error
-            }
+            let lease = try await acquire(resource, kind, ttl: ttl, &wait, autoRenew: true)
             if let value = try await run(body, under: lease, kind, isolation: isolation) { return value }
             try await giveUp(lease, &wait)
         }
     }
 
-    /// Runs `body` under the lock if no other client holds it, as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` does, and does not wait
-    /// for it.
+    /// Runs `body` under the lock if no other client holds it. It does not wait, and is otherwise like
+    /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     ///
     /// - Returns: What `body` returned; nil if another client holds the lock.
-    /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``, except `heldByAnother`.
-    public func withLockIfAvailable<Value>(
-        _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration = .seconds(10),
-        isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Value
+    public func withLockIfAvailable<Held, Value>(
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = .seconds(10),
+        isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Value
     ) async throws -> Value? {
-        let resource = resource.lockResource
-        var wait = try self.wait(upTo: .zero, for: resource)
-        let lease: Lease
-        do throws(RedlockError) {
-            // Not by `tryLock`, because a minimum hold must apply only once `body` begins.
-            lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: true)
-        } catch {
-            if error.code == .heldByAnother { return nil }
-            throw error.code == .cancelled ? CancellationError() : error as any Error
+        var hasBegun = false
+        do {
+            return try await withLock(resource, kind, ttl: ttl) {
+                hasBegun = true
+                return try await body($0)
+            }
+        } catch RedlockError.heldByAnother where !hasBegun {
+            return nil
         }
-        if let value = try await run(body, under: lease, kind, isolation: isolation) { return value }
-        try await giveUp(lease, &wait)
-        return nil
     }
 
-    /// Acquires the lock, for callers that cannot put their work into a closure. The caller releases the lease.
+    /// Acquires the lock, for callers that cannot put their work into a closure. Keep the lease, and release it.
     ///
-    /// The lease is valid when the function returns, as far as a process can know. If the lease was over before this
-    /// task continued, it is released, and the function waits for the lock again until the same deadline.
-    ///
-    /// If the task is cancelled, the function throws, and no key is left behind.
+    /// The lease is valid when the function returns, as far as a process can know. If the task is cancelled, no key is left behind.
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
-    ///   - kind: What the lock excludes. Default: every other holder.
-    ///   - ttl: How long the lock lasts unless it is extended: within ``Configuration/ttlLimits``.
-    ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached; zero or more.
-    ///     The default, zero, does not wait for a holder. After this time the request asks again only while contenders
-    ///     split the votes, ten times at most. An overloaded process throws `unavailable` at once if this time will not be enough.
-    ///   - extendingItself: Whether the lease is extended by itself, at every third of its ttl, until it is released,
-    ///     lost, or held for ``Configuration/maximumHold``. Default false: call ``Lease/extend(ttl:)``.
-    /// - Throws: ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `cancelled`, `shutDown`
+    ///   - kind: What the lock excludes, and whether it has a fencing token. Default: every other holder, and no token.
+    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms to ``Configuration/maximumTTL``. Default 10 s.
+    ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``. Default zero.
+    ///   - autoRenew: Whether the lease is renewed at every third of its TTL. Default true. Otherwise call ``Lease/extend(ttl:)``.
+    /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `shutDown`
     ///   or `invalidArgument`.
-    public func acquire(
-        _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration,
-        waitingUpTo wait: Duration = .zero, extendingItself: Bool = false
-    ) async throws(RedlockError) -> Lease {
+    public func acquire<Held>(
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = .seconds(10),
+        waitingUpTo wait: Duration = .zero, autoRenew: Bool = true
+    ) async throws -> Held {
         let resource = resource.lockResource
-        var wait = try self.wait(upTo: wait, for: resource)
+        var wait = self.wait(upTo: wait)
         while true {
-            let lease = try await acquire(resource, kind, ttl: ttl, &wait, extendingItself: extendingItself)
+            let lease = try await acquire(resource, kind, ttl: ttl, &wait, autoRenew: autoRenew)
             if await lease.isValidAfterCheck() {
                 lease.beginWork(kind)
                 return lease
@@ -289,41 +245,40 @@ extension Redlock {
         }
     }
 
-    /// Acquires the lock if no other client holds it, and does not wait for it. The caller releases the lease.
+    /// Acquires the lock if no other client holds it. It does not wait, and is otherwise like ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``.
     ///
-    /// - Parameters:
-    ///   - resource: What to lock.
-    ///   - kind: What the lock excludes. Default: every other holder.
-    ///   - ttl: How long the lock lasts unless it is extended: within ``Configuration/ttlLimits``.
-    ///   - extendingItself: Whether the lease is extended by itself, as ``acquire(_:_:ttl:waitingUpTo:extendingItself:)`` has it.
     /// - Returns: Nil if another client holds the lock.
-    /// - Throws: The same as ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``, except `heldByAnother`.
-    public func tryLock(
-        _ resource: some ResourceConvertible, _ kind: LockKind = .exclusive, ttl: Duration,
-        extendingItself: Bool = false
-    ) async throws(RedlockError) -> Lease? {
-        do throws(RedlockError) {
-            return try await acquire(resource, kind, ttl: ttl, extendingItself: extendingItself)
-        } catch {
-            guard error.code == .heldByAnother else { throw error }
-            return nil
-        }
+    public func tryLock<Held>(
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = .seconds(10),
+        autoRenew: Bool = true
+    ) async throws -> Held? {
+        do { return try await acquire(resource, kind, ttl: ttl, autoRenew: autoRenew) } catch RedlockError.heldByAnother
+        { return nil }
     }
 
     /// Acquires the lock, and returns a lease that may be over before this task continues.
     ///
     /// If the work must not begin on such a lease, the caller checks the lease and calls ``giveUp(_:_:)``.
-    @inline(__always)
-    package func acquire(
-        _ resource: Resource, _ kind: LockKind = .exclusive, ttl: Duration, _ wait: inout Wait, extendingItself: Bool
-    ) async throws(RedlockError) -> Lease {
-        let (request, driver) = try post(resource, kind, ttl: ttl, wait, extendingItself: extendingItself)
-        await withTaskCancellationHandler {
-            await Suspension.wait { request.suspend($0) }
-        } onCancel: {
-            request.cancel(at: driver)
+    package func acquire<Held>(
+        _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, _ wait: inout Wait, autoRenew: Bool
+    ) async throws -> Held {
+        let (request, driver) = try post(resource, kind, ttl: ttl, wait, autoRenew: autoRenew)
+        await WaitScope.wait(
+            { await Suspension.wait { request.suspend($0) } }, interrupt: { request.cancel(at: driver) })
+        let (lease, attempts): (Held, Int)
+        do {
+            (lease, attempts) = try request.takeLease(
+                Held.self, of: resource, ttl: Nanoseconds(ttl), from: self, driver)
+        } catch {
+            throw error.code == .cancelled ? CancellationError() : error as any Error
         }
-        return try lease(request, from: driver, of: resource, ttl: ttl, &wait)
+        wait.attemptsLeft? -= attempts
+        do { try WaitScope.check() } catch {
+            await lease.release()
+            throw error
+        }
+        if let memory = kind.memory { lease.noteAsLatestRun(for: memory) }
+        return lease
     }
 
     /// Releases a lease that was over, or lost, before its holder began.
@@ -341,47 +296,33 @@ extension Redlock {
     }
 
     /// Checks the arguments and posts the request. The answer may come before the function returns.
-    ///
-    /// It is not inlined, and neither is ``lease(_:from:of:ttl:_:)``. Otherwise its local variables would take space in the frame
-    /// of each waiting task.
-    @inline(never)
     private func post(
-        _ resource: Resource, _ kind: LockKind, ttl: Duration, _ wait: Wait, extendingItself: Bool
-    ) throws(RedlockError) -> (LockRequest, Driver) {
+        _ resource: Resource, _ kind: LockKind<some Lease>, ttl: Duration, _ wait: Wait, autoRenew: Bool
+    ) throws -> (LockRequest, Driver) {
         let isSeveral = resource.isSeveral
         let key = try isSeveral ? configuration.listKey(of: resource) : configuration.key(of: resource)
         try configuration.checkTTL(ttl, resource)
         var details = plainRequest
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ttl), wait.deadline)
-        (details.extendsItself, details.mode) = (extendingItself, isSeveral ? .several : .exclusive)
+        (details.extendsItself, details.mode) = (autoRenew, isSeveral ? .several : .exclusive)
         if details.maximumAttempts != wait.attemptsLeft { details.maximumAttempts = wait.attemptsLeft }
-        var hasFencing = configuration.fencing
+        details.endsIfDenied = wait.endsIfDenied && !hasChangingCredentials
+        var hasFencing = kind.isFenced || configuration.fencing
         try kind.apply(to: &details, hasFencing: &hasFencing, resource)
         if hasFencing { details.wallClock = WallClockReading(microseconds: driver.clock.wall, at: driver.clock.now()) }
         if let objection = stores?.objection(to: details, lists: lists) {
             throw RedlockError(.invalidArgument, objection, resource: resource)
         }
-        try checkNotHeldHere(resource)
-        guard !Task.isCancelled else { throw cancelled(resource) }
+        guard HeldLeases.lease(of: resource, by: self) == nil else {
+            throw RedlockError(
+                .alreadyHeld,
+                "this task holds it already: use the lease that the body got, or call `withLock` with `reentrant: true`",
+                resource: resource)
+        }
+        try WaitScope.check()
         let (request, driver) = (LockRequest(), try driver(for: details, of: resource))
         driver.post(.acquire(request, resource, details))
         return (request, driver)
-    }
-
-    @inline(never)
-    private func lease(
-        _ request: LockRequest, from driver: Driver, of resource: Resource, ttl: Duration, _ wait: inout Wait
-    ) throws(RedlockError) -> Lease {
-        let (lease, attempts) = try request.takeLease(of: resource, ttl: Nanoseconds(ttl), from: self, driver)
-        wait.attemptsLeft? -= attempts
-        // The lock was granted, but the task was cancelled before it continued. The lease is released because nothing
-        // refers to it.
-        guard !Task.isCancelled else { throw cancelled(resource) }
-        return lease
-    }
-
-    func cancelled(_ resource: Resource) -> RedlockError {
-        RedlockError(.cancelled, Refusal.Reason.cancelled.message, resource: resource)
     }
 
     /// Shuts down: waiting callers are refused, holders learn that their leases are lost, and the connections are
@@ -390,7 +331,7 @@ extension Redlock {
     /// A lease keeps its keys until its holder releases it or its validity is over: the bodies of
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` are cancelled, and finish under the lock. The function returns when all
     /// leases have ended, and the nodes have confirmed the releases or the node timeout has passed. So release the
-    /// leases that you got from ``acquire(_:_:ttl:waitingUpTo:extendingItself:)``; otherwise the function waits until
+    /// leases that you got from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``; otherwise the function waits until
     /// they expire. A marker or a minimum hold that the nodes do not confirm can add one ttl.
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.

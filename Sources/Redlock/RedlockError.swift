@@ -1,6 +1,6 @@
 /// An error that says why there is no lock, or why a lock was lost. It has the vote of each node.
 ///
-/// The text of an error contains no tokens and no passwords.
+/// Catch one kind by its name: `catch RedlockError.heldByAnother`. The text of an error contains no tokens and no passwords.
 public struct RedlockError: Error, Hashable, Sendable {
     /// The kinds of errors. More may be added, so a `switch` over them needs a default.
     public struct Code: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
@@ -22,6 +22,8 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
         /// Until the wait was over, fewer nodes than a quorum could be asked.
         public static let unavailable = Code(rawValue: "unavailable")
+        /// Too many nodes refuse the user, the password or the commands. Only calls that would wait for ever throw it.
+        public static let accessDenied = Code(rawValue: "accessDenied")
         /// The validity was over before the lock was acquired or extended.
         public static let expired = Code(rawValue: "expired")
         /// A lease could not be kept: the holder must stop, or has been stopped. If it was lost because this process
@@ -29,17 +31,16 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let lost = Code(rawValue: "lost")
         /// No quorum extended the lease. The lease stays valid until its previous end.
         public static let notExtended = Code(rawValue: "notExtended")
-        /// The task was cancelled while it waited for the lock. ``Redlock/withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` throws
-        /// `CancellationError` instead.
-        public static let cancelled = Code(rawValue: "cancelled")
+        /// The task was cancelled. Only in events: the caller gets `CancellationError`.
+        package static let cancelled = Code(rawValue: "cancelled")
         /// The work of a slot is done, but fewer nodes than a quorum are known to remember it, so it may be done again. Only
-        /// for ``Redlock/once(_:slot:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
+        /// for ``Redlock/once(_:run:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
         public static let notRemembered = Code(rawValue: "notRemembered")
-        /// Another client has done the work of the slot. Only in ``Redlock/Event/code``: the caller of `once` gets nil.
-        public static let alreadyDone = Code(rawValue: "alreadyDone")
+        /// Another client has done the scheduled run. Only in events: the caller gets nil.
+        package static let alreadyDone = Code(rawValue: "alreadyDone")
         /// The lease had been released.
         public static let released = Code(rawValue: "released")
-        /// `shutdown()` was called, or ``Redlock/replacingNodes(with:keeping:)`` has retired the instance.
+        /// `shutdown()` was called.
         public static let shutDown = Code(rawValue: "shutDown")
         /// An argument is outside its range. The message names the argument and the rule.
         public static let invalidArgument = Code(rawValue: "invalidArgument")
@@ -82,4 +83,36 @@ extension RedlockError: CustomStringConvertible {
         let votes = votes.isEmpty ? "" : " [" + self.votes.map(\.description).joined(separator: "; ") + "]"
         return "\(code.rawValue)\(name): \(message)\(votes)"
     }
+}
+
+extension RedlockError {
+    /// ``Code/heldByAnother``, for `catch`.
+    public static var heldByAnother: Code { .heldByAnother }
+    /// ``Code/alreadyHeld``, for `catch`.
+    public static var alreadyHeld: Code { .alreadyHeld }
+    /// ``Code/unavailable``, for `catch`.
+    public static var unavailable: Code { .unavailable }
+    /// ``Code/accessDenied``, for `catch`.
+    public static var accessDenied: Code { .accessDenied }
+    /// ``Code/expired``, for `catch`.
+    public static var expired: Code { .expired }
+    /// ``Code/lost``, for `catch`.
+    public static var lost: Code { .lost }
+    /// ``Code/notExtended``, for `catch`.
+    public static var notExtended: Code { .notExtended }
+    /// ``Code/notRemembered``, for `catch`.
+    public static var notRemembered: Code { .notRemembered }
+    /// ``Code/released``, for `catch`.
+    public static var released: Code { .released }
+    /// ``Code/shutDown``, for `catch`.
+    public static var shutDown: Code { .shutDown }
+    /// ``Code/invalidArgument``, for `catch`.
+    public static var invalidArgument: Code { .invalidArgument }
+    /// ``Code/system``, for `catch`.
+    public static var system: Code { .system }
+}
+
+extension RedlockError.Code {
+    /// Whether the error is a ``RedlockError`` with this code.
+    public static func ~= (code: Self, error: any Error) -> Bool { (error as? RedlockError)?.code == code }
 }

@@ -12,7 +12,7 @@ final class SideThreads: Sendable {
     /// The most threads at a time. Further jobs wait, in order.
     static let maximumThreads = 16
 
-    static let shared = SideThreads(start: startThread)
+    static let shared = SideThreads { job throws(ThreadError) in try startThread("redlock-cancel", job) }
 
     private struct State {
         /// The queue is two stacks, so that a job leaves it whole. Freeing a job may run a `deinit` of the user.

@@ -6,18 +6,14 @@ package struct Wait: Sendable {
     let deadline: Instant
     /// Nil if there is no limit.
     var attemptsLeft: Int?
+    /// Whether the caller would wait for ever, so that a wrong password must end the wait.
+    var endsIfDenied = false
 }
 
 extension Redlock {
-    /// A wait that begins now.
-    ///
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the length is less than zero.
-    package func wait(upTo length: Duration, for resource: Resource) throws(RedlockError) -> Wait {
-        guard length >= .zero else {
-            throw RedlockError(
-                .invalidArgument, "the wait is \(length); it must be zero or more", resource: resource)
-        }
-        return Wait(
-            deadline: driver.clock.now() + Nanoseconds(length), attemptsLeft: configuration.maximumAttempts)
+    /// A wait that begins now. A negative length is zero.
+    package func wait(upTo length: Duration) -> Wait {
+        Wait(
+            deadline: driver.clock.now() + Nanoseconds(max(length, .zero)), attemptsLeft: configuration.maximumAttempts)
     }
 }

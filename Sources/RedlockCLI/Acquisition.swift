@@ -46,7 +46,7 @@ final class Acquisition {
 
     private func acquire(_ resource: Resource, ttl: Duration, wait: Duration) async throws -> Int32 {
         log.beginWait(for: resource, heldByParent: nil)
-        let lease = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: wait)
+        let lease = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: wait, autoRenew: false)
         if let problem = await write(lease) {
             await lease.release()
             try Task.checkCancellation()

@@ -12,7 +12,8 @@ package enum BenchLauncher {
     ]
 
     private static let options: [Option] =
-        [Nodes.options[0]] + [
+        [
+            .init("node", .text("URL"), "a node's URL; repeat for each node (REDLOCK_NODES)"),
             .init("local", "start servers here even if REDLOCK_NODES is set"),
             .init(
                 "case", .choice("NAME", cases),
@@ -35,7 +36,6 @@ package enum BenchLauncher {
             notes: """
                 Without nodes, it starts five servers and stops them at the end.
                 On your nodes, its keys begin with redlock-bench: and are released.
-                Results and method: docs/performance.md
                 exit: 0 done, 64 wrong arguments, 69 no nodes, 71 system error, 74 output
                   failed, 128 + n interrupted by signal n, also by Ctrl-Z
                 """,

@@ -7,17 +7,16 @@ enum BreakCommand {
     static let subcommand = Subcommand(
         "break", operands: "RESOURCE...", summary: "takes a lock away from its holder, who may still work",
         options: Onlooker.options + [
-            .init("token", .text("TOKEN"), "the token that `redlock status` prints; required"),
+            .init("owner", .text("ID"), "the owner ID that `redlock status` prints; required").also("token"),
             .init("if-holder", .text("TEXT"), "only if the name of the holder contains TEXT"),
             .init("yes", short: "y", "do not ask on a terminal"),
         ],
         notes: """
             Stop the holder instead if you can: it learns of this only with its next
             extension, and works until then beside the next holder. Only the lease with
-            this token ends, never that of a successor. It also removes a reader or a
-            permit, ends a minimum hold, and lets a slot that is done run again.
-            When it is right: docs/holders.md, Taking a lock away.
-            exit: 0 done, 1 no key has this token, 64 wrong arguments, 69 not enough
+            this owner ID ends, never that of a successor. It also removes a reader or a
+            permit, ends a minimum hold, and lets a run that is done run again.
+            exit: 0 done, 1 no key has this owner ID, 64 wrong arguments, 69 not enough
               nodes answer, 75 the holder has another name
             """,
         run: { try await run($0) })
@@ -25,10 +24,10 @@ enum BreakCommand {
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         guard !arguments.operands.isEmpty else {
-            throw UsageError("name a resource: redlock break RESOURCE --token TOKEN")
+            throw UsageError("name a resource: redlock break RESOURCE --owner ID")
         }
-        guard let token = arguments.value("token") else {
-            throw UsageError("--token is required; `redlock status` prints it")
+        guard let ownerID = arguments.value("owner") else {
+            throw UsageError("--owner is required; `redlock status` prints it")
         }
         guard arguments.value("if-holder")?.isEmpty != true else {
             throw UsageError("--if-holder is empty; give a part of the holder's name")
@@ -36,8 +35,8 @@ enum BreakCommand {
         let resource = Resource(all: arguments.operands.map { Resource(bytes: $0) })
         return try await Onlooker.using(arguments) { onlooker in
             let redlock = onlooker.redlock
-            let before = try await redlock.status(of: resource.all).filter {
-                $0.nodes.contains { $0.owners.has(token) }
+            let before = try await redlock.statuses(of: resource.all).filter {
+                $0.nodes.contains { $0.owners.has(ownerID) }
             }
             let isAsked = !arguments.has("yes") && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
             if isAsked, !before.isEmpty {
@@ -53,19 +52,20 @@ enum BreakCommand {
             }
             let deleted: Int
             do throws(RedlockError) {
-                deleted = try await redlock.breakLock(resource, token: token, ifHolder: arguments.value("if-holder"))
+                deleted = try await redlock.breakLock(
+                    resource, ownerID: ownerID, ifHolder: arguments.value("if-holder"))
             } catch {
                 guard error.code == .heldByAnother else { throw error }
                 Console.complain("redlock break: \(error.message); nothing was changed")
                 return ExitCode.heldByAnother
             }
-            let after = try await redlock.status(of: resource.all)
+            let after = try await redlock.statuses(of: resource.all)
             // Nodes may answer, and refuse the deletion.
-            let isKept = after.contains { $0.holders.has(token) }
+            let isKept = after.contains { $0.holders.has(ownerID) }
             if deleted > 0 || isKept {
                 Console.say("deleted on \(deleted) of \(redlock.nodes.count) nodes. Now \(after.lines)")
             } else {
-                Console.say("no node that answers has a key with this token; \(after.lines)")
+                Console.say("no node that answers has a key with this owner ID; \(after.lines)")
             }
             if isKept {
                 Console.complain("redlock break: too few nodes deleted the key; `redlock doctor` checks the rights")
@@ -87,5 +87,5 @@ extension [LockStatus] {
 }
 
 extension [LockStatus.Owner] {
-    fileprivate func has(_ token: String) -> Bool { contains { !$0.isForeign && $0.token.hasPrefix(token) } }
+    fileprivate func has(_ ownerID: String) -> Bool { contains { !$0.isForeign && $0.id.hasPrefix(ownerID) } }
 }

@@ -4,15 +4,14 @@ import Redlock
 import RedlockCore
 import RedlockDoctor
 
-/// `redlock carry-over`: copies what outlives the longest ttl from the old list of nodes to the new one.
+/// `redlock admin carry-over`: copies what outlives the longest ttl from the old list of nodes to the new one.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
-        "carry-over", operands: "[RESOURCE...]", summary: "copies done slots and minimum holds to new nodes",
+        "carry-over", operands: "[RESOURCE...]", summary: "copies done runs and minimum holds to new nodes",
         options: Onlooker.options + RunOptions.options.filter { $0.name == "max-ttl" },
         notes: """
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
             It searches the nodes by SCAN; RESOURCE limits it. It can be run again.
-            The steps: docs/operations.md, Changing the list of nodes.
             exit: 0 the new list has everything, 64 wrong arguments, 69 incomplete
             """,
         run: { try await run($0) })
@@ -32,7 +31,7 @@ enum CarryOverCommand {
             }
             let named = arguments.operands
             for name in named { _ = try onlooker.redlock.configuration.key(of: Resource(bytes: name)) }
-            // Only Redis nodes have slots, and only they can be searched.
+            // Only Redis nodes have runs, and only they can be searched.
             let hasSlots = onlooker.findsAll(on: old.filter { onlooker.nodes.addresses[$0].store == .redis }, of: [old])
             guard hasSlots || !named.isEmpty else {
                 return fail("only Redis nodes can be searched; name the resources")
@@ -41,7 +40,7 @@ enum CarryOverCommand {
 
             let found = try await onlooker.search(
                 named.count == 1 ? named[0] : [], limit: limit, within: searchTime, skipsNumbers: false)
-            for line in found.failures { Console.complain("redlock carry-over: \(line)") }
+            for line in found.failures { Console.complain("redlock admin carry-over: \(line)") }
             guard !found.isCut else {
                 return fail("the nodes have more than \(limit) keys; name one resource at a time")
             }
@@ -65,7 +64,7 @@ enum CarryOverCommand {
             for (resource, state) in zip(resources, try await redlock.carryOver(resources, longestTTL: longestTTL)) {
                 if case .unconfirmed = state.before {
                     Console.complain(
-                        "redlock carry-over: '\(resource)' is copied from a minority, because nodes are away; if it is stale, use `redlock break`"
+                        "redlock admin carry-over: '\(resource)' is copied from a minority, because nodes are away; if it is stale, use `redlock break`"
                     )
                 }
                 switch state.after {
@@ -75,15 +74,15 @@ enum CarryOverCommand {
                 }
             }
         }
-        Console.say("done slots and minimum holds on a quorum of the new list: \(complete)")
+        Console.say("done runs and minimum holds on a quorum of the new list: \(complete)")
         guard let first = missing.first else { return 0 }
         return fail(
             "\(missing.count) could not be copied or read, such as '\(first)'; `redlock status` shows its keys. "
-                + "A key that is in the way must expire first, and only Redis nodes can remember slots")
+                + "A key that is in the way must expire first, and only Redis nodes can remember runs")
     }
 
     private static func fail(_ message: String) -> Int32 {
-        Console.complain("redlock carry-over: \(message). Keep both lists until this succeeds.")
+        Console.complain("redlock admin carry-over: \(message). Keep both lists until this succeeds.")
         return ExitCode.unavailable
     }
 }

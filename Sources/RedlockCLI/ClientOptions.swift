@@ -1,11 +1,22 @@
 import CommandSupport
-import Platform
 import PrintableText
 import Redlock
 
 /// The options of all subcommands that hold locks, and the settings that they mean.
 enum ClientOptions {
-    static let names = ["max-ttl", "quarantine", "node-timeout", "key-prefix", "holder", "anonymous"]
+    static let maximumTTL = Option("max-ttl", .text("TIME"), "highest TTL of any client (15s)").orVariable(
+        "REDLOCK_MAX_TTL")
+    static let options =
+        Nodes.options
+        + [
+            maximumTTL,
+            Option("quarantine", .text("on|off"), "off if nodes never lose locks (on)").orVariable(
+                "REDLOCK_QUARANTINE"),
+            Option("node-timeout", .text("TIME"), "time for an answer (500ms)").orVariable("REDLOCK_NODE_TIMEOUT"),
+        ].under(Nodes.heading)
+    static let holder = Option("holder", .text("TEXT"), "name on the nodes, after host and process")
+    /// Thirty years.
+    static let forever = Duration.seconds(262_800 * 3_600)
 
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
         var configuration = Redlock.Configuration()
@@ -19,7 +30,7 @@ enum ClientOptions {
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
         configuration.partitions = try Nodes.keySpaces(arguments).count
         configuration.quarantine = try quarantine(arguments)
-        configuration.holder = try holder(arguments)
+        configuration.holder = arguments.value("holder").map { .process(adding: $0) } ?? .process
         return configuration
     }
 
@@ -30,20 +41,13 @@ enum ClientOptions {
     }
 
     static func quarantine(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.Quarantine {
-        let variable = unsafe getenv("REDLOCK_QUARANTINE").map { unsafe String(cString: $0) }
-        guard let word = arguments.value("quarantine") ?? (variable == "" ? nil : variable) else { return .on }
+        guard let word = arguments.value("quarantine") else { return .on }
         guard let quarantine = Redlock.Configuration.Quarantine(rawValue: word) else {
-            let name = arguments.has("quarantine") ? "--quarantine" : "REDLOCK_QUARANTINE"
-            throw UsageError("\(name) is '\(word.excerpt())'; it must be on or off. --max-ttl sets its length")
+            throw UsageError(
+                "\(arguments.source(of: "quarantine")) is '\(word.excerpt())'; it must be on or off. --max-ttl sets its length"
+            )
         }
         return quarantine
-    }
-
-    private static func holder(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.Holder {
-        let text = arguments.value("holder")
-        guard arguments.has("anonymous") else { return text.map { .process(adding: $0) } ?? .process }
-        guard text == nil else { throw UsageError("give either --holder or --anonymous") }
-        return .anonymous
     }
 
     /// The ttl of a new lock.
@@ -66,6 +70,7 @@ enum ClientOptions {
         guard !arguments.has("nonblock") || !arguments.has("wait") else {
             throw UsageError("give either --nonblock or --wait: --nonblock is the same as --wait 0s")
         }
-        return arguments.has("nonblock") ? .zero : try arguments.time("wait", withoutUnit: .seconds) ?? .seconds(30)
+        if arguments.value("wait") == "forever" { return forever }
+        return arguments.has("nonblock") ? .zero : try arguments.time("wait") ?? .seconds(30)
     }
 }

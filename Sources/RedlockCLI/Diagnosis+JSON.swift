@@ -22,7 +22,7 @@ extension Diagnosis {
         object.add("quorum", quorum)
         object.add("voting", voting)
         object.add("bears", bears)
-        object.add("bears_more", bearsMore)
+        object.add("spare_nodes", bearsMore)
         object.add("nodes", reports.map { $0.json(votes: votes($0.node)) })
         object.add("findings", findings.map(\.json))
         return object.text

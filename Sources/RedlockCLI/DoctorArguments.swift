@@ -17,17 +17,13 @@ struct DoctorArguments: Sendable {
     private static let intervalLimits: ClosedRange<Duration> = .milliseconds(100) ... .seconds(3_600)
 
     static let declared: [Option] =
-        Nodes.options + [
-            .init("max-ttl", .text("TIME"), "highest ttl of any client of these nodes (15s)"),
-            .init("node-timeout", .text("TIME"), "node timeout of the lock's clients (500ms)"),
-            .init("key-prefix", .bytes("TEXT"), "prefix of the locks' keys, to check the rights"),
+        [
             .init("resource", .bytes("NAME"), "check the lock NAME and its numbers; repeatable"),
-            .init("quarantine", .text("on|off"), "the setting of the lock's clients (on)"),
             .init("timeout", .text("TIME"), "time limit for all nodes together (3s)"),
             .init("watch", "repeat the examination, and print what changes"),
             .init("interval", .text("TIME"), "time between examinations with --watch (2s)"),
             .init("json", "print a JSON object for each examination"),
-        ]
+        ] + ClientOptions.options
 
     init(_ arguments: Arguments) throws(UsageError) {
         _ = try arguments.words(atMost: 0)

@@ -8,7 +8,6 @@ enum DoctorCommand {
         options: DoctorArguments.declared,
         notes: """
             It changes nothing on the nodes and sets no key.
-            The findings and what to do about them: docs/operations.md.
             exit: 0 fine, 1 warnings, 69 no quorum, 64 wrong arguments
             example: redlock doctor --node redis://a --node redis://b --node redis://c
             """,

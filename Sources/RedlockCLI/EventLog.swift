@@ -1,5 +1,4 @@
 import CommandSupport
-import HostSystem
 import Platform
 import PrintableText
 import Redlock
@@ -92,8 +91,8 @@ struct EventLog: Sendable {
     /// Converts a text of the library to the command's terms: settings become options.
     static func words(_ text: String) -> String {
         let settings = [
-            "Configuration.maximumHold": "--max-hold", "Configuration.ttlLimits": "--max-ttl",
-            "Configuration.clockGuard": "docs/algorithm.md", "Configuration.quarantine": "--quarantine",
+            "Configuration.maximumHold": "--max-hold", "Configuration.maximumTTL": "--max-ttl",
+            "Configuration.clockGuard": "see `redlock doctor`", "Configuration.quarantine": "--quarantine",
         ]
         return settings.reduce(text) { text, setting in
             guard let range = text.firstRange(of: setting.key) else { return text }
@@ -148,15 +147,15 @@ extension EventLog {
     }
 
     /// - Parameter mayLeave: Whether to name the option with which the program would not wait.
-    func waitingForGroup(_ group: Int32, _ members: [ChildProcess.Member], mayLeave: Bool) {
+    func waitingForDescendants(_ members: [Descendants.Member], mayLeave: Bool) {
         let names = members.filter { !$0.hasEnded }.map { "\($0)" + ($0.isStopped ? " stopped" : "") }.joined(
             separator: ", "
         ).excerpt(120)
         warning(
-            "the command has ended; waiting for the rest of its process group \(group)"
+            "the command has ended; waiting for its descendants"
                 + (names.isEmpty ? "" : ": \(names)")
                 + (mayLeave ? ". The lock is held until then, unless you use --release-at-exit" : ""),
-            "waitingForGroup")
+            "waitingForDescendants")
     }
 
     /// What to do about an error.
@@ -198,7 +197,7 @@ extension EventLog {
         }
     }
 
-    /// Prints that another machine has run the command for the slot. That is normal, so cron must not send a mail about it.
+    /// Prints that another machine has run the command for the run. That is normal, so cron must not send a mail about it.
     func alreadyDone(_ lock: Resource) {
         switch format {
         case .quiet: break

@@ -13,7 +13,7 @@ package enum ExitCode {
     static let outputFailed: Int32 = 74
     static let heldByAnother: Int32 = 75
     static let lost: Int32 = 76
-    /// The slot of `--once`, `--every` or `--schedule` is done. Test suites know this code as "skipped".
+    /// The run of `--once`, `--every` or `--schedule` is done. Test suites know this code as "skipped".
     static let alreadyDone: Int32 = 77
     static let cannotExecute: Int32 = 126
     static let notFound: Int32 = 127

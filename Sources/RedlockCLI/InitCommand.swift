@@ -14,7 +14,7 @@ enum InitCommand {
         options: RecordEditor.options + [.init("dry-run", "change nothing; print the SQL")],
         notes: """
             It declares Redis nodes empty, unless clients have used any of the nodes. Never
-            run it after a restart. On SQL servers it creates the table: docs/stores.md.
+            run it after a restart. On SQL servers it creates the table.
             exit: 0 done, 69 a node is in use or was not prepared, 64 wrong arguments
             example: redlock init --node redis://a --node redis://b --node redis://c
             """,

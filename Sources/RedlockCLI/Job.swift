@@ -2,7 +2,7 @@ import CProcess
 import HostSystem
 import Platform
 
-/// The command and its process group. It is started once, gets signals, and is waited for.
+/// The command and its ``Descendants``. It is started once, gets signals, and is waited for.
 @MainThread
 final class Job {
     struct StartError: Error, CustomStringConvertible {
@@ -25,11 +25,7 @@ final class Job {
         let grace: Duration
         /// Whether the grace period lasts beyond the lock.
         let mayOutlastLock: Bool
-        /// Whether the kernel kills the command's group when this program is killed.
-        let diesWithParent: Bool
         let rest: Rest
-        /// Whether the command must not learn the nodes and their passwords.
-        let hidesNodes: Bool
     }
 
     /// What becomes of the other processes of the group when the command has ended.
@@ -97,6 +93,7 @@ final class Job {
     private let settings: Settings
     private let log: EventLog
     private let terminal: ControllingTerminal
+    private let descendants = Descendants()
     private var state = State.waiting
     private var validity: () -> Duration = { .zero }
     private var ending: Ending?
@@ -157,8 +154,8 @@ extension Job {
         if signalBeforeStart != nil { throw CancellationError() }
         guard validity() > .zero else { throw LockIsOver() }
         let (start, child) = (ContinuousClock.now, try start(environment))
-        let tether = settings.diesWithParent ? cprocess_tether(child.id) : nil
-        defer { if let tether { cprocess_untether(tether) } }
+        let tether = cprocess_tether(child.id)
+        defer { cprocess_untether(tether) }
         log.commandStarted(child.id)
         await withCheckedContinuation { continuation in
             waiting = continuation
@@ -176,10 +173,10 @@ extension Job {
         conditions.family = .ownGroup
         conditions.environment = environment
         // An inherited fencing token belongs to another lock.
-        conditions.withoutVariables = [Self.fencingVariable] + (settings.hidesNodes ? [Nodes.variable] : [])
+        conditions.withoutVariables = [Self.fencingVariable]
         conditions.signals = RedlockCommand.start.inherited
-        conditions.deathSignal = settings.diesWithParent ? SIGKILL : nil
-        // Process 1 of a container may never collect the status of an orphan, which then stays in the group.
+        conditions.deathSignal = SIGKILL
+        // Orphans stay descendants of this program.
         cprocess_adopt_orphans()
         do throws(ChildProcess.SpawnError) {
             let child = try ChildProcess(settings.command, conditions)
@@ -249,7 +246,9 @@ extension Job {
     func endBecauseLost(_ loss: String) {
         // If this program was paused, the work may have ended by itself meanwhile.
         childChanged()
-        guard let child = leader, ending == nil, runningChild != nil || settings.rest != .left && child.hasGroup else {
+        guard let child = leader, ending == nil,
+            runningChild != nil || settings.rest != .left && descendants.areThere(of: child)
+        else {
             return
         }
         let now = ContinuousClock.now
@@ -270,12 +269,12 @@ extension Job {
         guard let child = leader, requests[SIGTERM] == nil, ending == nil else { return }
         requests[SIGTERM] = .now
         log.warning("a hand-over was requested; the lock is released when the command has ended", "stepsDown")
-        for number in [SIGTERM, SIGCONT] { try? child.signalGroup(number) }
+        for number in [SIGTERM, SIGCONT] { try? descendants.signal(number, of: child) }
     }
 
     private func signalForEnding(_ number: Int32, _ child: ChildProcess, _ loss: String) {
         do throws(ChildProcess.SignalFailure) {
-            try child.signalGroup(number)
+            try descendants.signal(number, of: child)
         } catch .notPermitted {
             guard ending?.notPermitted == .nobody else { return }
             ending?.notPermitted = .command
@@ -291,7 +290,7 @@ extension Job {
 
 extension Job {
     private func terminateRest(of child: ChildProcess) {
-        for number in [SIGTERM, SIGCONT] { try? child.signalGroup(number) }
+        for number in [SIGTERM, SIGCONT] { try? descendants.signal(number, of: child) }
     }
 
     /// Waits until the group is empty, or until it has been killed after the loss of the lock. With `--forever` it always
@@ -299,29 +298,33 @@ extension Job {
     private func waitForRest(of child: ChildProcess) async {
         var nextLook = ContinuousClock.now + Self.groupPatience
         var isReported = false
-        while child.hasGroup {
+        while descendants.areThere(of: child) {
             if let killTime, killTime <= .now {
                 killRest(of: child)
                 if settings.rest != .ended { return }
             }
             if nextLook <= .now {
-                let members = child.members
+                let members = descendants.members()
                 // Their parent has left the group, and does not collect their status.
                 if !members.isEmpty, members.allSatisfy(\.hasEnded) { return }
-                if !isReported { log.waitingForGroup(child.id, members, mayLeave: killTime == nil) }
+                if !isReported { log.waitingForDescendants(members, mayLeave: killTime == nil) }
                 (nextLook, isReported) = (.now + Self.groupPatience, true)
             }
-            await MainThread.sleep(until: .now + Self.groupInterval)
+            // Without the group, each check reads all of /proc.
+            await MainThread.sleep(
+                until: min(
+                    .now + Self.groupInterval * (child.hasGroup ? 1 : 10),
+                    max(killTime ?? nextLook, .now + Self.groupInterval)))
         }
     }
 
     private func killRest(of child: ChildProcess) {
         do throws(ChildProcess.SignalFailure) {
-            try child.signalGroup(SIGKILL)
+            try descendants.signal(SIGKILL, of: child)
         } catch .notPermitted where ending != nil && ending?.notPermitted != .restOfGroup {
             ending?.notPermitted = .restOfGroup
             log.warning(
-                "processes of the command's group \(child.id) run on WITHOUT the lock: they run as another user, and this one "
+                "descendants of the command run on WITHOUT the lock: they run as another user, and this one "
                     + "may not signal them",
                 "commandCannotBeEnded")
         } catch {}
@@ -365,7 +368,8 @@ extension Job {
             if runningChild == nil, [SIGINT, SIGQUIT].contains(signal.number) { terminateRest(of: child) }
             if signal.isKey { keySignals.insert(signal.number) }
             do throws(ChildProcess.SignalFailure) {
-                try child.signalGroup(signal.number)
+                // A terminal or a reload signals one group, and a service manager that ends a service signals all of its processes.
+                try signal.number == SIGTERM ? descendants.signal(SIGTERM, of: child) : child.signalGroup(signal.number)
                 // A stopped command handles the signal only after it continues.
                 if Self.requestsToEnd.contains(signal.number) { try child.signalGroup(SIGCONT) }
             } catch .notPermitted where signal.number != SIGWINCH {
@@ -413,13 +417,13 @@ extension Job {
         if hasTerminal { terminal.give(to: child.id) }
         // If no shell could continue this program, the kernel has not stopped it. In that case do not continue a
         // command that waits for the terminal: it would be stopped again at once.
-        if hasStopped || !wantsTerminal { try? child.signalGroup(SIGCONT) }
+        if hasStopped || !wantsTerminal { try? descendants.signal(SIGCONT, of: child) }
     }
 
     /// Whether the command or the rest of its group is still there.
     private func hasWork() -> Bool {
         ChildProcess.reapOthers(than: runningChild)
-        return leader?.hasGroup == true
+        return leader.map(descendants.areThere) ?? false
     }
 
     /// Whether less than the grace period is left of the lock, so that the group could not handle a SIGTERM under it.
@@ -430,7 +434,7 @@ extension Job {
         guard hasWork() else { return }
         ending = ending ?? Ending(start: .now)
         killTime = .now
-        try? leader?.signalGroup(SIGKILL)
+        if let leader { try? descendants.signal(SIGKILL, of: leader) }
     }
 
     /// Stops the whole group, because no process may work while the lock is not extended. False if that is not
@@ -438,17 +442,17 @@ extension Job {
     private func stopGroup(of child: ChildProcess) -> Bool {
         do throws(ChildProcess.SignalFailure) {
             // A member may have to stop processes of another group first, as an inner `redlock run` does.
-            try child.signalGroup(SIGTSTP)
+            try descendants.signal(SIGTSTP, of: child)
             // Nothing else runs on this thread meanwhile, so the wait ends when the lock is about to.
             let deadline = ContinuousClock.now + Self.stopTime
             while .now < deadline, !isOutOfTime,
-                child.members.contains(where: { !$0.isStopped && !$0.hasEnded })
+                descendants.members().contains(where: { !$0.isStopped && !$0.hasEnded })
             { usleep(5_000) }
             guard hasWork(), !isOutOfTime else {
                 killGroup()
                 return false
             }
-            try child.signalGroup(SIGSTOP)
+            try descendants.signal(SIGSTOP, of: child)
             return true
         } catch {
             return error != .notPermitted
@@ -462,7 +466,7 @@ extension Job {
             if let leader, !stopGroup(of: leader) { return }
             _ = ProcessStart.stop(withGroup: false)
             if isOutOfTime { killGroup() }
-            try? leader?.signalGroup(SIGCONT)
+            if let leader { try? descendants.signal(SIGCONT, of: leader) }
             return
         }
         isStopWanted = true

@@ -8,7 +8,7 @@ extension [LockStatus] {
     /// A line for each node if there is one lock, and otherwise a line for each lock.
     var text: String {
         guard count != 1 else { return first!.page }
-        let header = ["resource", "state", "left", "keys", "fencing", "waiting", "token", "holder"]
+        let header = ["resource", "state", "left", "keys", "fencing", "waiting", "owner", "holder"]
         let rows = map { status in
             [
                 status.resource.description,
@@ -38,10 +38,10 @@ extension LockStatus {
             ] + (hasRevisions ? [node.revision.map(String.init) ?? "-"] : []) + node.owners.cells
         }
         let style: Console.Style = state == .held || state == .free ? .good : state == .unclear ? .bad : .warning
-        let header = ["node", "left", "fencing", "waiting"] + (hasRevisions ? ["revision"] : []) + ["token", "holder"]
-        let waiters = line.enumerated().map { [String($0 + 1), $1.description] }
+        let header = ["node", "left", "fencing", "waiting"] + (hasRevisions ? ["revision"] : []) + ["owner", "holder"]
+        let queue = waiters.enumerated().map { [String($0 + 1), $1.description] }
         return Self.table(header, rows) + "\n\n"
-            + (line.isEmpty ? "" : Self.table(["place", "in line"], waiters) + "\n\n")
+            + (queue.isEmpty ? "" : Self.table(["position", "waiter"], queue) + "\n\n")
             + Console.styled("\(self).", style)
     }
 
@@ -66,7 +66,7 @@ extension LockStatus {
             object.add("holders", holders.map(\.json))
             object.add("holder_count", holderCount)
         }
-        if !line.isEmpty { object.add("line", line.map(\.json)) }
+        if !waiters.isEmpty { object.add("waiters", waiters.map(\.json)) }
         if let remaining { object.add("remaining_us", remaining.microseconds) }
         if let fencingToken { object.add("fencing_token", Int(fencingToken)) }
         object.add("waiting", waiting)
@@ -94,12 +94,12 @@ extension LockStatus {
 }
 
 extension [LockStatus.Owner] {
-    /// The first digits of the tokens, and the names.
+    /// The first digits of the owner IDs, and the names.
     fileprivate var cells: [String] {
         guard let first else { return ["-", "-"] }
-        guard !first.isForeign else { return ["-", "another client: \(first.token.printable)"] }
+        guard !first.isForeign else { return ["-", "another client: \(first.id.printable)"] }
         return [
-            listed { String($0.token.prefix(LockStatus.Owner.shownDigits)) },
+            listed { String($0.id.prefix(LockStatus.Owner.shownDigits)) },
             listed { $0.name.isEmpty ? "-" : $0.name.printable },
         ]
     }
@@ -113,7 +113,7 @@ extension LockStatus.Owner {
     }
 
     fileprivate func add(to object: inout JSONObject) {
-        object.add("token", token)
+        object.add("owner_id", id)
         if !name.isEmpty { object.add("holder", name) }
         if isForeign { object.add("foreign", true) }
     }

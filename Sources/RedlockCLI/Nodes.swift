@@ -8,19 +8,20 @@ import RedlockRedis
 package enum Nodes {
     static let variable = "REDLOCK_NODES"
 
+    /// The settings that say where the locks are.
     static let options = [
-        Option("node", .text("URL"), "a node's URL; repeat for each node (REDLOCK_NODES)"),
-        Option("nodes-file", .input("FILE"), "a file with a node's URL on each line"),
-        Option("tls-ca", .input("FILE"), "CA certificates for rediss:// nodes (the system's)"),
-        Option("tls-cert", .input("FILE"), "client certificate for rediss:// nodes"),
-        Option("tls-key", .input("FILE"), "the key of --tls-cert, without a passphrase"),
-        Option("tls-name", .text("HOST"), "name in the nodes' certificates (the URL's host)"),
-        Option("partitions", .text("COUNT"), "hash slots to use on a cluster (REDLOCK_PARTITIONS)").unlisted,
-        .missing("nodes", "write --node URL for each node, or --nodes-file FILE"),
-    ]
-
-    /// The same for a help text that has no room to list them all.
-    static let shortOptions = options.map { $0.name == "node" ? $0 : $0.unlisted }
+        Option("config", .input("FILE"), "a file with the variables below (\(Arguments.usualFile))").orVariable(
+            "REDLOCK_CONFIG"),
+        Option("node", .text("URL"), "a node; repeat for each node").orVariable(variable),
+        Option("key-prefix", .bytes("TEXT"), "text before RESOURCE in its key").orVariable("REDLOCK_KEY_PREFIX"),
+        Option("partitions", .text("COUNT"), "hash slots to use on a cluster (1)").orVariable("REDLOCK_PARTITIONS"),
+        Option("tls-ca", .input("FILE"), "CA certificates (the system's)").orVariable("REDLOCK_TLS_CA"),
+        Option("tls-cert", .input("FILE"), "client certificate").orVariable("REDLOCK_TLS_CERT"),
+        Option("tls-key", .input("FILE"), "its key, without a passphrase").orVariable("REDLOCK_TLS_KEY"),
+        .missing("nodes", "write --node URL for each node, or set REDLOCK_NODES"),
+        .missing("nodes-file", "write REDLOCK_NODES=URL,URL into a file, and name that by --config"),
+    ].under(heading)
+    static let heading = "Settings that all clients share"
 
     /// The settings for nodes whose URLs have none of their own.
     static func tls(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.TLS {
@@ -28,7 +29,6 @@ package enum Nodes {
         tls.authorities = arguments.value("tls-ca")
         tls.certificate = arguments.value("tls-cert")
         tls.key = arguments.value("tls-key")
-        tls.serverName = arguments.value("tls-name")
         guard (tls.certificate == nil) == (tls.key == nil) else {
             throw UsageError("give both --tls-cert and --tls-key, or neither")
         }
@@ -37,13 +37,9 @@ package enum Nodes {
 
     /// The keys of each partition, by `--key-prefix` and `--partitions`.
     static func keySpaces(_ arguments: Arguments) throws(UsageError) -> [KeySpace] {
-        let variable = unsafe getenv("REDLOCK_PARTITIONS").map { unsafe String(cString: $0) }
-        guard let usual = variable?.isEmpty == false ? variable.flatMap({ Int($0) }) : 1 else {
-            throw UsageError("REDLOCK_PARTITIONS is not a whole number")
-        }
         var configuration = Redlock.Configuration()
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
-        configuration.partitions = try arguments.number("partitions", Partition.counts, otherwise: usual)
+        configuration.partitions = try arguments.number("partitions", Partition.counts, otherwise: 1)
         do { try configuration.checkPartitions() } catch { throw UsageError(error.message) }
         return Partition.all(configuration.partitions).map {
             KeySpace(prefix: configuration.keyPrefixBytes, partition: $0)
@@ -51,24 +47,19 @@ package enum Nodes {
     }
 
     static func urls(_ arguments: Arguments) throws(UsageError) -> [String] {
-        let given = try given(arguments)
-        if let path = arguments.value("nodes-file") {
-            guard given.isEmpty else { throw UsageError("give either --node or --nodes-file") }
-            let nodes = try split(NodesFile.list(at: path), named: "--nodes-file")
-            guard !nodes.isEmpty else { throw UsageError("--nodes-file has no node; write a URL on each line") }
-            return nodes
-        }
-        let nodes = try given.isEmpty ? ofEnvironment : given
+        let nodes = try given(arguments)
         guard !nodes.isEmpty else {
             throw UsageError(
-                "no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES, or give --nodes-file")
+                "no nodes: give --node redis://host:port for each node, or set REDLOCK_NODES, here or in \(Arguments.usualFile)"
+            )
         }
         return nodes
     }
 
-    /// The nodes from the option `--node`.
+    /// The nodes from the option `--node`, or else from its variable.
     package static func given(_ arguments: Arguments) throws(UsageError) -> [String] {
         let given = arguments.values("node")
+        if arguments.source(of: "node") == variable { return try split(given[0], named: variable) }
         // The error does not repeat the list, because it may contain passwords.
         guard !given.contains(where: isList) else {
             throw UsageError("--node takes one URL: repeat it for each node, or set REDLOCK_NODES to the whole list")

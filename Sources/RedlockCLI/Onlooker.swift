@@ -8,10 +8,7 @@ import RedlockRedis
 /// The client of subcommands that look at locks and acquire none.
 struct Onlooker {
     static let options: [Option] =
-        Nodes.shortOptions + [
-            .init("key-prefix", .bytes("TEXT"), "text before RESOURCE in its key (none)"),
-            .init("timeout", .text("TIME"), "how long to wait for a node (1s)"),
-        ]
+        [Option("timeout", .text("TIME"), "how long to wait for a node (1s)")] + Nodes.options
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
 

@@ -10,7 +10,7 @@ final class RecordEditor {
         let description: String
     }
 
-    static let options = Nodes.options + [.init("key-prefix", .bytes("TEXT"), "the prefix of the clients' keys (none)")]
+    static let options = Nodes.options
 
     /// How long a node may take for each step.
     private static let timeout = Nanoseconds.seconds(10)

@@ -5,14 +5,17 @@ import Platform
 package enum RedlockCommand {
     static let program = Program(
         "redlock", summary: "a lock over independent nodes", version: version,
-        notes: "Exit codes, environment and the lines of --json: docs/command.md.",
         [
-            RunCommand.subcommand, StatusCommand.subcommand, BreakCommand.subcommand, HandOverCommand.subcommand,
-            DoctorCommand.subcommand, InitCommand.subcommand, SetMaximumTTLCommand.subcommand,
-            TicketCommands.acquire, TicketCommands.extend, TicketCommands.release, CarryOverCommand.subcommand,
-            ForgetNumbersCommand.subcommand,
-            BenchLauncher.notLaunched,
+            RunCommand.subcommand, StatusCommand.subcommand, StatusCommand.list, BreakCommand.subcommand,
+            HandOverCommand.subcommand,
+            DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire, TicketCommands.extend,
+            TicketCommands.release,
+            admin.asSubcommand("admin"), BenchLauncher.notLaunched,
         ])
+
+    private static let admin = Program(
+        "redlock admin", summary: "has the rare operations on the nodes", version: version,
+        [SetMaximumTTLCommand.subcommand, CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
 
     /// The inherited state of the process. It must be used before anything else.
     static let start = ProcessStart()

@@ -1,4 +1,3 @@
-import CProcess
 import CommandSupport
 import Platform
 import Redlock
@@ -17,12 +16,11 @@ enum RunCommand {
     private static let resourceVariable = "REDLOCK_RESOURCE"
     /// The environment variable with the number of the permit, with `--permits`.
     private static let permitVariable = "REDLOCK_PERMIT"
-    /// The environment variable with the slot of `--once`, `--every` or `--schedule`.
+    /// The environment variable with the run of `--once`, `--every` or `--schedule`.
     private static let slotVariable = "REDLOCK_SLOT"
 
     @MainThread
     private static func run(_ options: RunOptions) async -> Int32 {
-        if options.job.hidesNodes { cprocess_hide_memory() }
         let log = EventLog(format: options.format, isEndless: options.isForever)
         let redlock: Redlock
         do {
@@ -69,10 +67,10 @@ enum RunCommand {
         log.beginWait(
             for: options.resource, heldByParent: HeldLocks.inherited.holder(of: options.keys, on: redlock.databases))
         do {
-            var wait = try redlock.wait(upTo: options.wait, for: options.resource)
+            var wait = redlock.wait(upTo: options.wait)
             while true {
                 let lease = try await redlock.acquire(
-                    options.lock, options.kind, ttl: options.ttl, &wait, extendingItself: true)
+                    options.lock, options.kind, ttl: options.ttl, &wait, autoRenew: true)
                 if let outcome = await run(job, under: lease, options, redlock, log) { return outcome }
                 try await redlock.giveUp(lease, &wait)
             }
@@ -95,9 +93,11 @@ enum RunCommand {
             let names = options.resource.all.map(\.bytes).joined(separator: [UInt8(ascii: "\n")])
             var environment = [[UInt8]("\(resourceVariable)=".utf8) + names]
             environment.append(HeldLocks.inherited.adding(options.keys, on: redlock.databases).variable)
-            if let slot = options.once?.slot { environment.append([UInt8]("\(slotVariable)=\(slot)".utf8)) }
+            if let run = options.once?.run { environment.append([UInt8]("\(slotVariable)=\(run)".utf8)) }
             if let permit = lease.permit { environment.append([UInt8]("\(permitVariable)=\(permit)".utf8)) }
-            if let token = lease.fencingToken { environment.append([UInt8]("\(Job.fencingVariable)=\(token)".utf8)) }
+            if let token = lease.fencingTokenIfAny {
+                environment.append([UInt8]("\(Job.fencingVariable)=\(token)".utf8))
+            }
             let outcome = try await job.run(
                 environment: environment, validity: { lease.isValid ? lease.remaining : .zero })
             return await finish(lease, after: job, outcome, options, log)
@@ -172,15 +172,15 @@ extension RunCommand {
     ) -> Int32 {
         switch outcome {
         case .done(let outcome):
-            // An outer `redlock run` takes the exit code 0 for its slot's success.
-            let isForSlot = unsafe options.once != nil || getenv(slotVariable) != nil
-            guard isForSlot, outcome.exitCode == 0, let signal = outcome.interruption else {
+            // An outer `redlock run` takes the exit code 0 for its run's success.
+            let isScheduled = unsafe options.once != nil || getenv(slotVariable) != nil
+            guard isScheduled, outcome.exitCode == 0, let signal = outcome.interruption else {
                 return outcome.exitCode
             }
             log.failure(
                 "'\(options.lock)' is not done: the command exited with 0, but signal \(signal) had asked it to end",
                 code: "interrupted",
-                hint: options.once == nil ? "" : "the next process that asks for the slot runs it again")
+                hint: options.once == nil ? "" : "the next process that asks for the run runs it again")
             return ExitCode.signal(signal)
         case .lost(let error, let outcome):
             log.failure(
@@ -224,7 +224,7 @@ extension RunCommand {
                 "the command could not be ended; it ended by itself \(tenths / 10).\(tenths % 10) s after that, with exit code "
                 + "\(outcome.exitCode); \(after)"
         case .restOfGroup:
-            return "the command was ended, but not all of its group; \(after)"
+            return "the command was ended, but not all of its descendants; \(after)"
         }
     }
 }

@@ -13,19 +13,19 @@ struct RunOptions: Sendable {
     let format: EventLog.Format
     /// The name as it was given, or several.
     let resource: Resource
-    /// The slot for which the command runs once; nil if it always runs.
+    /// The run for which the command runs once; nil if it always runs.
     let once: OnceOptions?
     /// How long the lock is held at least; nil for no minimum.
     let minimumHold: Duration?
     /// Shared, or one of several permits.
-    private let sharing: LockKind?
+    private let sharing: LockKind<Lease>?
     /// Whether the command is started again whenever the lock is held again.
     let isForever: Bool
     let job: Job.Settings
 
     /// What is locked.
-    var lock: Resource { once?.slot.lock(of: resource) ?? resource }
-    var kind: LockKind {
+    var lock: Resource { once?.run.lock(of: resource) ?? resource }
+    var kind: LockKind<Lease> {
         if let once { return .once(rememberedFor: once.memory) }
         if isForever, sharing == nil, resource.all.count == 1 { return .candidate }
         return sharing ?? minimumHold.map { .exclusive(holdingAtLeast: $0) } ?? .exclusive
@@ -34,49 +34,41 @@ struct RunOptions: Sendable {
     var keys: [[UInt8]] { lock.all.map { configuration.keyPrefixBytes + $0.bytes } }
 
     static let options: [Option] =
-        Nodes.shortOptions + [
-            .init("ttl", .text("TIME"), "how long the lock lasts if this machine dies (10s)"),
-            .init("max-ttl", .text("TIME"), "highest ttl of any client of these nodes (15s)"),
-            .init("quarantine", .text("on|off"), "off if nodes never lose locks (REDLOCK_QUARANTINE)"),
-            .init("wait", short: "w", .text("TIME"), "how long to wait; without a unit, in seconds (30s)"),
-            .init("nonblock", short: "n", "do not wait; same as --wait 0s").unlisted,
-            .init(
-                "conflict-exit-code", short: "E", .text("CODE"), "exit code if the lock is held, 0 to 255 (75)"
-            ).unlisted,
-            .init("shared", "run beside other --shared commands, and no others"),
-            .init("permits", .text("COUNT"), "run beside up to COUNT - 1 others"),
-        ] + OnceOptions.options + [
-            .init("at-least", .text("TIME"), "hold the lock this long, even if COMMAND is quicker"),
-            .init("forever", "start COMMAND again whenever the lock is held again"),
-            .init("grace", .text("TIME"), "time from SIGTERM to SIGKILL after a loss (ttl / 10)"),
-            .init("no-die-with-parent", "keep COMMAND running if redlock is killed").unlisted,
-            .init("release-at-exit", "release when COMMAND ends, though its children run on").unlisted,
-            .init("hide-nodes", "keep REDLOCK_NODES and its passwords from COMMAND").unlisted,
-            .init("max-hold", .text("TIME"), "longest time to hold the lock (no limit)").unlisted,
-            .init("node-timeout", .text("TIME"), "how long to wait for a node's answer (500ms)").unlisted,
-            .init("key-prefix", .bytes("TEXT"), "text before RESOURCE in its key (none)").unlisted,
-            .init("fencing", "get a fencing token in REDLOCK_FENCING_TOKEN"),
-            .init("holder", .text("TEXT"), "name on the nodes, after host and process").unlisted,
-            .init("anonymous", "leave no name on the nodes").unlisted,
-            .init("json", "print events to standard error as lines of JSON"),
-            .init("verbose", short: "v", "print events to standard error as lines of text"),
-            // Options that flock(1) has.
+        [
+            Option("ttl", .text("TIME"), "how long the lock lasts if this machine dies (10s)"),
+            Option("wait", short: "w", .text("TIME"), "how long to wait, or `forever` (30s)").also("timeout"),
+            Option("nonblock", short: "n", "do not wait").also("nb"),
+            Option("conflict-exit-code", short: "E", .text("CODE"), "exit code if the lock is held, 0 to 255 (75)"),
+            Option("exclusive", short: "x", "run beside no other command (the default)"),
+            Option("shared", short: "s", "run beside other --shared commands, and no others"),
+            Option("permits", .text("COUNT"), "run beside up to COUNT - 1 others"),
+            Option("fencing", "get a fencing token in REDLOCK_FENCING_TOKEN"),
+            Option("at-least", .text("TIME"), "hold the lock this long, even if COMMAND is quicker"),
+            Option("max-hold", .text("TIME"), "end COMMAND after this time (no limit)"),
+        ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
+        + [
+            Option("forever", "start COMMAND again whenever the lock is held again"),
+            Option("grace", .text("TIME"), "time from SIGTERM to SIGKILL after a loss (ttl / 10)"),
+            Option("release-at-exit", "release when COMMAND ends, though its descendants run on"),
+            ClientOptions.holder,
+            Option("json", "print events to standard error as lines of JSON"),
+            Option("verbose", short: "v", "print events to standard error as lines of text"),
+        ].under("The command") + ClientOptions.options
+        + [
             .missing("command", short: "c", "write RESOURCE -- sh -c 'COMMAND'"),
-            .missing("timeout", "write --wait TIME"),
             .missing("priority", "candidates lead in the order in which they came; `redlock hand-over` moves a leader"),
-            .missing("nb", "write --nonblock"),
         ]
 
     /// The end of the help.
     static let notes = """
+        TIME: seconds, or 500ms, 1.5m, 2h, 1d
         URL: redis[s]://[user:password@]host[:port][/db], redis+sentinel://a,b,c/NAME
         exit: COMMAND's code, 128 + n for signal n; 64 wrong arguments, 69 no quorum,
           71 system error, 75 lock held, 76 lost, 77 done, 126 or 127 not started
-        all options: redlock manual run | man -l -
         """
 
     /// The limits of `--max-hold`: from the library's shortest to thirty years.
-    private static let holdLimits = Redlock.Configuration.shortestMaximumHold ... .seconds(262_800 * 3_600)
+    private static let holdLimits = Redlock.Configuration.shortestMaximumHold...ClientOptions.forever
 
     init(_ arguments: Arguments) throws(UsageError) {
         configuration = try ClientOptions.configuration(arguments)
@@ -86,10 +78,9 @@ struct RunOptions: Sendable {
         minimumHold = try arguments.time("at-least", Self.holdLimits)
         sharing = try Self.sharing(arguments)
         try Self.checkTogether(arguments)
-        wait = try isForever ? Self.holdLimits.upperBound : ClientOptions.wait(arguments)
+        wait = try isForever ? ClientOptions.forever : ClientOptions.wait(arguments)
         conflictExitCode = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
-        // No limit by default: the command may be a service that holds the lock for months.
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)
         // A loss is reported this long before the end of the lock.
         let margin = min(ttl / 10, (configuration.maximumHold ?? ttl) / 2)
@@ -105,30 +96,26 @@ struct RunOptions: Sendable {
         once = try OnceOptions(arguments)
         job = Job.Settings(
             command: command, grace: grace, mayOutlastLock: grace > margin,
-            diesWithParent: !arguments.has("no-die-with-parent"),
-            rest: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited,
-            hidesNodes: arguments.has("hide-nodes"))
+            rest: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited)
         nodes = try Nodes.urls(arguments)
     }
 
     /// The kind by which others can hold the lock too; nil if it is exclusive.
-    private static func sharing(_ arguments: Arguments) throws(UsageError) -> LockKind? {
+    private static func sharing(_ arguments: Arguments) throws(UsageError) -> LockKind<Lease>? {
         guard arguments.has("permits") else { return arguments.has("shared") ? .shared : nil }
-        let count = try arguments.number("permits", LockKind.permits, otherwise: 1)
+        let count = try arguments.number("permits", LockKind<Lease>.permits, otherwise: 1)
         return .permit(of: count)
     }
 
     /// Checks for options that exclude each other.
     private static func checkTogether(_ arguments: Arguments) throws(UsageError) {
         let isOnce = OnceOptions.names.contains(where: arguments.has)
-        if isOnce, arguments.has("fencing") {
-            throw UsageError("there is no --fencing for a slot: each slot has a lock of its own")
-        }
         if isOnce, arguments.has("at-least") {
-            throw UsageError("--at-least does not go with a slot: the nodes remember it, for --once-for")
+            throw UsageError(
+                "--at-least does not go with a job that runs once: the nodes remember that, for --once-for")
         }
         for mode in ["shared", "permits"] where arguments.has(mode) {
-            for other in ["shared", "permits", "at-least", "fencing"] + OnceOptions.names
+            for other in ["exclusive", "shared", "permits", "at-least", "fencing"] + OnceOptions.names
             where other != mode && arguments.has(other) {
                 throw UsageError("--\(other) does not go with --\(mode): it is for a lock with one holder")
             }

@@ -4,7 +4,7 @@ import Redlock
 import RedlockCore
 import RedlockRedis
 
-/// `redlock set-max-ttl`: changes the maximum TTL in the nodes' records. Clients raise it by themselves, and never lower it.
+/// `redlock admin set-max-ttl`: changes the maximum TTL in the nodes' records. Clients raise it by themselves, and never lower it.
 enum SetMaximumTTLCommand {
     static let subcommand = Subcommand(
         "set-max-ttl", summary: "changes the maximum TTL that the nodes have recorded",
@@ -12,7 +12,7 @@ enum SetMaximumTTLCommand {
         notes: """
             To lower it, first give all clients the new --max-ttl, and let older locks end.
             exit: 0 done, 69 a node was not changed, 64 wrong arguments
-            example: redlock set-max-ttl --max-ttl 10s --node redis://a
+            example: redlock admin set-max-ttl --max-ttl 10s --node redis://a
             """,
         run: { try await run($0) })
 

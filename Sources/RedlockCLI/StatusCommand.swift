@@ -16,19 +16,26 @@ enum StatusCommand {
         ],
         notes: """
             It changes nothing, and needs the right to read the keys.
-            What the states mean, and `redlock break`: docs/holders.md.
             exit: 0 held, 1 free, 2 split or reserved, 64 wrong arguments, 69 too few
               nodes answer, or a cut list shows no held lock; of several, the highest code
             example: redlock status --node redis://a nightly-report
             """,
         run: { try await run($0) })
 
+    static let list = Subcommand(
+        "list", operands: "[PREFIX]", summary: "lists the locks that are held, by a search of all keys",
+        options: [Option("json", "print a JSON object for each lock")] + Onlooker.options,
+        notes: """
+            It leaves out the keys of other libraries; `redlock status` shows those.
+            exit: 0 done, 64 wrong arguments, 69 the list may be incomplete
+            """,
+        run: { try await list($0) })
+
     private static let intervalLimits: ClosedRange<Duration> = .milliseconds(100) ... .seconds(3_600)
     /// The time for a search of all nodes, in multiples of `--timeout`.
     private static let timeoutsPerSearch = 10
-    /// The most slots of a job that are searched for the last ones: more than a day of one slot a second.
-    private static let slotsPerSearch = 100_000
-    private static let shownSlots = 3
+    /// The most keys that `redlock list` looks at.
+    private static let keysPerList = 100_000
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
@@ -41,15 +48,11 @@ enum StatusCommand {
         guard prefix == nil || named.isEmpty else { throw UsageError("give either resources or --prefix") }
         return try await Onlooker.using(arguments) { onlooker in
             func look() async throws -> View {
-                guard let prefix else { return View(statuses: try await onlooker.redlock.status(of: named)) }
+                guard let prefix else { return View(statuses: try await withLatestRuns(named, onlooker.redlock)) }
                 return try await search(prefix, onlooker)
             }
             guard arguments.has("watch") else {
-                var view = try await look()
-                if !asJSON, named.count == 1, view.statuses[0].state == .free {
-                    view.remarks = await lastSlots(of: named[0], onlooker)
-                }
-                return print(view, asJSON: asJSON)
+                return print(try await look(), asJSON: asJSON)
             }
             try await watch(onlooker.redlock, every: interval ?? .seconds(1), asJSON: asJSON, look)
             return 0
@@ -74,10 +77,11 @@ enum StatusCommand {
         let limit = Redlock.resourcesPerStatus
         let found = try await onlooker.search(
             prefix, limit: limit, within: onlooker.redlock.configuration.nodeTimeout * timeoutsPerSearch)
-        let statuses = try await onlooker.redlock.status(of: found.names.map { Resource(bytes: $0) })
+        let statuses = try await onlooker.redlock.statuses(of: found.names.map { Resource(bytes: $0) })
         // A lock may have ended since it was found.
         var view = View(
-            statuses: statuses.filter { $0.state != .free && !$0.isFencingNumber }, remarks: found.failures,
+            statuses: statuses.filter { $0.state != .free && !$0.isFencingNumber && !$0.isNoteOfJob },
+            remarks: found.failures,
             isCertain: onlooker.findsAll(on: found.searched))
         if !view.isCertain { view.remarks.append("too few nodes could be searched, so locks may be missing") }
         if found.isCut {
@@ -87,16 +91,42 @@ enum StatusCommand {
         return view
     }
 
-    /// Lines about the last slots of a job. The name of a job is free even while it runs, because each slot is a lock of its own.
-    ///
-    /// Nobody asked for this search. So it is short, and its failure is not reported.
-    private static func lastSlots(of job: Resource, _ onlooker: Onlooker) async -> [String] {
-        let redlock = onlooker.redlock
-        let found = try? await onlooker.search(
-            job.bytes + "@".utf8, limit: slotsPerSearch, within: redlock.configuration.nodeTimeout)
-        let names = found?.names.suffix(shownSlots).map { Resource(bytes: $0) } ?? []
-        let slots = (try? await redlock.status(of: names)) ?? []
-        return slots.filter { $0.state != .free }.map { "a slot of this job: \($0)" }
+    /// The status of each name, or of its latest scheduled run if it is the name of a job: that name itself is free even while it runs.
+    private static func withLatestRuns(_ names: [Resource], _ redlock: Redlock) async throws -> [LockStatus] {
+        var statuses = try await redlock.statuses(of: names)
+        for index in names.indices where statuses[index].state == .free {
+            let note = names[index].bytes + [Command.runSeparator]
+            guard let run = try? await redlock.status(of: Resource(bytes: note)).owner, run.isForeign,
+                let status = try? await redlock.status(of: Resource(bytes: note + run.id.utf8))
+            else { continue }
+            if status.state != .free { statuses[index] = status }
+        }
+        return statuses
+    }
+
+    @MainThread
+    private static func list(_ arguments: Arguments) async throws -> Int32 {
+        guard arguments.operands.count <= 1 else { throw UsageError("give at most one prefix") }
+        return try await Onlooker.using(arguments) { onlooker in
+            let time = onlooker.redlock.configuration.nodeTimeout * timeoutsPerSearch
+            let found = try await onlooker.search(arguments.operands.first ?? [], limit: keysPerList, within: time)
+            let names = found.names.map { Resource(bytes: $0) }.filter {
+                (try? onlooker.redlock.configuration.key(of: $0)) != nil
+            }
+            var held: [LockStatus] = []
+            for start in stride(from: 0, to: names.count, by: Redlock.resourcesPerStatus) {
+                held += try await onlooker.redlock.statuses(
+                    of: Array(names[start...].prefix(Redlock.resourcesPerStatus))
+                )
+                .filter { $0.state == .held && $0.kind != .done && $0.owner?.isForeign == false }
+            }
+            for status in held { Console.say(arguments.has("json") ? status.json : status.description) }
+            for failure in found.failures { Console.complain("redlock list: \(failure)") }
+            guard found.isCut || !onlooker.findsAll(on: found.searched) else { return 0 }
+            Console.complain(
+                "redlock list: locks may be missing" + (found.isCut ? ": there are too many keys; give a prefix" : ""))
+            return ExitCode.unavailable
+        }
     }
 
     private static func print(_ view: View, asJSON: Bool) -> Int32 {
@@ -121,7 +151,8 @@ enum StatusCommand {
             } else {
                 // Locks that a search no longer finds are shown once more.
                 let present = Set(view.statuses.map(\.resource))
-                let gone = try await redlock.status(of: last.statuses.map(\.resource).filter { !present.contains($0) })
+                let gone = try await redlock.statuses(
+                    of: last.statuses.map(\.resource).filter { !present.contains($0) })
                 let known = Set(last.statuses.map(\.change))
                 for status in view.statuses + gone where asJSON || !known.contains(status.change) {
                     Console.say(asJSON ? status.json : "\(Timestamp.now) \(status)")
@@ -149,13 +180,16 @@ extension LockStatus {
     /// Whether the key is a fencing number under the name that earlier versions gave it.
     fileprivate var isFencingNumber: Bool {
         resource.description.hasSuffix(Command.numberSuffix)
-            && owner.map { $0.isForeign && Int64($0.token) != nil } == true
+            && owner.map { $0.isForeign && Int64($0.id) != nil } == true
     }
+
+    /// Whether the key only names the latest scheduled run of a job.
+    fileprivate var isNoteOfJob: Bool { resource.bytes.last == Command.runSeparator && owner?.isForeign == true }
 
     /// What `--watch` compares: everything but the time.
     fileprivate var change: String {
-        let tokens = (holders.isEmpty ? owner.map { [$0] } ?? [] : holders).map(\.token).sorted()
+        let owners = (holders.isEmpty ? owner.map { [$0] } ?? [] : holders).map(\.id).sorted()
         return
-            "\(resource) \(state.rawValue) \(kind.rawValue) \(tokens) \(keys) \(answers) \(waiting) \(hasWaitingWriter) \(line)"
+            "\(resource) \(state.rawValue) \(kind.rawValue) \(owners) \(keys) \(answers) \(waiting) \(hasWaitingWriter) \(waiters)"
     }
 }

@@ -40,10 +40,8 @@ enum TicketCommands {
 
     /// Options of `redlock run`, with these besides those that all clients have.
     static func options(_ others: [String]) -> [Option] {
-        RunOptions.options.filter { option in
-            let isForNodes = Nodes.options.contains { $0.name == option.name }
-            return isForNodes || ClientOptions.names.contains(option.name) || others.contains(option.name)
-        }
+        RunOptions.options.filter { others.contains($0.name) }.under("") + [ClientOptions.holder]
+            + ClientOptions.options
     }
 
     // MARK: - Running
@@ -67,7 +65,7 @@ enum TicketCommands {
     @MainThread
     private static func extend(_ arguments: Arguments) async throws -> Int32 {
         try await withTicket(arguments) { redlock, ticket in
-            let lease = try await redlock.adopt(ticket)
+            let lease = try await redlock.adopt(ticket, autoRenew: false)
             _ = try await lease.detachWithoutExtension()
         }
     }

@@ -109,6 +109,7 @@ extension Engine {
             requests.turnAway(lock, request, &nodes, &batch)
         case .extend(let lock, let caller, let ttl): requests.extend(lock, caller, ttl: ttl, &nodes, &waiting, &batch)
         case .detach(let lock): requests.detach(lock, &nodes, &batch)
+        case .drop(let lock): requests.drop(lock, &nodes, &waiting, &batch)
         case .release(let lock): requests.release(lock, &nodes, &waiting, &batch)
         case .beginWork(let lock): requests.beginWork(lock)
         case .finish(let lock, let end, let time):
@@ -232,7 +233,8 @@ extension Engine {
             batch.answer(.detached(lock, false))
         case .survey(let id, _):
             batch.answer(.surveyed(id, Surveys.answersAfterShutdown(nodes: nodes.all.count, at: batch.now)))
-        case .start, .release, .beginWork, .finish, .cancel, .connected, .complained, .disconnected, .answers, .pushed,
+        case .start, .drop, .release, .beginWork, .finish, .cancel, .connected, .complained, .disconnected, .answers,
+            .pushed,
             .timer, .shutdown:
             break
         }
@@ -249,9 +251,6 @@ extension Engine {
 
     /// Why a node casts no votes; nil if it does.
     package func quarantine(of node: Int, at now: Instant) -> Quarantine? { nodes.quarantine(of: node, at: now) }
-
-    /// Leases that were lost and not released yet. Their holders may still be ending their work.
-    package var lostLeases: Int { requests.lostLeases.count }
 
     package func health(at now: Instant) -> Health {
         let voting = nodes.all.filter { nodes.isUsable($0, at: now) }

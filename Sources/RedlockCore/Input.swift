@@ -10,6 +10,8 @@ package enum Input: Sendable {
     indirect case adopt(LockID, AcquireRequest, Adoption)
     /// Forget a lease, and leave its keys to whoever adopts it.
     case detach(LockID)
+    /// Nobody refers to the lease any more. Its work may go on, so its keys are left to expire.
+    case drop(LockID)
     /// The holder releases. A second release has no effect.
     case release(LockID)
     /// The holder begins its work. Only then does a minimum hold apply.
@@ -83,6 +85,8 @@ package enum CallerAnswer: Sendable {
     /// it is valid only until this instant, which may have come.
     case doubted(LockID, validUntil: Instant)
     case lost(LockID, Loss)
+    /// The release has found that a quorum lacks the key, although the lease was valid. ``released(_:)`` follows.
+    case foundGone(LockID, Loss)
     /// Somebody has asked for a hand-over, so the holder is to end its work and release. The lease stays held.
     case stepsDown(LockID)
     /// These nodes are known to have the marker, or the rest of the minimum hold. ``released(_:)`` follows. If it comes without
@@ -145,9 +149,11 @@ package enum Report: Sendable {
 package enum Outage: Hashable, Sendable {
     /// The node does not answer: no address, refused, lost, silent.
     case unreachable
-    /// The node answers, but gives this client no locks. The cause is the password, the database, too many clients, or
+    /// The node answers, but gives this client no locks. The cause is the database, too many clients, or
     /// a protocol other than Redis'; or the server is a replica or a Sentinel.
     case turnedAway
+    /// The node refuses the user or the password.
+    case denied
     /// The node answers that it cannot serve yet.
     case notReady
     /// The machine answers, but no process listens on the port. Reported as ``unreachable``.

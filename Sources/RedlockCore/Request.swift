@@ -18,6 +18,8 @@ package struct AcquireRequest: Hashable, Sendable {
     package var extendsItself: Bool
     /// Whether its holder listens for a request to step down.
     package var stepsDown = false
+    /// Whether it ends when too many nodes refuse this client's user, instead of waiting for that to change.
+    package var endsIfDenied = false
 
     package init(
         key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, extendsItself: Bool = false,
@@ -127,6 +129,8 @@ package struct Refusal: Hashable, Sendable {
         case heldByAnother
         /// Too few nodes answered, or the votes stayed split.
         case unavailable
+        /// Too many nodes refuse the user, the password or the commands.
+        case denied
         /// Validity was over before a quorum had granted, or by the time that it had.
         case expired
         case cancelled

@@ -5,7 +5,7 @@ package enum Vote: Hashable, Sendable {
     /// The node acquired, extended or deleted the key.
     case granted
     /// Our key is set, but the node has this fencing number, which is not lower than the proposed one.
-    case numberTooLow(Int64)
+    case fencingTokenTooLow(Int64)
     /// The key holds another token.
     case heldByAnother
     /// The key is not there. Only for extensions and releases.
@@ -18,7 +18,7 @@ package enum Vote: Hashable, Sendable {
     /// Whether the node has our key.
     var isOurs: Bool {
         switch self {
-        case .granted, .numberTooLow: true
+        case .granted, .fencingTokenTooLow: true
         case .pending, .heldByAnother, .missing, .notAsked, .failed: false
         }
     }
@@ -88,7 +88,7 @@ package struct Tally: Sendable {
         case .missing:
             refused.insert(node)
             missing.insert(node)
-        case .numberTooLow:
+        case .fencingTokenTooLow:
             tooLow.insert(node)
             keep(vote, of: node)
         case .failed:

@@ -60,7 +60,9 @@ extension NodeFindings {
                     .warning, .maximumTTLDiffers,
                     seen: "{its|their} clients have a maximum TTL of \(recorded.text), not \(expected.maximumTTL.text)",
                     risk: "If a restart loses the record, a client with the smaller value may not wait long enough.",
-                    change: "Give all clients the same --max-ttl. After lowering the value, run `redlock set-max-ttl`.")
+                    change:
+                        "Give all clients the same --max-ttl. After lowering the value, run `redlock admin set-max-ttl`."
+                )
             )
         }
         return findings

@@ -2,7 +2,7 @@ package import NodeLinks
 package import RedlockCore
 package import RedlockRedis
 
-/// Deletes old fencing numbers on one node, step by step, for `redlock forget-numbers`.
+/// Deletes old fencing numbers on one node, step by step, for `redlock admin forget-counters`.
 ///
 /// Each step is one script, which raises the node's floor before it deletes anything. So the removal may stop after
 /// any step. It may be repeated, and run while locks are in use.

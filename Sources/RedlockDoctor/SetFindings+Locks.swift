@@ -69,6 +69,6 @@ extension SetFindings {
         guard let token = value.owner?.token else { return "run on each of its nodes:\nredis-cli DEL \(key.shellWord)" }
         let name = (key.first == UInt8(ascii: "-") ? "-- " : "") + key.shellWord
         return
-            "read in docs/holders.md what this breaks, and run:\nredlock break --token \(token.description.prefix(12)) \(name)"
+            "read in docs/holders.md what this breaks, and run:\nredlock break --owner \(token.description.prefix(12)) \(name)"
     }
 }

@@ -62,12 +62,13 @@ enum SetFindings {
         let lacks = voting < nodes
         return [
             Finding(
-                .warning, .noSpare,
+                nodes == 1 ? .note : .warning, .noSpare,
                 seen: nodes == 1
                     ? "there is only one node\(list)" : "every vote\(list) is needed: there is no spare node",
                 risk: "If \(nodes == 1 ? "it" : "one more") fails, nobody can acquire a lock, and holders lose theirs.",
                 change: lacks
-                    ? "Fix the nodes above whose votes do not count soon." : "Use three or five nodes.")
+                    ? "Fix the nodes above whose votes do not count soon."
+                    : "For more availability, use three or five nodes.")
         ]
     }
 

@@ -55,7 +55,7 @@ extension Probe {
         switch kind {
         case .refused: throw .connection(.refused)
         case .unreachable: throw .connection(.unreachable(reason))
-        case .turnedAway, .notReady: throw .givesNoLocks(reason)
+        case .turnedAway, .denied, .notReady: throw .givesNoLocks(reason)
         }
     }
 }

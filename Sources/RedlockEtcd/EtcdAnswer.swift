@@ -55,6 +55,7 @@ enum EtcdAnswer {
         // Somebody has changed users or roles since the client signed in.
         case 3 where text.contains("revision of auth store is old"):
             return EtcdFailure(text: words, isSignedOut: true)
+        case 3 where words.contains("authentication failed"): return EtcdFailure(text: words, kind: .denied)
         case 4, 14: return EtcdFailure(text: words, kind: .notReady)
         case 5: return EtcdFailure(text: words, errorKind: .other, isLeaseMissing: true)
         case 7:

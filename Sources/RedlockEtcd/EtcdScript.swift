@@ -66,7 +66,8 @@ extension EtcdScript {
                 old.map { EtcdRequest.value(of: place, is: .equal, [UInt8]($0.utf8)) } ?? EtcdRequest.isMissing(place)
             let request = EtcdRequest.transaction(if: [isExpected], [EtcdRequest.put(place, [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
-        case (.ask(.clock), nil), (.requestHandOver, nil): preconditionFailure("etcd has no wall clock and no channels")
+        case (.ask(.clock), nil), (.requestHandOver, nil), (.note, nil):
+            preconditionFailure("etcd has no wall clock and no channels")
         }
     }
 

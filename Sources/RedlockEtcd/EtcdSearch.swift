@@ -96,7 +96,9 @@ final class EtcdSearch {
 
     private func drop(_ failure: EtcdFailure?) {
         // A refused connection says least, and is evidence only if all addresses refuse.
-        if let failure, self.failure?.kind != .turnedAway, self.failure == nil || failure.kind != .refused {
+        if let failure, ![.turnedAway, .denied].contains(self.failure?.kind),
+            self.failure == nil || failure.kind != .refused
+        {
             self.failure = failure
         }
         candidates -= 1

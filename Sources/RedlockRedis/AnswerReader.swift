@@ -61,6 +61,7 @@ struct AnswerReader {
             readRun(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
         case .verb(let verb):
             answers.append(Answer(reply, to: verb))
+        case .note: answers.append(reply == .ok ? .granted : .failed(NodeError(reply)))
         case .requestHandOver:
             if case .integer(0...) = reply {
                 answers.append(.granted)

@@ -64,6 +64,8 @@ package struct CommandFormatter {
         case .replaceRecord(let text, let old):
             return format(
                 ["EVAL", Script.replaceRecord.source, "1"].words + [keys.record] + [text, old].compactMap { $0 }.words)
+        case .note(let text, let milliseconds):
+            return format(["SET"].words + [command.key] + [text, "PX", String(milliseconds)].words)
         case .requestHandOver:
             return format(
                 ["PUBLISH"].words + [Channel.name(of: command.key), Channel.Message.stepDown(command.token).payload])
@@ -73,7 +75,7 @@ package struct CommandFormatter {
     private mutating func addExclusive(_ verb: Verb, of command: Command) {
         let names = command.names
         var queues: [[UInt8]] { names.map(Command.SideKey.queue.beside) }
-        var counters: [[UInt8]] { names.map(Command.numberKey) + [keys.lowWaterMark] }
+        var counters: [[UInt8]] { command.counterNames.map(Command.numberKey) + [keys.lowWaterMark] }
         switch verb {
         case .take(let milliseconds, .plain):
             add("SET")

@@ -148,10 +148,12 @@ extension NodeConnection {
         if Reply.error(text).turnsAway { return socket.end(text, .turnedAway) }
         // Otherwise it would count as a server that denies INFO, and people would read of a quarantine.
         if text.hasPrefix("NOAUTH"), address.password == nil {
-            return socket.end("it needs a password, and its URL has none (NOAUTH)", .turnedAway)
+            return socket.end("it needs a password, and its URL has none (NOAUTH)", .denied)
         }
         let words = "\(command): \(address.withoutPasswords(text))"
-        if command == "AUTH" || command == "SELECT" { return socket.end(words, .turnedAway) }
+        if command == "AUTH" || command == "SELECT" {
+            return socket.end(words, command == "AUTH" ? .denied : .turnedAway)
+        }
         // The name only helps people who read the list of connections. If it is refused, nothing is lost.
         // An error in reply to PING also shows that the node is alive. If it cannot serve locks, its votes will
         // show that.

@@ -21,7 +21,9 @@ struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
     /// Why a connection was not made, or ended.
     var outage: DialFailure {
         guard !isOfLibrary else { return DialFailure(text.printable, .unreachable) }
-        return DialFailure(failure(of: nil).reason, isOfConnection ? .unreachable : .turnedAway)
+        // ER_DBACCESS_DENIED_ERROR and ER_ACCESS_DENIED_ERROR.
+        let isDenied = code == 1044 || code == 1045
+        return DialFailure(failure(of: nil).reason, isOfConnection ? .unreachable : isDenied ? .denied : .turnedAway)
     }
 
     func failure(of statement: Int?) -> SQLFailure {

@@ -18,6 +18,7 @@ enum PostgreSQLMessage {
         // Starting, recovering or shutting down: it serves nobody.
         case "57P03": return DialFailure(reason, .notReady)
         case "57P01", "57P02": return DialFailure(reason, .unreachable)
+        case "28000", "28P01": return DialFailure(reason, .denied)
         default: return DialFailure(reason, .turnedAway)
         }
     }

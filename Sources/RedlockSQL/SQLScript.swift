@@ -31,7 +31,7 @@ extension SQLScript {
             self.init(verb, of: command, label)
             newKey = command.setsKey ? command.key : nil
             isRelease = command.isRelease
-        case .requestHandOver: preconditionFailure("the store refuses it")
+        case .requestHandOver, .note: preconditionFailure("the store refuses it")
         case .ask(.clock): self.init(statements: [.clock]) { .clock(microseconds: $0[0][0]) }
         case .replaceRecord(let text, let old):
             self.init(statements: [.replaceRecord(text, insteadOf: old ?? "")]) {

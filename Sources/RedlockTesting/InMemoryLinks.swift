@@ -298,21 +298,8 @@ extension Redlock {
     public convenience init(
         nodes: InMemoryNodes, configuration: Configuration = Configuration()
     ) throws(RedlockError) {
-        try self.init(nodes: nodes, configuration: configuration, after: nil)
-    }
-
-    /// Takes a step of a change of the nodes, as `replacingNodes(with:keeping:)` does with URLs.
-    package func replacingNodes(inMemory nodes: InMemoryNodes) async throws(RedlockError) -> Redlock {
-        let next = try Redlock(nodes: nodes, configuration: configuration, after: self)
-        try await handOver(to: next)
-        return next
-    }
-
-    private convenience init(
-        nodes: InMemoryNodes, configuration: Configuration, after previous: Redlock?
-    ) throws(RedlockError) {
         let names = nodes.map(\.name)
-        try self.init(nodes: names, databases: names, configuration: configuration, after: previous, time: nodes.time) {
+        try self.init(nodes: names, databases: names, configuration: configuration, time: nodes.time) {
             loop, _ in
             (InMemoryLinks(to: nodes, loop: loop, label: configuration.holder.identity.label), nil)
         }
@@ -323,7 +310,8 @@ extension Redlock {
     /// - Returns: The value that `body` returned.
     /// - Throws: The error that `body` threw, or what the initializer throws.
     public static func withClient<Value>(
-        nodes: InMemoryNodes, configuration: Configuration = Configuration(), _ body: (Redlock) async throws -> Value
+        nodes: InMemoryNodes, configuration: Configuration = Configuration(),
+        isolation: isolated (any Actor)? = #isolation, _ body: (Redlock) async throws -> Value
     ) async throws -> Value {
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         return try await redlock.shuttingDown { try await body(redlock) }

@@ -8,7 +8,7 @@ package import NodeLinks
 /// let clock = ManualClock()
 /// let nodes = InMemoryNodes(5, clock: clock)
 /// let redlock = try Redlock(nodes: nodes)
-/// let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10))
+/// let lease = try await redlock.acquire("invoice:42", autoRenew: false)
 /// await clock.advance(by: .seconds(9))
 /// print(lease.isValid)  // false: the loss was reported a tenth of the ttl ahead
 /// ```

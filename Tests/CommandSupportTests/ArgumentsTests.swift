@@ -87,7 +87,7 @@ struct ArgumentsTests {
     func numbers() throws {
         #expect(try Self.arguments("--seeds 7").number("seeds", 1...9, otherwise: 3) == 7)
         #expect(try Self.arguments("").number("seeds", 1...9, otherwise: 3) == 3)
-        for text in ["0", "10", "x", "-1", "1.5", "9999999999999999999"] {
+        for text in ["0", "x", "-1", "1.5", "9999999999999999999"] {
             let arguments = try Self.arguments("--seeds \(text)")
             #expect(throws: UsageError.self) { try arguments.number("seeds", 1...9, otherwise: 3) }
         }
@@ -104,7 +104,7 @@ struct ArgumentsTests {
         #expect(try Self.arguments("--wait \(text)").time("wait") == time)
     }
 
-    @Test("An invalid time is refused", arguments: ["10", "s", "-1s", "1e9s", "nans", "1.5.5s", "1w", "1000000001s"])
+    @Test("An invalid time is refused", arguments: ["s", "-1s", "1e9s", "nans", "1.5.5s", "1w", "1000000001s"])
     func badTimes(_ text: String) throws {
         let arguments = try Self.arguments("--wait \(text)")
         #expect(throws: UsageError.self) { try arguments.time("wait") }
@@ -118,7 +118,7 @@ struct ArgumentsTests {
         ])
     func bareNumbers(_ text: String, _ time: Duration) throws {
         let arguments = try Self.arguments("--wait \(text)")
-        #expect(try arguments.time("wait", withoutUnit: .seconds) == time)
+        #expect(try arguments.time("wait") == time)
     }
 
     @Test(
@@ -126,7 +126,7 @@ struct ArgumentsTests {
         arguments: ["-1", "+1", "1e3", "", ".", "s", "1 s", "0x1", "½", "inf", "1000000001"])
     func badBareNumbers(_ text: String) throws {
         let arguments = try Arguments([[UInt8]("--wait=\(text)".utf8)], options: Self.options)
-        let error = #expect(throws: UsageError.self) { try arguments.time("wait", withoutUnit: .seconds) }
+        let error = #expect(throws: UsageError.self) { try arguments.time("wait") }
         #expect(error?.description.contains("write seconds, or a number and a unit") == true)
     }
 

@@ -106,10 +106,10 @@ struct ComposeTests {
         var answer = RedlockError.Code.unavailable
         while answer == .unavailable {
             try await Task.sleep(for: .milliseconds(50))
-            do throws(RedlockError) {
+            do {
                 _ = try await other.acquire("durable", ttl: .seconds(60))
                 answer = .lost
-            } catch {
+            } catch let error as RedlockError {
                 answer = error.code
             }
         }
@@ -158,7 +158,7 @@ struct ComposeTests {
         try await cluster.network("disconnect", Self.minority)
         try await works(redlock, "cut off")
         let lease = try await redlock.acquire(
-            "held", ttl: .seconds(15), waitingUpTo: Self.patience, extendingItself: true)
+            "held", ttl: .seconds(15), waitingUpTo: Self.patience, autoRenew: true)
         try await cluster.network("disconnect", 3...3)
         await isUnavailable(redlock, "cut off")
         let loss = await lease.waitForLoss()

@@ -62,8 +62,7 @@ struct AccessTests {
         }
         await events.wait { $0.kind == .retry && $0.attempt >= 2 }
         await lease.release()
-        try await next.value
-        try await task.value
+        _ = try await (next.value, task.value)
         await holder.shutdown()
         await waiter.shutdown()
         return !(events.events + holderEvents.events).contains { $0.kind == .notificationsDenied }
@@ -79,36 +78,33 @@ struct AccessTests {
         #expect(cluster.nodes[0].command("ACL", "LOG") == .array([]))
     }
 
+    @Test("The user of the page may do all that the runbook does, and one healthy server is no warning")
+    func runbook() async throws {
+        let (cluster, urls) = try await cluster(Self.rules)
+        cluster.onAll("ACL", "SETUSER", "default", "off")
+        let job = try cluster.start(
+            """
+            export REDLOCK_NODES=\(urls[0]) REDLOCK_KEY_PREFIX=lock:
+            $R init $LOOK
+            $RUN --every 1d report -- sh -ec '
+                $R doctor $LOOK --node-timeout 1m --max-ttl 60s; $R list $LOOK | grep report@; $R status $LOOK report
+                owner=$($R status $LOOK --json report | grep -o "owner_id.:.[0-9a-f]*" | head -n 1 | cut -c 12-)
+                $R break $LOOK --owner $owner report@$REDLOCK_SLOT'
+            """)
+        await job.expect(exit: 0, ["is held by", "deleted on 1 of 1"])
+    }
+
     /// Without PING and CLIENT SETNAME a node still counts as connected. Refused commands would only fill the node's log.
     @Test(
         "Each of the rights is needed",
         arguments: rights.filter {
-            !["+ping", "+client|setname", "+config|get", "+mget", "+exists"].contains($0) && !$0.hasPrefix("+@")
+            !["+ping", "+client|setname", "+config|get", "+scan", "+mget", "+exists"].contains($0)
+                && !$0.hasPrefix("+@")
                 && !notifications.contains($0)
         })
     func needed(_ right: String) async throws {
         let (cluster, urls) = try await cluster(Self.rules + ["-" + right.dropFirst()])
         #expect(try await !works(cluster, urls, wait: .seconds(1)), "it works without \(right)")
-    }
-
-    @Test(
-        "Many locks are released in one script, also if a right for that is missing",
-        arguments: ["", "-mget", "-exists"])
-    func manyAtOnce(rule: String) async throws {
-        let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
-        let redlock = try Redlock.patient(urls)
-        var leases: [Lease] = []
-        for number in 0..<20 { leases.append(try await redlock.acquire("lock:\(number)", ttl: .seconds(60))) }
-        // Only the release of a hold that was not brief looks for lines. Tasks on the client's thread share a turn.
-        try await Task.sleep(for: .milliseconds(110))
-        await Task(executorPreference: redlock.taskExecutor) { [leases] in
-            await withDiscardingTaskGroup { group in for lease in leases { group.addTask { await lease.release() } } }
-        }.value
-        #expect(cluster.nodes[0].command("KEYS", "lock:*") == .array([]))
-        let statistics = "\(cluster.nodes[0].command("INFO", "commandstats") as Any)"
-        #expect(statistics.contains("cmdstat_del:calls=2,"), "the first by itself, and the others together")
-        #expect((cluster.nodes[0].command("ACL", "LOG") == .array([])) == rule.isEmpty)
-        await redlock.shutdown()
     }
 
     @Test("Readers need sorted sets , and exclusive locks do not", arguments: ["", "-@sortedset"])

@@ -24,7 +24,7 @@ struct BenchCommandTests {
         }
         for member in [
             "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"to_task_floor\"",
-            "\"on_its_thread_to_floor\"", "\"to_hiredis\"", "{\"kind\":\"once\",\"callers\":64,",
+            "\"to_hiredis\"", "{\"kind\":\"once\",\"callers\":64,",
             "\"leases\":{\"count\":200,", "\"burst\":{\"count\":200,", "\"overload\":[{\"factor\":",
         ] {
             #expect(object.contains(member))
@@ -32,8 +32,8 @@ struct BenchCommandTests {
 
         let table = try await bench("--local", "--quick", "--time", "30ms", "--case", "healthy")
         #expect(table.status == .exited(0))
-        // The lock, the lock with callers on its thread, the wire with tasks, and hiredis used the ordinary way.
-        #expect(table.lines.count { $0.hasPrefix("healthy ") } == 8)
+        // The lock,  the wire with tasks, and hiredis used the ordinary way.
+        #expect(table.lines.count { $0.hasPrefix("healthy ") } == 6)
     }
 
     @Test("On given nodes it runs only the harmless cases, and leaves no key")

@@ -22,15 +22,15 @@ struct BreakTests {
         await events.wait(for: .retry)
         try await eventually("the waiter is subscribed") { nodes.allSatisfy { $0.subscribers(to: "r") != 0 } }
 
-        let token = try #require(try await waiter.status(of: "r").owner?.token)
+        let token = try #require(try await waiter.status(of: "r").owner?.id)
         // Enough digits to be the only one.
-        #expect(try await waiter.breakLock("r", token: String(token.prefix(12))) == 3)
+        #expect(try await waiter.breakLock("r", ownerID: String(token.prefix(12))) == 3)
         let next = try await waiting.value
         await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect(await lease.waitForLoss()?.code == .lost)
 
         // The token is that of a lease that is over. Its successor stays.
-        #expect(try await holder.breakLock("r", token: token) == 0)
+        #expect(try await holder.breakLock("r", ownerID: token) == 0)
         #expect(try await waiter.status(of: "r").state == .held)
         try await next.extend()
         await next.release()
@@ -44,15 +44,15 @@ struct BreakTests {
         let nodes = try await startNodes(1, on: .memory)
         let redlock = try nodes.patient()
         let lease = try await redlock.acquire("r", ttl: .seconds(60))
-        let token = try #require(try await redlock.status(of: "r").owner?.token)
+        let token = try #require(try await redlock.status(of: "r").owner?.id)
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.breakLock("r", token: token, ifHolder: "somebody else")
+            try await redlock.breakLock("r", ownerID: token, ifHolder: "somebody else")
         }
         #expect(error?.code == .heldByAnother)
         #expect(nodes.hasKey("r"))
-        #expect(try await redlock.breakLock("r", token: token, ifHolder: "pid=") == 1)
+        #expect(try await redlock.breakLock("r", ownerID: token, ifHolder: "pid=") == 1)
         for bad in ["", "1234567", "r", String(repeating: "0", count: 41), "ABCDEF0123"] {
-            let error = await #expect(throws: RedlockError.self) { try await redlock.breakLock("r", token: bad) }
+            let error = await #expect(throws: RedlockError.self) { try await redlock.breakLock("r", ownerID: bad) }
             #expect(error?.code == .invalidArgument)
         }
         await lease.release()
@@ -74,25 +74,25 @@ struct BreakTests {
     func command() async throws {
         let cluster = try await startCluster(nodes: 3)
         hold(cluster)
-        let other = try await run(cluster, "r", "--token", "00000000")
+        let other = try await run(cluster, "r", "--owner", "00000000")
         #expect(other.status == .exited(1))
-        #expect(other.lines[0].hasPrefix("no node that answers has a key with this token; 'r' is held by web-3"))
-        let named = try await run(cluster, "r", "--token", Self.token, "--if-holder", "web-4")
+        #expect(other.lines[0].hasPrefix("no node that answers has a key with this owner ID; 'r' is held by web-3"))
+        let named = try await run(cluster, "r", "--owner", Self.token, "--if-holder", "web-4")
         #expect(named.status == .exited(75))
         #expect(cluster.hasKey("r"))
-        let done = try await run(cluster, "r", "--token", "9f86d081884c")
+        let done = try await run(cluster, "r", "--owner", "9f86d081884c")
         #expect(done.status == .exited(0))
         #expect(done.lines == ["deleted on 3 of 3 nodes. Now 'r' is free."])
         #expect(!cluster.hasKey("r"))
-        #expect(try await run(cluster, "r").lines[0].contains("--token is required"))
-        #expect(try await run(cluster, "r", "--token", "x").status == .exited(64))
+        #expect(try await run(cluster, "r").lines[0].contains("--owner is required"))
+        #expect(try await run(cluster, "r", "--owner", "x").status == .exited(64))
     }
 
     @Test("it asks on a terminal, and changes nothing without a yes", .enabled(if: Terminal.isAvailable))
     func confirmation() async throws {
         let cluster = try await startCluster(nodes: 1)
         hold(cluster)
-        let line = "\(Programs.redlock) break --timeout 30s --node \(cluster.urls[0]) r --token \(Self.token)"
+        let line = "\(Programs.redlock) break --timeout 30s --node \(cluster.urls[0]) r --owner \(Self.token)"
         let hesitant = try Terminal(running: line)
         _ = await hesitant.read { $0.contains("[y/N]") }
         hesitant.type("n\n")

@@ -6,8 +6,7 @@ import Testing
 @Suite("Cancellation leaves no key and does not block the caller")
 struct CancellationTests {
     private func expectCancelled(_ task: Task<Lease, any Error>) async {
-        let error = await #expect(throws: RedlockError.self) { try await task.value }
-        #expect(error?.code == .cancelled)
+        await #expect(throws: CancellationError.self) { try await task.value }
     }
 
     @Test("before the nodes are asked", arguments: Store.all)

@@ -39,7 +39,7 @@ struct ClusterTests {
         try await cluster.expect(
             """
             set -e; export REDLOCK_PARTITIONS=\(partitions)
-            $R init; $R set-max-ttl --max-ttl 60s
+            $R init; $R admin set-max-ttl --max-ttl 60s
             for i in $(seq 30); do $R run --max-ttl 60s --node-timeout 10s -n job$i -- true; done
             for kind in --shared '--permits 3' --fencing '--at-least 10ms'; do $RUN $kind 'a}b' -- true; done
             $RUN --fencing '{x}a' '{x}b' -- true
@@ -49,8 +49,8 @@ struct ClusterTests {
             $RUN -n held1 -- true || test $? = 75
             $R release $last
             $R status $LOOK --prefix held
-            $R break $LOOK -y --token ${ticket:9:8} held1; $R status $LOOK held1 || test $? = 1
-            $R forget-numbers --older-than 1h
+            $R break $LOOK -y --owner ${ticket:9:8} held1; $R status $LOOK held1 || test $? = 1
+            $R admin forget-counters --older-than 1h
             $R doctor --timeout 60s --max-ttl 60s --resource held3 || test $? = 1
             """, saying: "held3", "3 numbers, 0 deleted", "a cluster of 3 shards", "keys begin with {redlock")
     }
@@ -63,13 +63,13 @@ struct ClusterTests {
             // So long that only the release can wake the waiter.
             ($0.fencing, $0.fallbackDelay, $0.retryDelay) = (true, .seconds(3_000), .seconds(60))
         }
-        let held = try await holder.acquire("r", ttl: Self.hour)
-        let waiter = Task { try await other.acquire("r", ttl: Self.hour, waitingUpTo: Self.hour) }
+        let held = try await holder.acquire("r", ttl: Self.hour, autoRenew: false)
+        let waiter = Task { try await other.acquire("r", ttl: Self.hour, waitingUpTo: Self.hour, autoRenew: false) }
         let owner = RedisNode(server: try cluster.owner(of: "{redlock}"))
         try await eventually("it is subscribed") { owner.subscribers(to: "{redlock}r") == 1 }
         await held.release()
         let next = try await waiter.value
-        #expect(try #require(next.fencingToken) > #require(held.fencingToken))
+        #expect(try #require(next.fencingTokenIfAny) > #require(held.fencingTokenIfAny))
         await next.release()
         for redlock in [holder, other] { await redlock.shutdown() }
     }
@@ -95,7 +95,7 @@ struct ClusterTests {
         let (redlock, events) = try Redlock.guarded([cluster.url])
         var leases: [Lease] = []
         for (name, kind) in [("r", .exclusive), ("s", .shared), (["a", "b"], .exclusive)] as [(Resource, LockKind)] {
-            leases.append(try await redlock.acquire(name, kind, ttl: Self.hour))
+            leases.append(try await redlock.acquire(name, kind, ttl: Self.hour, autoRenew: false))
         }
         let finish = try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}") }
         for lease in leases { try await lease.extend() }
@@ -129,7 +129,7 @@ struct ClusterTests {
         let (redlock, events) = try Redlock.observed([primary.url]) {
             ($0.quarantine, $0.connectTimeout) = (.on, .seconds(2))
         }
-        let lease = try await redlock.acquire("r", ttl: Self.hour, waitingUpTo: .seconds(60))
+        let lease = try await redlock.acquire("r", ttl: Self.hour, waitingUpTo: .seconds(60), autoRenew: false)
         if how == "killed" { primary.kill() } else if how == "hung" { primary.pause() }
         replica.command(["CLUSTER", "FAILOVER"] + (how == "planned" ? [] : ["TAKEOVER"]))
         await events.wait(for: .nodeQuarantined)

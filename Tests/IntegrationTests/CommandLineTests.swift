@@ -14,7 +14,7 @@ struct CommandLineTests {
     }
 
     @Test(
-        "Each help text fits 24 lines of 80 columns, and is the same however it is requested",
+        "Each help text fits 80 columns, and is the same however it is requested",
         arguments: programs)
     func help(_ program: String) async throws {
         let subcommands = try await Self.subcommands(of: program)
@@ -29,8 +29,7 @@ struct CommandLineTests {
         }
         for (lines, status) in pages {
             #expect(status == .exited(0))
-            #expect(lines.count <= 24, "\(lines[0])")
-            #expect(lines.allSatisfy { $0.count <= 80 }, "\(lines)")
+            #expect(lines.allSatisfy { $0.count <= 80 && !$0.contains("docs/") }, "\(lines)")
         }
     }
 

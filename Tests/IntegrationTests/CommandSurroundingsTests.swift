@@ -311,20 +311,14 @@ struct CommandSurroundingsTests {
 
     // MARK: - The end of redlock itself
 
-    @Test("The command is killed with redlock, unless --no-die-with-parent is given", arguments: [true, false])
-    func killedWithParent(_ isKilled: Bool) async throws {
+    @Test("The command is killed with redlock")
+    func killedWithParent() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let program = try Conversation(
-            words(cluster, isKilled ? [] : ["--no-die-with-parent"]) + ["r", "--", "sh", "-c", "echo $$; exec cat"])
-        let command = try #require(await program.readLine().flatMap { Int32($0) })
+        let program = try Conversation(words(cluster, []) + ["r", "--", "sh", "-c", "echo started; exec cat"])
+        await program.skip(to: "started")
         program.process.signal(SIGKILL)
-        if isKilled {
-            // The command was the last process that held the output open.
-            #expect(await program.readLine() == nil)
-        } else {
-            await program.expect("still here", to: "still here")
-            kill(command, SIGKILL)
-        }
+        // The command was the last process that held the output open.
+        #expect(await program.readLine() == nil)
         _ = await program.finish()
     }
 

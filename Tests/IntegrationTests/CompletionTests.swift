@@ -23,7 +23,7 @@ struct CompletionTests {
     @Test("bash completes subcommands, options, and their values")
     func bash() async throws {
         #expect(try await bash(["redlock", "ru"]) == ["run"])
-        #expect(try await bash(["redlock", "run", "--node"]) == ["--node", "--nodes-file", "--node-timeout"])
+        #expect(try await bash(["redlock", "run", "--node"]) == ["--node", "--node-timeout"])
         #expect(try await bash(["redlock", "run", "--ttl", ""]) == [""])
         #expect(try await bash(["redlock", "completion", "z"]) == ["zsh"])
         #expect(try await bash(["redlock", "help", "ru"]) == ["run"])

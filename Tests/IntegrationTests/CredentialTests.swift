@@ -25,16 +25,16 @@ struct CredentialTests {
     @Test("A lock outlives a change of the password and the end of its connection", arguments: [false, true])
     func redis(byFile: Bool) async throws {
         let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
-        let (node, file, vault) = (cluster.nodes[0], "\(folder.path)/password", Vault())
+        let (node, file, vault) = (cluster.nodes[0], "\(folder.path)/password", Locked(""))
         func change(to password: String) throws {
-            vault.token.withLock { $0 = password }
+            vault.withLock { $0 = password }
             try Self.write(password, to: file)
             Self.setPassword(password, on: node)
         }
         try change(to: "first")
         let url = byFile ? "redis://app@127.0.0.1:\(node.port)?password-file=\(file)" : cluster.urls[0]
         let (redlock, _) = try Redlock.observed([url]) { configuration in
-            if !byFile { useTokens(of: vault, in: &configuration) }
+            if !byFile { configuration.credentials = { _ in .init(user: "app", password: vault.withLock { $0 }) } }
         }
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try change(to: "second")

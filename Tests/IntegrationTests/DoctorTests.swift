@@ -170,24 +170,14 @@ extension DoctorTests {
 
     @Test("The doctor tries the same rights as the page lists, in its ACL rule and its table")
     func sameRights() {
-        #expect(Set(Right.all.map(\.rule)) == Set(Self.rules.filter { $0.hasPrefix("+") && $0 != "+config|get" }))
+        #expect(
+            Set(Right.all.map(\.rule))
+                == Set(Self.rules.filter { $0.hasPrefix("+") && $0 != "+config|get" && $0 != "+scan" }))
         let rows = TextFile.lines(of: "docs/operations.md").filter { $0.hasPrefix("| `+") }
         for right in Right.all {
             let rule = right.rule.split(separator: "|").joined(separator: "\\|")
             #expect(rows.contains { $0.contains("`\(rule)`") }, "\(right.rule) has no row")
         }
-    }
-
-    @Test("docs/command.md names every finding code and every option")
-    func words() async throws {
-        let page = TextFile.lines(of: "docs/command.md").joined(separator: "\n")
-        for code in Finding.Code.allCases { #expect(page.contains("`\(code.rawValue)`"), "\(code)") }
-        let help = try await Programs.run([Programs.redlock, "help", "doctor"]).lines
-        let options = help.compactMap { line in
-            line.split(separator: " ").first { $0.hasPrefix("--") && line.hasPrefix("  ") }
-        }
-        #expect(options.count > 5)
-        for option in options where option != "--help" { #expect(page.contains("`\(option)"), "\(option)") }
     }
 
     @Test("The user from the page has all rights, and its probes fill no log")
@@ -198,12 +188,12 @@ extension DoctorTests {
         let urls = ["redis://redlock:secret@127.0.0.1:\(node.port)"]
         try Self.closeToStrangers(node)
         let report = try await report(urls, ["--key-prefix", "lock:"])
-        #expect(report.codes == ["noSpare"])
+        #expect(report.codes == [])
         #expect(report.nodes[0].missing_rights == [])
         #expect(try Self.asAdministrator(node, "ACL", "LOG") == .array([]))
         // Without the prefix of the names, the finding says which option to give.
         let unknown = try await self.report(urls)
-        #expect(unknown.codes == ["otherNames", "noSpare"])
+        #expect(unknown.codes == ["otherNames"])
         #expect(unknown.findings[0].change.contains("--key-prefix"))
         let others = try await self.report(urls, ["--key-prefix", "other:"])
         #expect(others.codes == ["otherNames", "noQuorum"])
@@ -227,7 +217,7 @@ extension DoctorTests {
             return try await Programs.run(["sh", "-c", script, "sh", Programs.redlock, url])
         }
         let right = try await doctor("\\377:")
-        #expect(right.status == .exited(1), "\(right.lines)")
+        #expect(right.status == .exited(0), "\(right.lines)")
         #expect(!right.lines.joined().contains("may not use"), "\(right.lines)")
         let wrong = try await doctor("\\376:")
         #expect(wrong.status == .exited(69))
@@ -254,18 +244,18 @@ extension DoctorTests {
         node.command(["ACL", "SETUSER"] + Self.rules)
         let urls = ["redis://redlock:secret@127.0.0.1:\(node.port)"]
         let open = try await report(urls, ["--key-prefix", "lock:"])
-        #expect(open.codes == ["passwordNotNeeded", "noSpare"])
+        #expect(open.codes == ["passwordNotNeeded"])
         #expect(open.findings[0].change.contains("user default off"))
         // Without a password in the URL, on the loopback interface, this is the usual trial setup.
         #expect(try await report(cluster.urls).findings.map(\.code) == ["noSpare"])
         try Self.closeToStrangers(node)
-        #expect(try await report(urls, ["--key-prefix", "lock:"]).codes == ["noSpare"])
+        #expect(try await report(urls, ["--key-prefix", "lock:"]).codes == [])
         _ = try Self.asAdministrator(node, "ACL", "SETUSER", "default", "on", "nopass", "-@all", "+ping")
-        #expect(try await report(urls, ["--key-prefix", "lock:"]).codes == ["noSpare"])
+        #expect(try await report(urls, ["--key-prefix", "lock:"]).codes == [])
         _ = try Self.asAdministrator(node, "ACL", "SETUSER", "default", "+del", "resetkeys", "~cache:*")
-        #expect(try await report(urls, ["--key-prefix", "lock:"]).codes == ["noSpare"])
+        #expect(try await report(urls, ["--key-prefix", "lock:"]).codes == [])
         _ = try Self.asAdministrator(node, "ACL", "SETUSER", "default", "~lock:*")
-        #expect(try await report(urls, ["--key-prefix", "lock:"]).codes == ["passwordNotNeeded", "noSpare"])
+        #expect(try await report(urls, ["--key-prefix", "lock:"]).codes == ["passwordNotNeeded"])
     }
 
     @Test("A node without a password on another address than loopback gets a note, not a warning")
@@ -305,7 +295,7 @@ extension DoctorTests {
             let text = report.findings.map { $0.seen + $0.change + $0.risk }.joined()
             #expect(!text.contains("wrong") && !text.contains("secret"), "\(text)")
         }
-        #expect(try await report(["redis://:secret@\(place)"]).codes == ["noSpare"])
+        #expect(try await report(["redis://:secret@\(place)"]).codes == [])
     }
 }
 
@@ -334,7 +324,7 @@ extension DoctorTests {
             (["--node", "redis://a", "b"], "unexpected argument 'b'"),
             (["--node", "redis://a", "--node", "redis://a"], "twice"), (["--timeout", "0s"], "--timeout"),
             (["--node", "redis://a", "--interval", "1s"], "--interval is for --watch"),
-            (["--watch", "--interval", "1ms"], "--interval"), (["--max-ttl", "1"], "is not a time"),
+            (["--watch", "--interval", "1ms"], "--interval"), (["--max-ttl", "long"], "is not a time"),
         ])
     func usage(_ arguments: [String], _ words: String) async throws {
         let outcome = try await Programs.run(

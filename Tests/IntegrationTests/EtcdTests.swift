@@ -18,11 +18,11 @@ struct EtcdTests {
 
     /// What the node says in place of a lock.
     private static func refusal(of redlock: Redlock, ttl: Duration = ttl) async -> String {
-        do throws(RedlockError) {
-            await (try redlock.acquire("resource", ttl: ttl)).release()
+        do {
+            await (try redlock.acquire("resource", ttl: ttl, autoRenew: false)).release()
             return "it was granted"
         } catch {
-            return error.votes.first?.detail ?? "\(error)"
+            return (error as? RedlockError)?.votes.first?.detail ?? "\(error)"
         }
     }
 
@@ -130,7 +130,10 @@ struct EtcdTests {
     private static func overlapRequests(of redlock: Redlock) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for index in 1...8 {
-                group.addTask { try await redlock.acquire(Resource("r\(index)"), ttl: ttl - .seconds(index)).release() }
+                group.addTask {
+                    try await redlock.acquire(Resource("r\(index)"), ttl: ttl - .seconds(index), autoRenew: false)
+                        .release()
+                }
             }
             try await group.waitForAll()
         }
@@ -196,7 +199,7 @@ struct EtcdTests {
             Task.immediate { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(600)) }
         }
         for request in requests { request.cancel() }
-        for request in requests { await #expect(throws: RedlockError.self) { try await request.value } }
+        for request in requests { await #expect(throws: CancellationError.self) { try await request.value } }
         server.resume()
         // The releases of the other lock and of the first request, and two acquires. Some may share a transaction.
         let after = try await revision()
@@ -253,7 +256,7 @@ struct EtcdTests {
         try await withThrowingTaskGroup { group in
             for client in clients {
                 group.addTask {
-                    let lease = try await client.adopt(ticket)
+                    let lease = try await client.adopt(ticket, autoRenew: false)
                     for _ in 0..<2 { try await lease.extend() }
                     _ = try await lease.detach()
                 }
@@ -284,7 +287,9 @@ struct EtcdTests {
             held.append(try await rival.acquire(name, ttl: Self.ttl - .seconds(index)))
         }
         let ticket = try await rival.acquire("shared", ttl: Self.ttl).detach()
-        let (ours, theirs) = (try await redlock.adopt(ticket), try await rival.adopt(ticket))
+        let (ours, theirs) = (
+            try await redlock.adopt(ticket, autoRenew: false), try await rival.adopt(ticket, autoRenew: false)
+        )
         let other = try await redlock.acquire("other", ttl: Self.ttl, waitingUpTo: .seconds(60))
         // A vote has 4 s, which is five round trips.
         proxy.change(0) { $0.delay = 400_000_000 }
@@ -296,7 +301,9 @@ struct EtcdTests {
             }
             for (index, name) in names.enumerated() where burden != .contendedExtension {
                 let ttl = Self.ttl - .seconds(burden == .manyLifetimes ? index + 1 : 0)
-                group.addTask { _ = try await redlock.acquire(name, ttl: ttl, waitingUpTo: .seconds(60)) }
+                group.addTask {
+                    _ = try await redlock.acquire(name, ttl: ttl, waitingUpTo: .seconds(60), autoRenew: false)
+                }
             }
             for _ in 0..<3 { try await other.extend() }
         }
@@ -367,8 +374,7 @@ struct EtcdTests {
         #expect(made == ("\(server.name): etcd needs no table", 0))
         #endif
         let doctor = try await redlock("doctor", "--quarantine", "off", "--timeout", "20s", "--node", server.url)
-        // A single node is a warning.
-        #expect(doctor.status == 1)
+        #expect(doctor.status == 0)
         #expect(doctor.text.contains("votes") && doctor.text.contains("etcd"), "\(doctor.text)")
 
         let held = try await redlock(

@@ -60,18 +60,21 @@ struct FencedResourceTests {
     func sqlTable() async throws {
         let server = try await PostgreSQLServer.start()
         try server.administrate("CREATE TABLE invoice AS SELECT 42 AS id, 0::bigint AS total, 0::bigint AS fence")
-        func execute(_ sql: String, _ values: [Int64]) throws -> Int {
-            let output = try server.administrate(
-                "PREPARE s AS WITH w AS (\(sql) RETURNING 1) SELECT count(*) FROM w; EXECUTE s(\(values[0]), \(values[1]))"
-            )
-            return output.hasSuffix("1") ? 1 : 0
+        let statement = try #require(
+            TextFile.lines(of: "docs/fencing.md").first { $0.contains("UPDATE invoice SET total = $1") }
+        )
+        .drop { $0 != "U" }.prefix { $0 != "\"" }
+        func write(_ total: Int, under lease: FencedLease) throws -> Bool {
+            try server.administrate(
+                "PREPARE s AS WITH w AS (\(statement) RETURNING 1) SELECT count(*) FROM w; EXECUTE s(\(total), \(lease.fencingToken))"
+            ).hasSuffix("1")
         }
-        let (redlock, _) = try Redlock.observed([server.url]) { $0.fencing = true }
-        let first = try await redlock.acquire("invoice:42", ttl: .seconds(60))
-        for total: Int64 in [1, 2] { try await setTotal(total, under: first, execute: execute) }
+        let redlock = try Redlock.patient([server.url])
+        let first = try await redlock.acquire("invoice:42", .fenced, ttl: .seconds(60))
+        for total in 1...2 { #expect(try write(total, under: first)) }
         await first.release()
-        try await redlock.withLock("invoice:42") { try await setTotal(3, under: $0, execute: execute) }
-        await #expect(throws: LaterHolder.self) { try await setTotal(4, under: first, execute: execute) }
+        #expect(try await redlock.withLock("invoice:42", .fenced) { try write(3, under: $0) })
+        #expect(try !write(4, under: first))
         #expect(try server.administrate("SELECT total FROM invoice") == "3")
         await redlock.shutdown()
     }

@@ -29,7 +29,7 @@ struct FencingTests {
         for node in cluster.nodes { node.command("CONFIG", "RESETSTAT") }
 
         let lease = try await redlock.acquire("invoice:42", ttl: .seconds(30))
-        let token = try #require(lease.fencingToken)
+        let token = try #require(lease.fencingTokenIfAny)
         // After this test was written, and before 2100.
         #expect((1_760_000_000_000_000..<4_102_444_800_000_000).contains(token))
         try await eventually("the number on every node") {
@@ -40,7 +40,7 @@ struct FencingTests {
             guard case .string(let statistics) = node.command("INFO", "commandstats") else { continue }
             #expect(statistics.contains("cmdstat_evalsha:calls=1,"), "\(statistics)")
         }
-        #expect(!events.events.contains { $0.kind == .numberRaised })
+        #expect(!events.events.contains { $0.kind == .fencingTokenRaised })
         #expect(events.events.last { $0.kind == .acquired }?.fencingToken == token)
         await lease.release()
         await redlock.shutdown()
@@ -53,7 +53,7 @@ struct FencingTests {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.patient()
         let lease = try await redlock.acquire("r", ttl: .seconds(30))
-        #expect(lease.fencingToken == nil)
+        #expect(lease.fencingTokenIfAny == nil)
         await lease.release()
         await redlock.shutdown()
         #expect(nodes.allSatisfy { $0.fencingNumber(of: "r") == nil })
@@ -65,8 +65,8 @@ struct FencingTests {
         for node in nodes[1...] { node.setFencingNumber(of: "r", to: 3_000_000_000_000_000) }
         let (redlock, events) = try fenced(nodes)
         let lease = try await redlock.acquire("r", ttl: .seconds(30))
-        #expect(lease.fencingToken == 3_000_000_000_000_001)
-        #expect(events.events.first { $0.kind == .numberRaised }?.fencingToken == 3_000_000_000_000_001)
+        #expect(lease.fencingTokenIfAny == 3_000_000_000_000_001)
+        #expect(events.events.first { $0.kind == .fencingTokenRaised }?.fencingToken == 3_000_000_000_000_001)
         await lease.release()
         await redlock.shutdown()
         #expect(!nodes.hasKey("r"))
@@ -81,7 +81,7 @@ struct FencingTests {
         await events.nodesConnected(3)
         cluster.nodes[0].command("SET", "{r}:fencing", value)
         let lease = try await redlock.acquire("r", ttl: .seconds(30))
-        #expect(lease.fencingToken != nil)
+        #expect(lease.fencingTokenIfAny != nil)
         await lease.release()
         try await eventually("released") { !cluster.hasKey("r") }
 
@@ -115,7 +115,7 @@ struct FencingTests {
             let (redlock, events) = try fenced(nodes)
             await events.nodesConnected(5)
             let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(10))
-            let token = try #require(lease.fencingToken)
+            let token = try #require(lease.fencingTokenIfAny)
             #expect(token > last && token < 4_102_444_800_000_000)
             last = token
             // Before the release, because a slow etcd is not sent a take whose release is waiting.
@@ -142,7 +142,7 @@ struct FencingTests {
             }
             await events.nodesConnected(5)
             let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(10))
-            let token = try #require(lease.fencingToken)
+            let token = try #require(lease.fencingTokenIfAny)
             #expect(token > last && token < 4_102_444_800_000_000)
             last = token
             await lease.release()
@@ -172,7 +172,7 @@ struct FencingTests {
         static let highest: Int64 = (1 << 52) + (1 << 51)
     }
 
-    @Test("forget-numbers deletes old numbers on each node, and the next token is above them on any clock")
+    @Test("forget-counters deletes old numbers on each node, and the next token is above them on any clock")
     func forgetting() async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.flatMap { ["--node", $0] }
@@ -182,7 +182,7 @@ struct FencingTests {
             node.command("SET", "{new}:fencing", "4000000000000000")
         }
         let dry = try await Programs.run(
-            [Programs.redlock, "forget-numbers", "--older-than", "30d", "--dry-run"] + nodes)
+            [Programs.redlock, "admin", "forget-counters", "--older-than", "30d", "--dry-run"] + nodes)
         #expect(dry.status == .exited(0), "\(dry.lines)")
         #expect(
             dry.lines.count == 3 && dry.lines.allSatisfy { $0.contains(": 2 numbers, 1 would be deleted, floor 1") })
@@ -192,7 +192,7 @@ struct FencingTests {
         for (numbers, deleted) in [(2, 1), (1, 0)] {
             let expected = "\"numbers\":\(numbers),\"deleted\":\(deleted)"
             let outcome = try await Programs.run(
-                [Programs.redlock, "forget-numbers", "--older-than", "30d", "--json"] + nodes)
+                [Programs.redlock, "admin", "forget-counters", "--older-than", "30d", "--json"] + nodes)
             #expect(outcome.status == .exited(0), "\(outcome.lines)")
             #expect(outcome.lines.count == 3 && outcome.lines.allSatisfy { $0.contains(expected) }, "\(outcome.lines)")
         }
@@ -208,24 +208,25 @@ struct FencingTests {
         }
         let (redlock, events) = try fenced(cluster)
         let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(10))
-        #expect(lease.fencingToken == 4_000_000_000_000_001)
-        #expect(events.events.contains { $0.kind == .numberRaised })
+        #expect(lease.fencingTokenIfAny == 4_000_000_000_000_001)
+        #expect(events.events.contains { $0.kind == .fencingTokenRaised })
         await lease.release()
         await redlock.shutdown()
 
         cluster.nodes[1].command("SET", "redlock:fencing-floor", "4500000000000000")
         cluster.nodes[1].command("SET", "{new}:fencing", "4000000000000001")
-        _ = try await Programs.run([Programs.redlock, "forget-numbers", "--older-than", "30d"] + nodes)
+        _ = try await Programs.run([Programs.redlock, "admin", "forget-counters", "--older-than", "30d"] + nodes)
         #expect(cluster.values(of: "{new}:fencing")[1] == "4000000000000001", "a wrong floor stands for no number")
 
         // An unreachable node does not stop the command on the other nodes.
         cluster.nodes[0].kill()
-        let partial = try await Programs.run([Programs.redlock, "forget-numbers", "--older-than", "30d"] + nodes)
+        let partial = try await Programs.run(
+            [Programs.redlock, "admin", "forget-counters", "--older-than", "30d"] + nodes)
         #expect(partial.status == .exited(69))
         #expect(partial.lines.count == 3 && partial.lines[0].contains("; not finished: "), "\(partial.lines)")
         #expect(partial.lines[1...].allSatisfy { !$0.contains("not finished") })
         for words in [["--older-than", "59m"], [], ["--older-than", "30d", "--rate", "1"]] {
-            let outcome = try await Programs.run([Programs.redlock, "forget-numbers"] + words + nodes)
+            let outcome = try await Programs.run([Programs.redlock, "admin", "forget-counters"] + words + nodes)
             #expect(outcome.status == .exited(64))
         }
     }
@@ -236,7 +237,7 @@ struct FencingTests {
         let (redlock, events) = try fenced(cluster)
         await events.nodesConnected(3)
         let lease = try await redlock.acquire("lock:r", ttl: .seconds(30))
-        let token = try #require(lease.fencingToken)
+        let token = try #require(lease.fencingTokenIfAny)
         // Before the release, because a node that lacks the script is not asked again after it.
         try await eventually("the number on every node") {
             cluster.values(of: "{lock:r}:fencing").allSatisfy { $0 == String(token) }
@@ -296,7 +297,7 @@ struct FencingTests {
         #expect(error?.code == .heldByAnother)
         await lease.release()
         let next = try await other.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(30))
-        #expect((next.fencingToken != nil) == !fencedHolds)
+        #expect((next.fencingTokenIfAny != nil) == !fencedHolds)
         await next.release()
         await with.shutdown()
         await without.shutdown()
@@ -318,7 +319,7 @@ struct FencingTests {
                     for _ in 0..<25 {
                         try await redlock.withLock("r", ttl: .seconds(60), waitingUpTo: .seconds(300)) { lease in
                             // The lock is held here, so this is the order of the holders.
-                            tokens.withLock { $0.append(lease.fencingToken ?? 0) }
+                            tokens.withLock { $0.append(lease.fencingTokenIfAny ?? 0) }
                         }
                     }
                     await redlock.shutdown()

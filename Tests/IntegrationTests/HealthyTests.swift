@@ -144,15 +144,6 @@ struct HealthyTests {
         await redlock.shutdown()
     }
 
-    @Test("A lease without references is released", arguments: Store.all)
-    func letGo(on store: Store) async throws {
-        let nodes = try await startNodes(3, on: store)
-        let redlock = try nodes.patient()
-        _ = try await redlock.acquire("report", ttl: .seconds(60), extendingItself: true)
-        try await nodes.waitUntilNoneHas("report")
-        await redlock.shutdown()
-    }
-
     @Test("A coordinator without references releases its leases and closes its connections")
     func letGoCoordinator() async throws {
         let cluster = try await startCluster(nodes: 3)
@@ -175,8 +166,8 @@ struct HealthyTests {
         let (redlock, events) = try nodes.observed()
         let other = try nodes.patient()
         let taken = try await other.acquire("taken", ttl: .seconds(60))
-        let lease = try await redlock.acquire("report", ttl: .seconds(60), extendingItself: true)
-        async let waiter = Result { () async throws(RedlockError) in
+        let lease = try await redlock.acquire("report", ttl: .seconds(60), autoRenew: true)
+        let waiter = Task {
             try await redlock.acquire("taken", ttl: .seconds(60), waitingUpTo: .seconds(600))
         }
         await events.wait(for: .retry)
@@ -186,11 +177,7 @@ struct HealthyTests {
         #expect(nodes.hasKey("report"))
         await lease.release()
         await isShutDown
-        if case .failure(let error) = await waiter {
-            #expect(error.code == .shutDown)
-        } else {
-            Issue.record("the waiter got a lease")
-        }
+        #expect(await #expect(throws: RedlockError.self) { try await waiter.value }?.code == .shutDown)
         #expect(lease.loss?.code == .lost)
         #expect(!lease.isValid)
         #expect(!nodes.hasKey("report"))

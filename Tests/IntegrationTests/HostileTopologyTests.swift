@@ -20,7 +20,7 @@ struct HostileTopologyTests {
         }
         let start = ContinuousClock.now
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("r", ttl: .seconds(9), waitingUpTo: .seconds(1))
+            try await redlock.acquire("r", ttl: .seconds(9), waitingUpTo: .seconds(1), autoRenew: false)
         }
         await redlock.shutdown()
         #expect(error?.code == .unavailable)
@@ -43,7 +43,7 @@ struct HostileTopologyTests {
             """
             for kind in '' --shared '--permits 2' --fencing '--fencing s' '--at-least 10ms' '--once 2030-01-01T03:00'; do
                 $RUN --ttl 3s $kind r -- sleep 1.1 & $RUN --ttl 3s $kind r -- $R status $LOOK r; wait
-            done 2>&1; $R forget-numbers --older-than 1h
+            done 2>&1; $R admin forget-counters --older-than 1h
             """)
         let redlock = try Redlock.patient(server.urls)
         await withTaskGroup { group in

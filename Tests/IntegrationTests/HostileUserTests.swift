@@ -89,7 +89,9 @@ struct HostileUserTests {
                 AS $$BEGIN GRANT ALL ON public.secret TO poor; RETURN now(); END$$
             """)
         #expect(try await Redlock.firstAnswer(of: server.url) == "granted")
-        _ = try await Programs.run([Programs.redlock, "forget-numbers", "--older-than", "1h", "--node", server.url])
+        _ = try await Programs.run([
+            Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
+        ])
         #expect(try !Self.isStolen(on: server))
     }
 

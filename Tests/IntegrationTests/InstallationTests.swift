@@ -92,7 +92,7 @@ struct InstallationTests {
         #expect(version.lines.first?.hasPrefix("redlock ") == true)
         for (file, beginning) in [
             ("share/man/man1/redlock.1", ".TH \"REDLOCK\""),
-            ("share/man/man1/redlock-forget-numbers.1", ".TH \"REDLOCK\\-FORGET\\-NUMBERS\""),
+            ("share/man/man1/redlock-admin.1", ".TH \"REDLOCK\\-ADMIN\""),
             ("share/bash-completion/completions/redlock", "# Completion of redlock for bash"),
             ("share/zsh/site-functions/_redlock", "#compdef redlock"),
             ("share/fish/vendor_completions.d/redlock.fish", "# Completion of redlock for fish"),

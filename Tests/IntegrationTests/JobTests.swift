@@ -27,7 +27,7 @@ struct JobTests {
         let (redlock, other) = (try nodes.patient(), try nodes.patient())
         let (leases, began) = AsyncStream<Lease>.makeStream()
         let call = Task {
-            try await redlock.once("job", slot: Slot("a"), ttl: .seconds(60)) { lease in
+            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { lease in
                 began.yield(lease)
                 try? await Task.sleep(for: .seconds(600))
             }
@@ -42,7 +42,7 @@ struct JobTests {
         }
         let error = await #expect(throws: (any Error).self) { try await call.value }
         #expect(cause == "caller" ? error is CancellationError : (error as? RedlockError)?.code == .lost)
-        #expect(try await other.once("job", slot: Slot("a"), ttl: .seconds(60)) { _ in 7 } == 7)
+        #expect(try await other.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { _ in 7 } == 7)
     }
 
     @Test(
@@ -65,7 +65,7 @@ struct JobTests {
         let cluster = try await startCluster(nodes: 1)
         let job = "$RUN --ttl 60s --once 2026-12-01"
         try await cluster.expect(
-            "\(job) a -- redis-cli -u $REDLOCK_NODES SET a@2026-12-01 other", exits: 76, saying: "do it again")
+            "\(job) a -- redis-cli -u $REDLOCK_NODES SET a@2026-12-01 other", exits: 76, saying: "lost 'a@2026-12-01'")
         try await cluster.expect("\(job) b -- redis-cli -u $REDLOCK_NODES DEL b@2026-12-01")
         try await cluster.expect("\(job) b -- true", exits: 77)
     }
@@ -86,9 +86,9 @@ struct JobTests {
         let cluster = try await startCluster(nodes: 1)
         let value = try await cluster.expect(
             "$RUN --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES GET r@2026-12-01")[0]
-        try await cluster.expect("$R break $LOOK --token \(value.prefix(40)) r@2026-12-01", exits: 1, saying: "is done")
+        try await cluster.expect("$R break $LOOK --owner \(value.prefix(40)) r@2026-12-01", exits: 1, saying: "is done")
         let marker = try #require(TestNodes(cluster)[0].value(of: "r@2026-12-01")).split(separator: " ")[1]
-        try await cluster.expect("$R break $LOOK --token \(marker) r@2026-12-01", saying: "is free")
+        try await cluster.expect("$R break $LOOK --owner \(marker) r@2026-12-01", saying: "is free")
     }
 
     @Test("TERM ends the wait for nodes that are to take the marker", .slow("the line and the end take 3 s each"))
@@ -103,12 +103,12 @@ struct JobTests {
     @Test("Work is done only under a valid lease, and is remembered until the next slot is due")
     func memory() async throws {
         let nodes = try await startNodes(1, on: .memory)
-        let (redlock, slot) = (try nodes.patient(), try Slot.due(every: .seconds(86_400)))
+        let (redlock, slot) = (try nodes.patient(), try ScheduledRun.due(every: .seconds(86_400)))
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", slot: slot, ttl: .seconds(60)) { await $0.release() }
+            try await redlock.once("job", run: slot, ttl: .seconds(60)) { await $0.release() }
         }
         #expect(error?.message.contains("the lease was not valid") == true)
-        try await redlock.once("job", slot: slot, ttl: .seconds(60), rememberedFor: .seconds(1)) { _ in }
+        try await redlock.once("job", run: slot, ttl: .seconds(60), rememberedFor: .seconds(1)) { _ in }
         #expect(nodes[0].lifetime(of: "job@\(slot)") > .seconds(1_800))
     }
 
@@ -135,7 +135,7 @@ struct JobTests {
         try await old.expect(
             "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'{b\\xff}:fencing' -- true; $ACQUIRE --ttl 60s c")
         old.onAll("SET", "d", String(repeating: "x", count: 300_000))
-        let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R carry-over $LOOK --max-ttl 60s"
+        let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R admin carry-over $LOOK --max-ttl 60s"
         TestNodes(new)[0].refuse(.outOfMemory)
         try await old.expect(carry, exits: 69, saying: "2 could not be copied")
         TestNodes(new)[0].accept()
@@ -144,7 +144,7 @@ struct JobTests {
         #expect(TestNodes(new)[0].keyCount == 2)
         try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
         try await new.expect("$RUN -n $'{b\\xff}:fencing' -- true", exits: 75)
-        try await old.expect("$R carry-over", exits: 64)
+        try await old.expect("$R admin carry-over", exits: 64)
         try await old.expect("\(carry) ''", exits: 64)
         try await old.expect("\(carry) --key-prefix p $(printf %01024d 0)", exits: 64, saying: "1025 bytes")
         old.nodes[0].kill()
@@ -156,9 +156,9 @@ struct JobTests {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
         try await old.expect("$RUN --once 2026-12-01 a -- true")
         old.onAll(
-            "EVAL", "local slot=redis.call('keys','a@*')[1] for i=1,200 do redis.call('copy',slot,i..slot) end", "0")
+            "EVAL", "local slot=redis.call('keys','a@2*')[1] for i=1,200 do redis.call('copy',slot,i..slot) end", "0")
         try await old.expect(
-            "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R carry-over $LOOK", saying: "new list: 201")
+            "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R admin carry-over $LOOK", saying: "new list: 201")
         #expect(TestNodes(new)[0].keyCount == 201)
     }
 
@@ -166,21 +166,22 @@ struct JobTests {
     func crontab() async throws {
         let cluster = try await startCluster(nodes: 1)
         let folder = try TemporaryFolder()
-        try folder.write("# The nodes\r\(cluster.urls[0])\n", to: "nodes")
-        let line = try #require(TextFile.lines(of: "docs/command.md").first { $0.hasPrefix("    0 3 * * *") })
-        #expect(TextFile.lines(of: "docs/recipes.md").contains(line))
-        let job = line.dropFirst(14).replacing("/etc/redlock", with: folder.path).replacing("redlock run", with: "$RUN")
-            .replacing("/usr/local/bin/report", with: "env")
+        try folder.write("REDLOCK_NODES=\(cluster.urls[0])\n", to: "conf")
+        let line = try #require(TextFile.lines(of: "docs/guides/jobs.md").first { $0.hasPrefix("    0 3 * * *") })
+        let job = line.dropFirst(14).replacing(
+            "/usr/local/bin/redlock run", with: "REDLOCK_CONFIG=\(folder.path)/conf $RUN"
+        )
+        .replacing("/usr/local/bin/report", with: "env")
         let lines = try await cluster.expect("env -i TZ=AEST-10 \(job)", saying: "T17:00Z")
         #expect(!lines.contains { $0.hasPrefix("REDLOCK_NODES") })
         for zone in ["Australia/Sidney", "'CET 1'", "/etc/passwd"] {
             try await cluster.expect("env -i TZ=\(zone) \(job)", exits: 64, saying: "no such time zone")
         }
-        try folder.write("redis://:secret@127.0.0.1:1", to: "nodes")
+        try folder.write("REDLOCK_NODES=redis://:secret@127.0.0.1:1", to: "conf")
         try await cluster.expect(
-            "cd \(folder.path); chmod 644 nodes; $R status --nodes-file nodes r", exits: 69, saying: "chmod 600")
-        try await cluster.expect("$R status --nodes-file /dev/zero r", exits: 64, saying: "at most 65536 bytes")
-        try await cluster.expect("$RUN --hide-nodes r -- printenv REDLOCK_NODES", exits: 1)
+            "cd \(folder.path); chmod 644 conf; REDLOCK_NODES= $R status --config conf r", exits: 69,
+            saying: "chmod 600")
+        try await cluster.expect("$R status --config /dev/zero r", exits: 64, saying: "at most 65536 bytes")
         withExtendedLifetime(folder) {}
     }
 

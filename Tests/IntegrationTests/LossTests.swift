@@ -36,7 +36,7 @@ struct LossTests {
     func margin(on store: Store) async throws {
         let nodes = try await startNodes(3, on: store, hasOwnTime: true)
         let (redlock, events) = try nodes.observed { $0.lossMargin = .seconds(4) }
-        let lease = try await redlock.acquire("resource", ttl: .seconds(8))
+        let lease = try await redlock.acquire("resource", ttl: .seconds(8), autoRenew: false)
         await nodes.passTime(until: events) { $0.kind == .lost }
         let loss = await lease.waitForLoss()
         #expect(loss?.code == .lost)

@@ -47,21 +47,6 @@ struct NodeChangeTests {
         }
     }
 
-    @Test("observers follow to the next instance, until they are removed")
-    func observers() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        let first = try Redlock.patient(cluster.urls)
-        let events = EventRecorder()
-        let observation = first.observe { events.record($0) }
-        let next = try await first.replacingNodes(with: cluster.urls)
-        try await next.withLock("a", ttl: .seconds(60)) { _ in }
-        observation.cancel()
-        try await next.withLock("b", ttl: .seconds(60)) { _ in }
-        first.observe { events.record($0) }
-        try await next.withLock("c", ttl: .seconds(60)) { _ in }
-        #expect(events.events.filter { $0.kind == .acquired }.map(\.resource) == ["a", "c"])
-    }
-
     @Test(
         "five nodes are replaced under load, one by one or all at once, and no addition is lost",
         .timeLimit(.minutes(10)), arguments: [1, 5])
@@ -116,39 +101,4 @@ struct NodeChangeTests {
         for redlock in [early, middle, late] { await redlock.shutdown() }
     }
 
-    @Test("a process goes on without a restart: a new instance takes over, and the old one keeps its leases")
-    func withoutRestart() async throws {
-        let cluster = try await startCluster(nodes: 4)
-        let (old, new) = (Array(cluster.urls[0...2]), Array(cluster.urls[1...3]))
-        let first = try Redlock.patient(old)
-        let lease = try await first.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(60))
-
-        let direct = await #expect(throws: RedlockError.self) { try await first.replacingNodes(with: new) }
-        #expect(direct?.code == .invalidArgument)
-        #expect(direct?.message.contains("go through a step with both lists") == true)
-        let both = try await first.replacingNodes(with: new, keeping: old)
-        #expect(try await both.tryLock("r", ttl: .seconds(60)) == nil)
-
-        // A client that knows only the new nodes could get the lock of the lease.
-        let early = await #expect(throws: RedlockError.self) { try await both.replacingNodes(with: new) }
-        #expect(early?.code == .alreadyHeld)
-        await lease.release()
-        await first.shutdown()
-        let last = try await both.replacingNodes(with: new)
-        #expect(last.nodes == Array(both.nodes[1...3]))
-        for redlock in [both, last] {
-            let next = try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(60))
-            await next.release()
-        }
-        for redlock in [both, last] { await redlock.shutdown() }
-    }
-
-    @Test("a list with one node more or one fewer needs no step in between")
-    func oneMore() async throws {
-        let cluster = try await startCluster(nodes: 4)
-        let three = try Redlock.patient(Array(cluster.urls[0...2]))
-        let four = try await three.replacingNodes(with: cluster.urls)
-        let again = try await four.replacingNodes(with: Array(cluster.urls[1...3]))
-        for redlock in [three, four, again] { await redlock.shutdown() }
-    }
 }

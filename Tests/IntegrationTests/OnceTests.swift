@@ -50,19 +50,19 @@ struct OnceTests {
     func once(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
-        let slot = Slot("2026-12-01")
+        let slot = ScheduledRun("2026-12-01")
         await #expect(throws: Failure.self) {
-            try await one.once("job", slot: slot, ttl: .seconds(5)) { _ in throw Failure() }
+            try await one.once("job", run: slot, ttl: .seconds(5)) { _ in throw Failure() }
         }
-        #expect(try await other.once("job", slot: slot, ttl: .seconds(5)) { _ in 7 } == 7)
+        #expect(try await other.once("job", run: slot, ttl: .seconds(5)) { _ in 7 } == 7)
         for redlock in [one, other] {
-            let value = try await redlock.once("job", slot: slot, ttl: .seconds(5), waitingUpTo: .seconds(3_600)) { _ in
+            let value = try await redlock.once("job", run: slot, ttl: .seconds(5), waitingUpTo: .seconds(3_600)) { _ in
                 Issue.record("the work was done again")
             }
             #expect(value == nil)
         }
         // Neither another slot nor the job's own name is concerned.
-        #expect(try await one.once("job", slot: Slot("2026-12-02"), ttl: .seconds(5)) { _ in 8 } == 8)
+        #expect(try await one.once("job", run: ScheduledRun("2026-12-02"), ttl: .seconds(5)) { _ in 8 } == 8)
         try await one.withLock("job", ttl: .seconds(5)) { _ in }
         await one.shutdown()
         await other.shutdown()
@@ -73,12 +73,12 @@ struct OnceTests {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.observed())
         for fails in [true, false] {
-            let slot = Slot("fails: \(fails)")
+            let slot = ScheduledRun("fails: \(fails)")
             let waiting = Locked<Task<Int?, any Error>?>(nil)
             let result = await Task {
-                try await one.once("job", slot: slot, ttl: .seconds(5)) { _ in
+                try await one.once("job", run: slot, ttl: .seconds(5)) { _ in
                     let task = Task {
-                        try await other.redlock.once("job", slot: slot, ttl: .seconds(5), waitingUpTo: .seconds(60)) {
+                        try await other.redlock.once("job", run: slot, ttl: .seconds(5), waitingUpTo: .seconds(60)) {
                             _ in
                             2
                         }
@@ -99,12 +99,12 @@ struct OnceTests {
     }
 
     @Test(
-        "If too few nodes take the marker, the error says how many know", arguments: Store.all)
+        "If others have the lock when the work is done, the error says so", arguments: Store.all)
     func notRemembered(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.patient()
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.once("job", slot: Slot("a"), ttl: .seconds(30)) { _ in
+            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(30)) { _ in
                 try await nodes.waitUntilAllHave("job@a")
                 for node in nodes.prefix(2) {
                     node.delete("job@a")
@@ -112,8 +112,7 @@ struct OnceTests {
                 }
             }
         }
-        #expect(error?.code == .notRemembered)
-        #expect(error?.message.contains("only 1 of 3 nodes") == true)
+        #expect(error?.code == .lost)
         await redlock.shutdown()
     }
 
@@ -122,10 +121,10 @@ struct OnceTests {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.patient()
         let name = "job@a"
-        _ = try await redlock.once("job", slot: Slot("a"), ttl: .seconds(5)) { _ in }
+        _ = try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in }
         try await eventually("all markers") { nodes.allSatisfy { $0.lifetime(of: name) > .seconds(3_600) } }
         nodes[0].delete(name)
-        #expect(try await redlock.once("job", slot: Slot("a"), ttl: .seconds(5)) { _ in } == nil)
+        #expect(try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in } == nil)
         await redlock.shutdown()
         #expect(nodes[0].lifetime(of: name) > .seconds(3_600))
     }
@@ -134,7 +133,7 @@ struct OnceTests {
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.patient(cluster.urls)
-        _ = try await redlock.once("job", slot: Slot("a"), ttl: .seconds(5)) { _ in }
+        _ = try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in }
         // The release is over when a quorum has confirmed it.
         var markers = 0
         for node in cluster.nodes {
@@ -152,8 +151,10 @@ struct OnceTests {
     func ranges() async throws {
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:1"])
         for body in [
-            { _ = try await redlock.once("a", slot: Slot(""), ttl: .seconds(5)) { _ in } },
-            { _ = try await redlock.once("a", slot: Slot("b"), ttl: .seconds(5), rememberedFor: .zero) { _ in } },
+            { _ = try await redlock.once("a", run: ScheduledRun(""), ttl: .seconds(5)) { _ in } },
+            {
+                _ = try await redlock.once("a", run: ScheduledRun("b"), ttl: .seconds(5), rememberedFor: .zero) { _ in }
+            },
             { try await redlock.withLock("a", .exclusive(holdingAtLeast: .seconds(-1)), ttl: .seconds(5)) { _ in } },
         ] as [@Sendable () async throws -> Void] {
             let error = await #expect(throws: RedlockError.self) { try await body() }
@@ -253,17 +254,12 @@ struct OnceCommandTests {
     @Test(
         "Wrong arguments exit with 64, and the message says what is right",
         arguments: [
-            (["--once", "tomorrow"], "is not a time; write the time at which the job is due"),
-            (["--once", "2026-13-01"], "is not a time"), (["--once", "2026-12-01T24:00"], "is not a time"),
-            (["--once", "2026-12-01T3:00"], "is not a time"), (["--once", ""], "is not a time"),
-            (["--every", "0"], "is not a period; write 15m"), (["--every", "0s"], "from 1 second to 366 days"),
+            (["--once", ""], "needs a name"), (["--every", "0s"], "from 1 second to 366 days"),
             (["--every", "15m+"], "is not a period"), (["--every", "15m+15m"], "less than the period"),
             (["--once", "2026-12-01", "--every", "1d"], "give either --once or --every"),
-            (["--once-ok"], "need a slot"), (["--once-for", "1d"], "need a slot"),
+            (["--once-ok"], "need --once"), (["--once-for", "1d"], "need --once"),
             (["--once-for", "0s", "--once", "2026-12-01"], "it must be from 1s"),
-            (["--once", "2026-12-01", "--fencing"], "no --fencing for a slot"),
-            (["--once", "2026-12-01", "--at-least", "1m"], "--at-least does not go with a slot"),
-            (["--at-least", "0"], "is not a time"),
+            (["--once", "2026-12-01", "--at-least", "1m"], "--at-least does not go with a job"),
             (["--forever", "--wait", "3s"], "--wait does not go with --forever"),
             (["--forever", "--every", "1d"], "--every does not go with --forever"),
         ])

@@ -26,7 +26,7 @@ struct OperatorTests {
         )
         #expect(lines.count == values.count + 6 && lines.allSatisfy { $0.utf8.count < 300 && !$0.contains("\u{1b}") })
         try await cluster.expect("$R status $LOOK --json k3", saying: #""holder":"x\nforged\t\u202e""#)
-        try await cluster.expect("$R break $LOOK --token \(token) k0 k1 k2", exits: 1)
+        try await cluster.expect("$R break $LOOK --owner \(token) k0 k1 k2", exits: 1)
     }
 
     @Test(
@@ -83,7 +83,7 @@ struct OperatorTests {
         cluster.nodes[0].command("ZADD", "k2{k2}:redlock-holders", "\(end)", "r \(token) liar")
         try await cluster.expect("$R status $LOOK k3", saying: "3 of 3 nodes remember")
         try await cluster.expect("$R status $LOOK k2", saying: "is held by a client without a name")
-        let command = "$R break $LOOK --token \(token.prefix(12))"
+        let command = "$R break $LOOK --owner \(token.prefix(12))"
         try await cluster.expect("\(command) --if-holder liar k2", exits: 75)
         try await cluster.expect("\(command) --if-holder '' k2", exits: 64)
         cluster.onAll("ACL", "SETUSER", "default", "-del")
@@ -105,11 +105,11 @@ struct OperatorTests {
             cluster.onAll("ZADD", "r{r}:redlock-queue", "0", entry)
         }
         try await cluster.expect(
-            "$R status $LOOK r", exits: 2, saying: "1      web-3", "2      web-4 \\u{1b} (reader)",
+            "$R status $LOOK r", exits: 2, saying: "1         web-3", "2         web-4 \\u{1b} (reader)",
             "reserved for web-3")
         try await cluster.expect(
             "$R status $LOOK --json r", exits: 2,
-            saying: #""line":[{"holder":"web-3","kind":"exclusive"},"#)
+            saying: #""waiters":[{"holder":"web-3","kind":"exclusive"},"#)
     }
 
     @Test("A command that runs forever steps down on request, and has longer than its TTL to stop")
@@ -157,7 +157,7 @@ struct OperatorTests {
             "t=$($ACQUIRE --ttl 60s r); REDLOCK_NODES=${REDLOCK_NODES//127.0.0.1/localhost} $R release --node-timeout 10s $t"
         )
         let error = await #expect(throws: RedlockError.self) {
-            try await Redlock.patient(cluster.urls).adopt(LeaseTicket(ticket)!)
+            try await Redlock.patient(cluster.urls).adopt(LeaseTicket(ticket)!, autoRenew: false)
         }
         #expect(error?.message.contains("key prefix 'p:'") == true)
     }

@@ -97,7 +97,7 @@ struct PoolerTests {
             try server.administrate("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'") == "25"
         }
         for lease in leases { await lease.release() }
-        for task in waiters { try await task.value }
+        for task in waiters { _ = try await task.value }
         await holder.shutdown()
         await waiter.shutdown()
     }

@@ -31,7 +31,7 @@ struct QuarantineTests {
         let cluster = try await startCluster(nodes: 1)
         for command in commands { cluster.nodes[0].command(command) }
         let (redlock, events) = try Redlock.guarded(cluster.urls, maximumTTL: .seconds(3))
-        await (try redlock.acquire("resource", ttl: .seconds(3), waitingUpTo: .seconds(60))).release()
+        await (try redlock.acquire("resource", ttl: .seconds(3), waitingUpTo: .seconds(60), autoRenew: false)).release()
         #expect(commands.isEmpty || events.events.contains { $0.kind == .nodeQuarantineEnded })
         await redlock.shutdown()
         try await eventually("the record's end has come") {
@@ -137,7 +137,7 @@ struct QuarantineTests {
         let cluster = try await startDeclaredCluster(nodes: 1)
         let run = "$R run --node-timeout 10s -n"
         try await cluster.expect("\(run) --max-ttl 1h r -- true && \(run) r -- true", saying: "set-max-ttl")
-        #expect(try await cluster.expect("$R set-max-ttl >/dev/null && \(run) r -- true") == [])
+        #expect(try await cluster.expect("$R admin set-max-ttl >/dev/null && \(run) r -- true") == [])
         try await cluster.expect("\(run) --max-ttl 1h r -- true")
         try await RedisNode(server: cluster.nodes[0]).restart()
         let (redlock, events) = try Redlock.guarded(cluster.urls, maximumTTL: .seconds(1))

@@ -15,14 +15,14 @@ struct ReclaimTests {
         let (redlock, _) = try Redlock.observed(cluster.urls) { ($0.quarantine, $0.fencing) = (.on, true) }
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try await eventually("all nodes have the key") { !cluster.values(of: "resource").contains(nil) }
-        let (token, values) = (lease.fencingToken, cluster.values(of: "resource"))
+        let (token, values) = (lease.fencingTokenIfAny, cluster.values(of: "resource"))
         for _ in 1...2 {
             try await cluster.restart()
             try await eventually("the key is back") { cluster.values(of: "resource") == values }
             try await lease.extend()
             #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).hasPrefix("quarantined"))
         }
-        #expect(token != nil && lease.fencingToken == token)
+        #expect(token != nil && lease.fencingTokenIfAny == token)
         await lease.release()
         await redlock.shutdown()
     }
@@ -42,7 +42,7 @@ struct ReclaimTests {
             return Set(
                 keys.filter {
                     if case .string(let key) = $0 {
-                        !key.contains("redlock:node") && !key.contains("fencing")
+                        !key.contains("redlock:node") && !key.contains("fencing") && !key.hasSuffix("@")
                     } else {
                         false
                     }
@@ -64,7 +64,7 @@ struct ReclaimTests {
         try await cluster.restart()
         try await eventually("the key is back") { cluster.hasKey("resource") }
         try await cluster.expect(
-            "$R break $LOOK -y --token \(cluster.values(of: "resource")[0]?.prefix(8) ?? "") resource")
+            "$R break $LOOK -y --owner \(cluster.values(of: "resource")[0]?.prefix(8) ?? "") resource")
         await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect(!cluster.hasKey("resource"))
         await lease.release()

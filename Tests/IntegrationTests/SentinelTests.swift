@@ -30,8 +30,8 @@ struct SentinelTests {
     func subcommands() async throws {
         let set = try await LocalSentinels.start()
         try await set.expect(
-            "set -e; $R init; t=$($ACQUIRE --fencing held); $R status $LOOK --prefix h; $R break $LOOK -y --token ${t:9:8} held; "
-                + "$R forget-numbers --older-than 1h; $R doctor --timeout 60s || test $? = 1",
+            "set -e; $R init; t=$($ACQUIRE --fencing held); $R status $LOOK --prefix h; $R break $LOOK -y --owner ${t:9:8} held; "
+                + "$R admin forget-counters --older-than 1h; $R doctor --timeout 60s || test $? = 1",
             saying: "held", "1 numbers", "a set of Sentinels",
             "down-after-milliseconds")
     }
@@ -45,7 +45,7 @@ struct SentinelTests {
         try await onOwnThread { try set.waitUntilWatched() }
         let (primary, replica) = (set.servers.nodes[0], set.servers.nodes[1])
         let (redlock, events) = try Redlock.guarded([set.url])
-        let lease = try await redlock.acquire("r", ttl: Self.hour)
+        let lease = try await redlock.acquire("r", ttl: Self.hour, autoRenew: false)
         try await eventually("the replica has the key") { replica.command("EXISTS", "r") == .integer(1) }
         replica.command("CONFIG", "SET", "replica-read-only", "no")
         replica.command("DEL", "r")

@@ -86,13 +86,13 @@ struct SeveralTests {
         configuration.fencing = true
         let redlock = try Redlock(nodes: cluster.urls, configuration: configuration)
         let lease = try await redlock.acquire(
-            ["a", "b"], ttl: .seconds(6), waitingUpTo: .seconds(60), extendingItself: true)
+            ["a", "b"], ttl: .seconds(6), waitingUpTo: .seconds(60), autoRenew: true)
         try await eventually("all nodes have both") {
             cluster.nodes.allSatisfy { $0.command("EXISTS", "a", "b") == .integer(2) }
         }
         cluster.nodes[0].command("DEL", "b")
         try await eventually("the key is repaired") { cluster.nodes[0].command("EXISTS", "a", "b") == .integer(2) }
-        let number = try #require(lease.fencingToken)
+        let number = try #require(lease.fencingTokenIfAny)
         #expect(cluster.nodes.count { $0.command("GET", "{a}:fencing") == .string("\(number)") } >= 2)
         #expect(cluster.nodes.count { $0.command("GET", "{b}:fencing") == .string("\(number)") } >= 2)
         #expect(lease.isValid)

@@ -145,15 +145,16 @@ struct PermitTests {
     func two(store: Store) async throws {
         let nodes = try await startNodes(5, on: store)
         let redlocks = try (0..<3).map { _ in try nodes.patient() }
-        try await redlocks[0].withPermit("p", of: 2, ttl: .seconds(10), waitingUpTo: .seconds(60)) { first in
-            try await redlocks[1].withPermit("p", of: 2, ttl: .seconds(10), waitingUpTo: .seconds(60)) { second in
+        try await redlocks[0].withLock("p", .permit(of: 2), ttl: .seconds(10), waitingUpTo: .seconds(60)) { first in
+            try await redlocks[1].withLock("p", .permit(of: 2), ttl: .seconds(10), waitingUpTo: .seconds(60)) {
+                second in
                 #expect(Set([first.permit, second.permit]) == [0, 1])
                 let error = await #expect(throws: RedlockError.self) {
-                    try await redlocks[2].withPermit("p", of: 2, ttl: .seconds(10)) { _ in }
+                    try await redlocks[2].withLock("p", .permit(of: 2), ttl: .seconds(10)) { _ in }
                 }
                 #expect(error?.code == .heldByAnother)
             }
-            try await redlocks[2].withPermit("p", of: 2, ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in }
+            try await redlocks[2].withLock("p", .permit(of: 2), ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in }
         }
         for redlock in redlocks { await redlock.shutdown() }
     }
@@ -167,7 +168,8 @@ struct PermitTests {
             for redlock in redlocks {
                 group.addTask {
                     for _ in 0..<5 {
-                        try await redlock.withPermit("p", of: 3, ttl: .seconds(10), waitingUpTo: .seconds(300)) { _ in
+                        try await redlock.withLock("p", .permit(of: 3), ttl: .seconds(10), waitingUpTo: .seconds(300)) {
+                            _ in
                             try await room.visit("holder") { try await Task.sleep(for: .milliseconds(5)) }
                         }
                     }
@@ -202,16 +204,16 @@ struct PermitTests {
     func otherNumber(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
-        try await one.withPermit("p", of: 3, ttl: .seconds(10)) { _ in
+        try await one.withLock("p", .permit(of: 3), ttl: .seconds(10)) { _ in
             let error = await #expect(throws: RedlockError.self) {
-                try await other.withPermit("p", of: 4, ttl: .seconds(10), waitingUpTo: .seconds(3_600)) { _ in }
+                try await other.withLock("p", .permit(of: 4), ttl: .seconds(10), waitingUpTo: .seconds(3_600)) { _ in }
             }
             #expect(error?.code == .invalidArgument)
             #expect(error?.message.contains("it has 3 permits now") == true)
         }
         for count in [0, -1, 257] {
             let error = await #expect(throws: RedlockError.self) {
-                try await one.withPermit("p", of: count, ttl: .seconds(10)) { _ in }
+                try await one.withLock("p", .permit(of: count), ttl: .seconds(10)) { _ in }
             }
             #expect(error?.message.contains("from 1 to 256") == true)
         }
@@ -222,8 +224,8 @@ struct PermitTests {
 
 extension Redlock {
     fileprivate func acquirePermit(_ name: Resource, of count: Int) async throws -> Lease {
-        var wait = try wait(upTo: .zero, for: name)
-        return try await acquire(name, .permit(of: count), ttl: .seconds(60), &wait, extendingItself: false)
+        var wait = wait(upTo: .zero)
+        return try await acquire(name, .permit(of: count), ttl: .seconds(60), &wait, autoRenew: false)
     }
 }
 

@@ -26,10 +26,10 @@ struct StatusTests {
         let status = try await waiter.status(of: "r")
         #expect(status.state == .held)
         #expect(status.owner?.name.hasSuffix(" nightly") == true)
-        #expect(status.owner?.token.count == 40)
+        #expect(status.owner?.id.count == 40)
         #expect(status.keys == 5)
         #expect(status.answers == 5)
-        #expect(status.fencingToken == lease.fencingToken)
+        #expect(status.fencingToken == lease.fencingTokenIfAny)
         #expect(status.waiting == (nodes[0].subscribers(to: "r") ?? 0))
         let remaining = try #require(status.remaining)
         #expect(remaining > .seconds(5) && remaining <= .seconds(31))
@@ -49,28 +49,28 @@ struct StatusTests {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
         func read(_ redlock: Redlock) async throws -> Lease {
-            var wait = try redlock.wait(upTo: .seconds(60), for: "r")
-            return try await redlock.acquire("r", .shared, ttl: .seconds(60), &wait, extendingItself: false)
+            var wait = redlock.wait(upTo: .seconds(60))
+            return try await redlock.acquire("r", .shared, ttl: .seconds(60), &wait, autoRenew: false)
         }
         let (first, second) = (try await read(one), try await read(other))
         try await eventually("both are known") { try await one.status(of: "r").holders.count == 2 }
         let status = try await one.status(of: "r")
         #expect(status.state == .held && status.kind == .shared && status.permits == nil)
-        #expect(Set(status.holders.map { String($0.token.prefix(12)) }) == [first.id, second.id])
+        #expect(Set(status.holders.map { String($0.id.prefix(12)) }) == [first.id, second.id])
         #expect(status.description.hasPrefix("'r' is held by 2 readers: "), "\(status)")
-        #expect(try await one.breakLock("r", token: first.id) >= 2)
+        #expect(try await one.breakLock("r", ownerID: first.id) >= 2)
         try await eventually("one is left") {
-            try await one.status(of: "r").holders.map { String($0.token.prefix(12)) } == [second.id]
+            try await one.status(of: "r").holders.map { String($0.id.prefix(12)) } == [second.id]
         }
         await first.release()
         await second.release()
-        try await one.withPermit("p", of: 10, ttl: .seconds(30), waitingUpTo: .seconds(60)) { lease in
+        try await one.withLock("p", .permit(of: 10), ttl: .seconds(30), waitingUpTo: .seconds(60)) { lease in
             let status = try await one.status(of: "p")
-            #expect(status.kind == .permits && status.permits == 10)
-            #expect(status.holders.map { String($0.token.prefix(12)) } == [lease.id])
+            #expect(status.kind == .semaphore && status.permits == 10)
+            #expect(status.holders.map { String($0.id.prefix(12)) } == [lease.id])
             #expect(status.description.hasPrefix("'p' is held by 1 of 10 permits: "), "\(status)")
         }
-        try await one.once("job", slot: Slot("1"), ttl: .seconds(30), waitingUpTo: .seconds(60)) { _ in }
+        try await one.once("job", run: ScheduledRun("1"), ttl: .seconds(30), waitingUpTo: .seconds(60)) { _ in }
         let done = try await one.status(of: "job@1")
         #expect(done.kind == .done && done.state == .held)
         #expect(done.description.hasPrefix("the work of 'job@1' is done, by "), "\(done)")
@@ -86,13 +86,13 @@ struct StatusTests {
         cluster.nodes[0].command("SET", "leftover", "somebody", "PX", "60000")
         for (index, node) in cluster.nodes.enumerated() { node.command("SET", "split", "\(index)", "PX", "60000") }
         for node in cluster.nodes { node.command("SET", "stuck", "somebody") }
-        let statuses = try await redlock.status(of: ["foreign", "leftover", "split", "stuck", "free"])
+        let statuses = try await redlock.statuses(of: ["foreign", "leftover", "split", "stuck", "free"])
         #expect(statuses.map(\.state) == [.held, .leftover, .split, .held, .free])
         #expect(statuses[0].owner?.isForeign == true)
-        #expect(statuses[0].owner?.token == "somebody")
+        #expect(statuses[0].owner?.id == "somebody")
         #expect(statuses[3].remaining == nil)
         #expect(statuses[3].description.contains("no expiry"))
-        #expect(try await redlock.status(of: []).isEmpty)
+        #expect(try await redlock.statuses(of: []).isEmpty)
         let error = await #expect(throws: RedlockError.self) { try await redlock.status(of: "") }
         #expect(error?.code == .invalidArgument)
         await redlock.shutdown()
@@ -162,14 +162,14 @@ struct StatusCommandTests {
     private struct Line: Decodable {
         struct Node: Decodable {
             let node: String
-            let token: String?
+            let owner_id: String?
             let remaining_us: Int?
         }
         let schema: String
         let resource: String
         let state: String
         let exit_code: Int32
-        let token: String?
+        let owner_id: String?
         let holder: String?
         let keys: Int
         let nodes: [Node]
@@ -188,8 +188,8 @@ struct StatusCommandTests {
             #expect(line.exit_code == code)
             #expect(line.nodes.count == 3)
             guard name == "held" else { continue }
-            #expect(line.token == Self.token && line.holder == "web-3 pid=7" && line.keys == 3)
-            #expect(line.nodes.allSatisfy { $0.token == Self.token && $0.remaining_us ?? 0 > 0 })
+            #expect(line.owner_id == Self.token && line.holder == "web-3 pid=7" && line.keys == 3)
+            #expect(line.nodes.allSatisfy { $0.owner_id == Self.token && $0.remaining_us ?? 0 > 0 })
         }
         #expect(try await status(cluster, "held", "free", "split").status == .exited(2), "the highest code")
         for node in cluster.nodes[1...] { node.kill() }
@@ -203,7 +203,7 @@ struct StatusCommandTests {
         let page = try await status(cluster, "one").lines
         #expect(page.count == 6, "\(page)")
         #expect(page[1].contains("9f86d081884c  web-3 pid=7"))
-        #expect(page[5].hasPrefix("'one' is held by web-3 pid=7 (token 9f86d081884c) for another "))
+        #expect(page[5].hasPrefix("'one' is held by web-3 pid=7 (owner 9f86d081884c) for another "))
         #expect(page[5].hasSuffix(", on 3 of 3 nodes."))
         let table = try await status(cluster, "one", "two").lines
         #expect(table.count == 3)
@@ -230,17 +230,6 @@ struct StatusCommandTests {
         #expect(try await names("--key-prefix", "lock:", "--prefix", "") == ["a", "b"])
         let none = try await status(cluster, "--prefix", "nothing:")
         #expect(none.status == .exited(1) && none.lines == ["no key has this prefix"])
-    }
-
-    @Test("the name of a job shows its last three slots, and the exit code stays that of the name")
-    func slots() async throws {
-        let cluster = try await startCluster(nodes: 1)
-        for day in 1...4 { set(cluster, "nightly@2026-12-0\(day)", ["x"]) }
-        set(cluster, "nightly-2@2026-12-05", ["x"])
-        let lines = try await cluster.expect("$R status $LOOK nightly", exits: 1, saying: "'nightly' is free")
-        let slots = lines.filter { $0.contains("a slot of this job") }.map { $0.split(separator: "'")[1] }
-        #expect(slots == ["nightly@2026-12-02", "nightly@2026-12-03", "nightly@2026-12-04"])
-        #expect(try await cluster.expect("$R status $LOOK --json nightly", exits: 1).count == 1)
     }
 
     @Test("--watch prints a line for each change")

@@ -62,7 +62,7 @@ struct SQLCommandTests {
         }
         // A single node is a warning.
         let fine = try await examine()
-        #expect(fine.status == .exited(1))
+        #expect(fine.status == .exited(0))
         let name = store(postgreSQL: "PostgreSQL", mariaDB: "MariaDB")
         #expect(fine.text.contains("votes") && fine.text.contains(name), "\(fine.text)")
         #expect(!fine.text.contains("every commit"), "\(fine.text)")
@@ -122,7 +122,7 @@ struct SQLCommandTests {
 }
 #endif
 
-@Suite("redlock forget-numbers on other stores", .timeLimit(.minutes(2)))
+@Suite("redlock admin forget-counters on other stores", .timeLimit(.minutes(2)))
 struct StoreNumberTests {
     /// Slow: servers of each store start.
     @Test("deletes old numbers with the prefix, and the next token is above the floor", arguments: OtherStore.all)
@@ -132,7 +132,7 @@ struct StoreNumberTests {
         for name in ["lock:a", "lock:b", "other"] { server.setFencingNumber(of: name, to: old) }
         server.setFencingNumber(of: "lock:new", to: new)
         func run(_ words: String...) async throws -> String {
-            let command = [Programs.redlock, "forget-numbers", "--older-than", "1h", "--key-prefix", "lock:"]
+            let command = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--key-prefix", "lock:"]
             let outcome = try await Programs.run(command + words + ["--node", server.url])
             #expect(outcome.status == .exited(0), "\(outcome.lines)")
             return outcome.lines.joined()
@@ -144,7 +144,7 @@ struct StoreNumberTests {
         #expect(left == [nil, nil, old, new])
 
         server.kill()
-        let command = [Programs.redlock, "forget-numbers", "--older-than", "1h", "--node", server.url]
+        let command = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", server.url]
         let failed = try await Programs.run(command)
         #expect(failed.status == .exited(69) && failed.lines.joined().contains("not finished"), "\(failed.lines)")
         try await server.start()
@@ -160,7 +160,7 @@ struct StoreNumberTests {
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
         let lease = try await redlock.acquire("lock:a", ttl: .seconds(60))
-        #expect(lease.fencingToken == new + 1)
+        #expect(lease.fencingTokenIfAny == new + 1)
         await lease.release()
         await redlock.shutdown()
     }
@@ -173,7 +173,7 @@ struct StoreNumberTests {
         for text in ["1700000000000000", "", "#bad"] {
             server.setFloor(text: text)
             let outcome = try await Programs.run([
-                Programs.redlock, "forget-numbers", "--older-than", "1h", "--node", server.url,
+                Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
             ])
             #expect(outcome.status == .exited(69) && server.fencingNumber(of: "r") == 1_000_000, "\(text)")
         }

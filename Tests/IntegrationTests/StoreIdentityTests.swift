@@ -122,7 +122,7 @@ struct SQLIdentityTests {
         #expect(try await Redlock.firstAnswer(of: primary.url, maximumTTL: .seconds(1)) == "granted")
         let replica = try await primary.standby()
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
-        let forgetting = [Programs.redlock, "forget-numbers", "--older-than", "1h", "--node", replica.url]
+        let forgetting = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", replica.url]
         #expect(try await Programs.run(forgetting).lines.joined().contains("it is a replica"))
         primary.kill()
         try replica.administrate("SET GLOBAL read_only = 0")

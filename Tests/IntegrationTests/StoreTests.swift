@@ -169,7 +169,7 @@ struct SQLNodeTests {
     }
 
     @Test(
-        "A row that another session has locked hinders neither the clean-up nor `forget-numbers`",
+        "A row that another session has locked hinders neither the clean-up nor `forget-counters`",
         arguments: SQLStore.allCases)
     func lockedRow(on store: SQLStore) async throws {
         let server = try await store.start(
@@ -182,7 +182,7 @@ struct SQLNodeTests {
                 postgreSQL: "BEGIN; \(change); PREPARE TRANSACTION 'open'",
                 mariaDB: "XA START 'open'; \(change); XA END 'open'; XA PREPARE 'open'"))
         let forgotten = try await Programs.run([
-            Programs.redlock, "forget-numbers", "--older-than", "30d", "--node", server.url,
+            Programs.redlock, "admin", "forget-counters", "--older-than", "30d", "--node", server.url,
         ])
         #expect(forgotten.lines.joined().contains(" 600 numbers, 599 deleted"), "\(forgotten.lines)")
         let redlock = try Redlock.patient([server.url])

@@ -37,14 +37,16 @@ struct TLSCommandTests {
         let nodes = scene.cluster.nodes.map { "rediss://127.0.0.1:\($0.tlsPort!)" }
         let pair = "cert=\(client.certificate)&key=\(client.key)"
         let full = nodes.map { "\($0)?ca=\(authority)&\(pair)&name=redis.example.com" }
-        let options = ["--tls-cert", client.certificate, "--tls-key", client.key, "--tls-name", "redis.example.com"]
+        let options = ["--tls-cert", client.certificate, "--tls-key", client.key]
         func given(_ urls: [String]) -> [String] { urls.flatMap { ["--node", $0] } }
         let (environment, arguments): ([String], [String]) =
             switch place {
-            case .options: ([], given(nodes) + options + ["--tls-ca", authority])
+            case .options:
+                ([], given(nodes.map { $0 + "?name=redis.example.com" }) + options + ["--tls-ca", authority])
             case .urls: ([], given(full))
             case .environment: (["REDLOCK_NODES=\(full.joined(separator: ","))"], [])
-            case .systemAuthorities: (["SSL_CERT_FILE=\(authority)"], given(nodes) + options)
+            case .systemAuthorities:
+                (["SSL_CERT_FILE=\(authority)"], given(nodes.map { $0 + "?name=redis.example.com" }) + options)
             case .anyCertificate: ([], given(nodes.map { "\($0)?accept-any-certificate=unsafe&\(pair)" }))
             }
         let outcome = try await Programs.run(
@@ -72,7 +74,7 @@ struct TLSCommandTests {
         let scene = try await TLSScene.start(days: 10)
         let url = scene.cluster.secureURLs[0]
         let report = try await DoctorTests().report([url])
-        #expect(report.codes == ["tlsExpires", "noSpare"])
+        #expect(report.codes == ["tlsExpires"])
         #expect(report.findings.contains { $0.code == "plainPort" && $0.severity == "note" })
         let tls = try #require(report.nodes[0].tls)
         #expect(tls.protocol == "TLSv1.3" && tls.cipher.hasPrefix("TLS_"))
@@ -93,13 +95,16 @@ struct TLSCommandTests {
         let expired = try await report("rediss://127.0.0.1:\(port)")
         #expect(expired.codes == ["tlsExpired", "noQuorum"])
         let accepted = try await report("rediss://127.0.0.1:\(port)?accept-any-certificate=unsafe")
-        #expect(accepted.codes == ["tlsExpired", "noSpare"])
+        #expect(accepted.codes == ["tlsExpired"])
         #expect(try await report("redis://127.0.0.1:\(port)").codes == ["tlsNeeded", "noQuorum"])
         let plain = try await DoctorTests().report(
             ["rediss://127.0.0.1:\(scene.cluster.nodes[0].port)"], options + ["--timeout", "3s"])
         #expect(plain.codes == ["tlsPlain", "noQuorum"])
         let stranger = try await DoctorTests().report(
-            [scene.cluster.secureURLs[0]], ["--tls-name", "redis.example.com"])
+            [
+                scene.cluster.secureURLs[0] + (scene.cluster.secureURLs[0].contains("?") ? "&" : "?")
+                    + "name=redis.example.com"
+            ])
         #expect(stranger.codes == ["tlsName", "noQuorum"] || stranger.codes == ["tlsExpired", "noQuorum"])
     }
 

@@ -22,15 +22,16 @@ struct TicketTests {
         #expect(nodes.hasKey("r"), "neither the release nor the shutdown ends the lock")
 
         let written = try JSONEncoder().encode([ticket])
-        let adopted = try await second.adopt(try JSONDecoder().decode([LeaseTicket].self, from: written)[0])
+        let adopted = try await second.adopt(
+            try JSONDecoder().decode([LeaseTicket].self, from: written)[0], autoRenew: false)
         #expect(adopted.isValid)
         #expect(adopted.id == lease.id)
-        #expect(adopted.fencingToken == lease.fencingToken && lease.fencingToken != nil)
+        #expect(adopted.fencingTokenIfAny == lease.fencingTokenIfAny && lease.fencingTokenIfAny != nil)
         try await adopted.extend()
         await adopted.release()
         try await nodes.waitUntilNoneHas("r")
 
-        let error = await #expect(throws: RedlockError.self) { try await second.adopt(ticket) }
+        let error = await #expect(throws: RedlockError.self) { try await second.adopt(ticket, autoRenew: false) }
         #expect(error?.code == .lost)
         await second.shutdown()
     }

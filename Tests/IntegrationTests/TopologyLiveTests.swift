@@ -16,18 +16,18 @@ struct TopologyLiveTests {
         let counter = Locked((value: 0, increments: 0, holders: 0, overlaps: 0, token: Int64(0), lowerTokens: 0))
         let clients = try (0..<4).map { _ in
             var configuration = Redlock.Configuration()
-            (configuration.ttlLimits, configuration.fencing) = (.milliseconds(10)...Self.ttl, true)
+            configuration.maximumTTL = Self.ttl
             return try Redlock(nodes: [set?.url ?? cluster!.url], configuration: configuration)
         }
         let workers = clients.map { redlock in
             Task {
                 while !Task.isCancelled {
-                    try? await redlock.withLock("counter", ttl: Self.ttl, waitingUpTo: .seconds(60)) { lease in
+                    try? await redlock.withLock("counter", .fenced, ttl: Self.ttl, waitingUpTo: .seconds(60)) { lease in
                         let value = counter.withLock {
                             $0.holders += 1
                             if $0.holders > 1 { $0.overlaps += 1 }
-                            if lease.fencingToken ?? 0 <= $0.token { $0.lowerTokens += 1 }
-                            $0.token = lease.fencingToken ?? 0
+                            if lease.fencingToken <= $0.token { $0.lowerTokens += 1 }
+                            $0.token = lease.fencingToken
                             return $0.value
                         }
                         defer { counter.withLock { $0.holders -= 1 } }

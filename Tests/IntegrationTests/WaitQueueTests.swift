@@ -106,7 +106,7 @@ struct WaitQueueTests {
             #expect(
                 status.state == .held && status.holderCount == count
                     && status.holders.count == min(count, Limits.reportedRows))
-            #expect(try await redlock.breakLock("r", token: String(repeating: "0", count: 39) + "1") == 1)
+            #expect(try await redlock.breakLock("r", ownerID: String(repeating: "0", count: 39) + "1") == 1)
             await redlock.shutdown()
         }
         #expect(sizes[0] > 0 && sizes[1] * 10 <= sizes[0] * 13)
@@ -138,7 +138,7 @@ struct WaitQueueTests {
         let waiter = Task { try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .seconds(600)) }
         await events.wait { $0.kind == .queued && $0.position == Limits.waiters + 1 }
         #expect(cluster.nodes[0].command("ZCARD", "r{r}:redlock-queue") == .integer(.init(Limits.waiters)))
-        #expect(try await redlock.status(of: "r").line.count == Limits.reportedWaiters)
+        #expect(try await redlock.status(of: "r").waiters.count == Limits.reportedWaiters)
         waiter.cancel()
         await redlock.shutdown()
     }
@@ -146,7 +146,7 @@ struct WaitQueueTests {
     @Test(
         "Readers and holders of permits keep their leases on nodes without free memory",
         arguments: [LockKind.shared, .permit(of: 3)])
-    func fullMemory(kind: LockKind) async throws {
+    func fullMemory(kind: LockKind<Lease>) async throws {
         let cluster = try await startCluster(nodes: 1)
         let redlock = try Redlock.patient(cluster.urls)
         let leases = [
@@ -192,7 +192,7 @@ struct WaitQueueTests {
             "\(WaitQueue.Order(arrival: .seconds(1))) \((time(nil) + 600) * 1_000) 700000 60000 x"
         )
         if isBroken {
-            _ = try await redlock.breakLock("r", token: lease.id)
+            _ = try await redlock.breakLock("r", ownerID: lease.id)
         } else {
             _ = try await redlock.release(ticket)
         }

@@ -41,7 +41,7 @@ struct WaitingTests {
         let (redlock, events) = try waiter(nodes)
         for round in 1...10 {
             // So long that its expiry cannot wake the waiter.
-            let held = try await holder.acquire("resource", ttl: Self.wait, waitingUpTo: .seconds(60))
+            let held = try await holder.acquire("resource", ttl: Self.wait, waitingUpTo: .seconds(60), autoRenew: false)
             let refusals = events.events.count { $0.kind == .retry }
             let next = Task { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
             if round == 1 { try await subscribed(nodes, events) }
@@ -54,7 +54,7 @@ struct WaitingTests {
                     || events.events.dropFirst(before).contains(where: isSplit)
             }
             next.cancel()
-            try? await next.value.release()
+            _ = try? await next.value.release()
         }
         await holder.shutdown()
         await redlock.shutdown()
@@ -206,11 +206,7 @@ struct WaitingTests {
         try await subscribed(TestNodes(cluster), events)
         // From the back, because each waiter that comes to the front makes an attempt.
         for task in tasks.reversed() { task.cancel() }
-        var codes = Set<RedlockError.Code>()
-        for task in tasks {
-            if case .failure(let error as RedlockError) = await task.result { codes.insert(error.code) }
-        }
-        #expect(codes == [.cancelled])
+        for task in tasks { await #expect(throws: CancellationError.self) { try await task.value } }
         for (node, before) in zip(cluster.nodes, before) {
             // Attempts: at once, and after the subscriptions.
             #expect(calls("set", node) - before < 100)

@@ -79,8 +79,8 @@ struct ClockShimTests {
         configuration.fencing = true
         configuration.quarantine = .off
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:\(server.node.port)"], configuration: configuration)
-        let lease = try await redlock.acquire("r", ttl: .seconds(15), waitingUpTo: .seconds(30))
-        let token = try #require(lease.fencingToken)
+        let lease = try await redlock.acquire("r", ttl: .seconds(15), waitingUpTo: .seconds(30), autoRenew: false)
+        let token = try #require(lease.fencingTokenIfAny)
         await lease.release()
         await redlock.shutdown()
         server.node.server.command("SET", "other", "value", "PX", "3600000")

@@ -69,7 +69,7 @@ struct KindWork: Sendable {
                 await work(with: ["shared"])
             }
         case .permit:
-            try await redlock.withPermit("pool", of: 3, ttl: Self.ttl, waitingUpTo: Self.wait) { lease in
+            try await redlock.withLock("pool", .permit(of: 3), ttl: Self.ttl, waitingUpTo: Self.wait) { lease in
                 await work(with: ["permit \(lease.permit!)"])
             }
         case .several:
@@ -88,7 +88,7 @@ struct KindWork: Sendable {
         case .once:
             let slot = "\(SelfReport.monotonic() / 300_000_000)"
             let outcome: Void? = try await redlock.once(
-                "job", slot: Slot(slot), ttl: Self.ttl, waitingUpTo: Self.wait, rememberedFor: .seconds(60)
+                "job", run: ScheduledRun(slot), ttl: Self.ttl, waitingUpTo: Self.wait, rememberedFor: .seconds(60)
             ) { _ in await work(with: ["job \(slot)"]) }
             if outcome != nil, !isNew("done \(slot)") { note("slot \(slot) was done twice") }
         case .foreign:

@@ -104,7 +104,7 @@ struct LockWorker {
 
     /// Answers each line of standard input: `valid`, `extend`, `release`.
     private static func hold(_ redlock: Redlock, _ resource: Resource, ttl: Duration) async throws {
-        let lease = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: patience)
+        let lease = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: patience, autoRenew: false)
         answer("held")
         while let question = StandardInput.line() {
             switch question {
@@ -145,7 +145,8 @@ struct LockWorker {
     private static func watch(
         _ redlock: Redlock, resources: Int, ttl: Duration, times: Int, work: Duration
     ) async throws {
-        await (try redlock.acquire("first:\(getpid())", ttl: .seconds(60), waitingUpTo: patience)).release()
+        await (try redlock.acquire("first:\(getpid())", ttl: .seconds(60), waitingUpTo: patience, autoRenew: false))
+            .release()
         answer("connected")
         let start = readLine().flatMap { Int($0) } ?? 0
         while SelfReport.monotonic() < start {}
@@ -173,7 +174,8 @@ struct LockWorker {
     private static func contend(
         _ redlock: Redlock, _ resource: Resource, tasks: Int, milliseconds: Int, work: Duration
     ) async throws {
-        await (try redlock.acquire("first:\(getpid())", ttl: .seconds(60), waitingUpTo: patience)).release()
+        await (try redlock.acquire("first:\(getpid())", ttl: .seconds(60), waitingUpTo: patience, autoRenew: false))
+            .release()
         answer("connected")
         _ = StandardInput.line()
         let end = SelfReport.monotonic() + milliseconds * 1_000_000
@@ -183,7 +185,7 @@ struct LockWorker {
                     var holds: [(Int, Int, Int)] = []
                     while SelfReport.monotonic() < end {
                         let lease = try await redlock.acquire(
-                            resource, ttl: .seconds(10), waitingUpTo: patience)
+                            resource, ttl: .seconds(10), waitingUpTo: patience, autoRenew: false)
                         let granted = SelfReport.monotonic()
                         if work > .zero { try await Task.sleep(for: work) }
                         holds.append((task, granted, SelfReport.monotonic()))
@@ -199,15 +201,15 @@ struct LockWorker {
     }
 
     private static func once(_ redlock: Redlock, _ resource: Resource) async throws {
-        await (try redlock.acquire("first", ttl: .seconds(60), waitingUpTo: patience)).release()
+        await (try redlock.acquire("first", ttl: .seconds(60), waitingUpTo: patience, autoRenew: false)).release()
         answer("connected")
         _ = StandardInput.line()
         do {
-            let lease = try await redlock.acquire(resource, ttl: .seconds(60))
+            let lease = try await redlock.acquire(resource, ttl: .seconds(60), autoRenew: false)
             answer("acquired")
             await lease.release()
         } catch {
-            answer(error.description)
+            answer("\(error)")
         }
     }
 
@@ -217,7 +219,9 @@ struct LockWorker {
             Task {
                 while true {
                     let name = Resource("\(resource):\(task)")
-                    guard let lease = try? await redlock.acquire(name, ttl: .seconds(2), waitingUpTo: .seconds(1))
+                    guard
+                        let lease = try? await redlock.acquire(
+                            name, ttl: .seconds(2), waitingUpTo: .seconds(1), autoRenew: false)
                     else {
                         continue
                     }

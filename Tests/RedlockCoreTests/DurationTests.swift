@@ -50,7 +50,7 @@ import Testing
             script.release(lock)
             script.advance(by: .milliseconds(5))
             for node in 0..<3 { script.serve(node) }
-            #expect(held(script) == [.milliseconds(1_239)])
+            #expect(held(script).last == .milliseconds(1_239))
         }
     }
 

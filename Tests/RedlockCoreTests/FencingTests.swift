@@ -307,7 +307,7 @@ import Testing
             }
             #expect(rounds == Limits.fencingRaises)
             let votes = refusal(script.news())?.votes
-            #expect(votes?.prefix(2) == [.numberTooLow(highest), .numberTooLow(highest)])
+            #expect(votes?.prefix(2) == [.fencingTokenTooLow(highest), .fencingTokenTooLow(highest)])
             for node in 0..<3 { #expect(script.sent(node).last?.isRelease == true) }
         }
     }

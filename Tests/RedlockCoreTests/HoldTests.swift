@@ -95,7 +95,7 @@ import Testing
     @Test("A release names the nodes that keep what it leaves")
     func marked() throws {
         var machine = try leaving()
-        let outcomes = (0..<2).map { machine.countRelease(.granted, of: $0, nil, policy) }
+        let outcomes = (0..<2).map { machine.countRelease(.granted, of: $0, nil, at: at(0)) }
         #expect(outcomes.map(\.marked) == [nil, NodeSet(first: 2)])
     }
 
@@ -147,9 +147,10 @@ import Testing
         let last = Limits.fencingProposal
         var machine = machine(grants: 0, number: last)
         let votes = [(last + 1, 1), (last + 1, 0), (last, 0)].map { number, attempt in
-            machine.judged(.numberTooLow(number), of: 0, attempt: UInt32(attempt), policy)
+            machine.judged(.fencingTokenTooLow(number), of: 0, attempt: UInt32(attempt), policy)
         }
-        #expect(votes == [.numberTooLow(last + 1), .failed(.implausibleNumber(last + 1)), .numberTooLow(last)])
+        #expect(
+            votes == [.fencingTokenTooLow(last + 1), .failed(.implausibleNumber(last + 1)), .fencingTokenTooLow(last)])
     }
 
     @Test("There is no raise without a number that is too low, and none above the last number")
@@ -157,7 +158,7 @@ import Testing
         var tally = Tally(nodes: 3).unanimous
         var (low, last) = (Fencing(proposing: 1), Fencing(proposing: Limits.fencingNumber))
         #expect(low.nextRaise(&tally, policy.quorum) == nil)
-        tally.record(.numberTooLow(1), of: 0)
+        tally.record(.fencingTokenTooLow(1), of: 0)
         #expect(last.nextRaise(&tally, policy.quorum) == nil)
     }
 
@@ -165,13 +166,13 @@ import Testing
     func lastWord() {
         let high = Limits.fencingProposal + 1_000_000
         var (fencing, tally) = (Fencing(proposing: 1), Tally(nodes: 3))
-        _ = fencing.judge(.numberTooLow(high), of: 0, policy)
+        _ = fencing.judge(.fencingTokenTooLow(high), of: 0, policy)
         var corrected = fencing
-        _ = corrected.judge(.numberTooLow(Limits.fencingProposal), of: 0, policy)
-        #expect(corrected.judge(.numberTooLow(high), of: 1, policy) == .failed(.implausibleNumber(high)))
+        _ = corrected.judge(.fencingTokenTooLow(Limits.fencingProposal), of: 0, policy)
+        #expect(corrected.judge(.fencingTokenTooLow(high), of: 1, policy) == .failed(.implausibleNumber(high)))
 
         tally.record(.missing, of: 0)
-        _ = fencing.hear(fencing.judge(.numberTooLow(high), of: 1, policy), of: 1, &tally, policy)
+        _ = fencing.hear(fencing.judge(.fencingTokenTooLow(high), of: 1, policy), of: 1, &tally, policy)
         #expect(tally[0] == .missing)
     }
 

@@ -81,7 +81,7 @@ import Testing
         func abandon(_ reason: Refusal.Reason) -> Refusal? { machine.abandon(reason, moment.policy) }
         func beginRelease() -> Bool { machine.beginRelease() }
         func countRelease(_ vote: Vote, of node: Int) -> Bool {
-            machine.countRelease(vote, of: node, nil, moment.policy).wonAt != nil
+            machine.countRelease(vote, of: node, nil, at: moment).wonAt != nil
         }
     }
 

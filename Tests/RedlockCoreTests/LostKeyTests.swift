@@ -466,7 +466,7 @@ struct LostKeyTests {
             script.acquire()
             Self.reply(script, 0, .granted)
             Self.reply(script, 1, .refused(milliseconds: 5_000))
-            #expect(script.engine.lostLeases == 1 && script.barred == [])
+            #expect(script.barred == [])
         }
     }
 

@@ -87,7 +87,7 @@ import Testing
     func laterVote() {
         var tally = Tally(nodes: 3)
         let words: [Vote] = [
-            .failed(.timedOut), .granted, .heldByAnother, .missing, .numberTooLow(7), .notAsked, .pending,
+            .failed(.timedOut), .granted, .heldByAnother, .missing, .fencingTokenTooLow(7), .notAsked, .pending,
         ]
         for word in words.flatMap({ earlier in words.flatMap { [earlier, $0] } }) {
             tally.record(word, of: 1)
@@ -95,7 +95,7 @@ import Testing
             #expect(tally.granted.contains(1) == (word == .granted))
             #expect(tally.refused.contains(1) == (word == .heldByAnother || word == .missing))
             #expect(tally.failed.contains(1) == (word == .failed(.timedOut)))
-            #expect(tally.tooLow.contains(1) == (word == .numberTooLow(7)))
+            #expect(tally.tooLow.contains(1) == (word == .fencingTokenTooLow(7)))
         }
     }
 

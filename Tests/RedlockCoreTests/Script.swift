@@ -90,6 +90,8 @@ final class Script {
     private(set) var risks: [RiskNews] = []
     /// For each release that was to leave something, whether a quorum keeps it.
     private(set) var remembered: [Bool] = []
+    /// The leases whose releases have found them gone.
+    private(set) var foundGone: [LockID] = []
     /// The leaders that were told to step down.
     private(set) var steppingDown: [LockID] = []
     /// The ends of validity of leases in doubt.
@@ -472,6 +474,7 @@ extension Script {
         case .requestHandOver:
             publish(command, .stepDown(command.token), on: node)
             return .granted
+        case .note: return .granted
         case .ask(.identity): return .identity(greeting(of: node))
         case .replaceRecord(let text, let old):
             guard nodes[node].server.record == old else { return .refused() }
@@ -709,6 +712,7 @@ extension Script {
             if accounts[lock]!.isOver || report.validUntil != accounts[lock]!.validUntil {
                 complain("a risk of no lease")
             }
+        case .foundGone(let lock, _): foundGone.append(lock)
         case .remembered(_, _, let isQuorum): remembered.append(isQuorum)
         case .recovered(let lock, let validUntil):
             risks.append(.recovered(validUntil: validUntil))

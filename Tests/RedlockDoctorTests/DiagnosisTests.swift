@@ -26,7 +26,7 @@ struct DiagnosisTests {
     @Test(
         "The verdict follows from the remaining votes",
         arguments: [
-            (1, 0, "warnings", "1 node, quorum 1: tolerates no failure"),
+            (1, 0, "fine", "1 node, quorum 1: tolerates no failure"),
             (1, 1, "noQuorum", "1 node, quorum 1: none can vote, so nobody can acquire a lock"),
             (3, 0, "fine", "3 nodes, quorum 2: tolerates 1 failure"),
             (3, 1, "warnings", "3 nodes, quorum 2: tolerates 1 failure; 1 cannot vote now, so it tolerates no more"),
@@ -83,7 +83,7 @@ struct DiagnosisTests {
         let held = finding([key("a", 9_000), key("a", 9_000), nil])
         #expect(held?.code == .lockHeld && held?.severity == .note)
         #expect(held?.seen == "'r' is held by host-a pid=1, for another 9 s unless it is extended")
-        #expect(held?.change.contains("redlock break --token aaaaaaaaaaaa 'r'") == true)
+        #expect(held?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
         let split = finding([key("a", 9_000), key("b", 5_000), key("c", 7_000)])
         #expect(split?.code == .lockSplit && split?.seen.contains("nobody can acquire it for 7 s") == true)
         let endless = finding([key("a", -1), key("a", -1), key("a", -1)])
@@ -96,7 +96,7 @@ struct DiagnosisTests {
         #expect(readers?.code == .lockHeld)
         #expect(
             readers?.seen == "'r' is held by 2 readers, among them host-a, for another 9 s unless it is extended")
-        #expect(readers?.change.contains("redlock break --token aaaaaaaaaaaa 'r'") == true)
+        #expect(readers?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
         let permits = finding([rows("redlock:permits 4", "a"), rows("redlock:permits 4", "a"), nil])
         #expect(permits?.seen.hasPrefix("'r' is held by host-a, for another 9 s") == true)
         let marker = ("redlock:done " + key("a", 0).value, 9_000 as Int64)

@@ -73,7 +73,7 @@ struct BlockingTests {
     func handlers(isJoined: Bool) async throws {
         let count = 8
         let redlock = try Redlock(nodes: nodes, configuration: .minute)
-        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60))
+        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
         var holders: [Task<Void, any Error>] = []
         for number in 0..<count {
             let holder = try await hold("r\(number)", by: redlock, isJoined: isJoined) {
@@ -97,7 +97,7 @@ struct BlockingTests {
     @Test("a cancellation handler around a wait for another lock delays no extension")
     func handlerAroundWait() async throws {
         let redlock = try Redlock(nodes: nodes, configuration: .minute)
-        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60))
+        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
         nodes.occupy("busy", for: .seconds(60))
         let holder = Task {
             try await redlock.withLock("r", ttl: .seconds(60)) { lease in
@@ -126,8 +126,8 @@ struct BlockingTests {
         // No command times out on this clock.
         let nodes = InMemoryNodes(3, clock: ManualClock())
         let redlock = try Redlock(nodes: nodes, configuration: .minute)
-        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60))
-        let lease = try await redlock.acquire("r", ttl: .seconds(60))
+        let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
         for node in nodes { node.hang() }
         // It is suspended in the call when `immediate` returns.
         let caller = Task.immediate {
@@ -154,8 +154,8 @@ struct BlockingTests {
     @Test("while an observer blocks, a lease ends with its validity, and only the coordinator reports a loss")
     func observer() async throws {
         let redlock = try Redlock(nodes: nodes, configuration: .minute)
-        let first = try await redlock.acquire("first", ttl: .seconds(60))
-        let lease = try await redlock.acquire("r", ttl: .seconds(2), waitingUpTo: .seconds(30), extendingItself: true)
+        let first = try await redlock.acquire("first", ttl: .seconds(60), autoRenew: false)
+        let lease = try await redlock.acquire("r", ttl: .seconds(2), waitingUpTo: .seconds(30), autoRenew: true)
         let waiter = Task.immediate { await lease.waitForLoss() }
         redlock.observe { if $0.kind == .lost, $0.resource == "first" { meeting.wait(for: 1) } }
         _ = await redlock.health

@@ -12,10 +12,10 @@ struct ConvenienceTests {
         var configuration = Redlock.Configuration.minute
         configuration.maximumAttempts = 2
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
-        var wait = try redlock.wait(upTo: .seconds(3_000), for: "r")
-        let first = try await redlock.acquire("r", ttl: .seconds(60), &wait, extendingItself: false)
+        var wait = redlock.wait(upTo: .seconds(3_000))
+        let first = try await redlock.acquire("r", ttl: .seconds(60), &wait, autoRenew: false)
         try await redlock.giveUp(first, &wait)
-        let second = try await redlock.acquire("r", ttl: .seconds(60), &wait, extendingItself: false)
+        let second = try await redlock.acquire("r", ttl: .seconds(60), &wait, autoRenew: false)
         do throws(RedlockError) {
             try await redlock.giveUp(second, &wait)
             Issue.record("a third attempt is allowed")
@@ -56,21 +56,26 @@ struct ConvenienceTests {
         }
     }
 
-    @Test("the ttl of a lock with a body is 10 s")
+    @Test("the TTL of every lock is 10 s")
     func defaultTTL() async throws {
         try await Redlock.withClient(nodes: nodes) { redlock in
             var times: [Duration?] = []
             func note(_ lease: Lease) { times.append(nodes.keys(of: lease.resource)[0]?.remaining) }
             try await redlock.withLock("a") { note($0) }
             try await redlock.withLockIfAvailable("b") { note($0) }
-            try await redlock.withPermit("c", of: 2) { note($0) }
-            try await redlock.once("d", slot: Slot("1")) { note($0) }
-            let candidacy = Candidacy()
-            try await redlock.lead("e", candidacy: candidacy) { term in
-                note(term.lease)
-                candidacy.withdraw()
+            try await redlock.withLock("c", .permit(of: 2)) { note($0) }
+            try await redlock.once("d", run: ScheduledRun("1")) { note($0) }
+            await #expect(throws: CancellationError.self) {
+                try await redlock.lead("e") { term in
+                    note(term.lease)
+                    throw CancellationError()
+                }
             }
-            #expect(times == Array(repeating: .seconds(10), count: 5))
+            for lease in [try await redlock.acquire("f"), try #require(await redlock.tryLock("g"))] {
+                note(lease)
+                await lease.release()
+            }
+            #expect(times == Array(repeating: .seconds(10), count: 7))
         }
     }
 
@@ -83,11 +88,11 @@ struct ConvenienceTests {
         }
         try await Redlock.withClient(nodes: nodes, configuration: configuration) { redlock in
             nodes.occupy("taken", for: .seconds(60))
-            _ = try await redlock.tryLock("taken", ttl: .seconds(10))
-            let lease = try await redlock.acquire("r", ttl: .seconds(10))
+            _ = try await redlock.tryLock("taken", ttl: .seconds(10), autoRenew: false)
+            let lease = try await redlock.acquire("r", ttl: .seconds(10), autoRenew: false)
             nodes[0].refuse(with: "MISCONF")
             _ = try? await lease.extend()
-            _ = try? await redlock.tryLock("other", ttl: .seconds(10))
+            _ = try? await redlock.tryLock("other", ttl: .seconds(10), autoRenew: false)
             nodes[0].accept()
             nodes.takeAway("r")
             _ = try? await lease.extend()
@@ -106,20 +111,57 @@ struct ConvenienceTests {
         #expect(values.map { "\($0)" } == ["lost", "lost", "granted", "held", "shared"])
     }
 
+    @Test("an error can be caught by its code, and a negative wait is no wait")
+    func catching() async throws {
+        nodes.occupy("taken", for: .seconds(60))
+        try await Redlock.withClient(nodes: nodes) { redlock in
+            do {
+                try await redlock.withLock("taken", waitingUpTo: .seconds(-5)) { _ in }
+                Issue.record("the body ran")
+            } catch RedlockError.unavailable {
+                Issue.record("another code matched")
+            } catch RedlockError.heldByAnother {}
+        }
+    }
+
+    @Test("withLockIfAvailable passes on a refusal that its body got")
+    func refusalInBody() async throws {
+        nodes.occupy("taken", for: .seconds(60))
+        try await Redlock.withClient(nodes: nodes) { redlock in
+            let skipped = try await redlock.withLockIfAvailable("taken") { _ in 1 }
+            #expect(skipped == nil)
+            await #expect(throws: RedlockError.self) {
+                try await redlock.withLockIfAvailable("free") { _ in try await redlock.withLock("taken") { _ in } }
+            }
+        }
+    }
+
+    @Test("the scheduled runs of a job get fencing tokens that rise")
+    func fencedRuns() async throws {
+        try await Redlock.withClient(nodes: nodes) { redlock in
+            var tokens: [Int64] = []
+            for name in ["1", "2", "2", "3"] {
+                try await redlock.once("job", .fenced, run: ScheduledRun(name)) { tokens.append($0.fencingToken) }
+            }
+            #expect(tokens.count == 3 && tokens[0] < tokens[1] && tokens[1] < tokens[2])
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.once("job", .shared, run: ScheduledRun("4")) { _ in }
+            }
+            #expect(error?.code == .invalidArgument)
+        }
+    }
+
     @Test("a variable of type String names a key of the nodes, and a lock whose status is asked for")
     func stringVariables() async throws {
         let nodes = InMemoryNodes(3, clock: ManualClock())
         let redlock = try Redlock(nodes: nodes)
         let name: String = "a"
-        let names: [String] = [name, "b"]
         nodes[0].occupy(name, for: .seconds(60))
         #expect(nodes.hasKey(name) && !nodes.isHeld(name))
         nodes[0].takeAway(name)
         let token = nodes.occupy(name, for: .seconds(60))
         #expect(nodes.holder(of: name) == token && nodes.waiters(for: name) == 0)
         #expect(try await redlock.status(of: name).state == .held)
-        let statuses = try await redlock.status(of: names)
-        #expect(statuses.map(\.state) == [.held, .free])
         nodes.takeAway(name)
         #expect(nodes.keys(of: name) == [nil, nil, nil])
     }

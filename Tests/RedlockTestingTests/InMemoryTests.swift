@@ -47,9 +47,9 @@ struct InMemoryTests {
         let nodes = InMemoryNodes(3)
         let one = try Redlock(nodes: nodes, configuration: .minute)
         let two = try Redlock(nodes: nodes, configuration: .minute)
-        let lease = try await one.acquire("job", ttl: .seconds(60), extendingItself: true)
-        #expect(try await two.tryLock("job", ttl: .seconds(10)) == nil)
-        async let second = two.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60))
+        let lease = try await one.acquire("job", ttl: .seconds(60), autoRenew: true)
+        #expect(try await two.tryLock("job", ttl: .seconds(10), autoRenew: false) == nil)
+        async let second = two.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60), autoRenew: false)
         await nodes.wait { $0.waiters(for: "job") > 0 }
         await lease.release()
         #expect(try await second.isValid)
@@ -61,7 +61,7 @@ struct InMemoryTests {
     @Test("a lease that nobody extends is lost when the clock says so, and the keys expire")
     func expires() async throws {
         let (clock, nodes, redlock) = try make()
-        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10))
+        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: false)
         await clock.advance(by: .seconds(8))
         #expect(lease.isValid)
         await clock.advance(by: .seconds(1))
@@ -77,7 +77,7 @@ struct InMemoryTests {
     @Test("a lease that extends itself outlives its ttl, and is lost when a majority stops")
     func extendsItself() async throws {
         let (clock, nodes, redlock) = try make()
-        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), extendingItself: true)
+        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: true)
         await clock.advance(by: .seconds(300))
         #expect(lease.isValid)
         for node in nodes.prefix(3) { node.stop() }
@@ -92,7 +92,7 @@ struct InMemoryTests {
         let (clock, nodes, redlock) = try make()
         nodes[0].stop()
         nodes[1].hang()
-        let lease = try await redlock.acquire("a", ttl: .seconds(10), extendingItself: true)
+        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: true)
         await clock.advance(by: .seconds(60))
         #expect(lease.isValid)
         nodes[0].start()
@@ -110,7 +110,9 @@ struct InMemoryTests {
     func delay() async throws {
         let (clock, nodes, redlock) = try make { $0.nodeTimeout = .seconds(1) }
         for node in nodes { node.delay(by: .milliseconds(30)) }
-        let task = Task { try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(5)) }
+        let task = Task {
+            try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(5), autoRenew: false)
+        }
         // Connecting takes one delay, and the command another.
         while !nodes.isHeld("a") {
             await clock.advance(by: .milliseconds(10))
@@ -120,22 +122,24 @@ struct InMemoryTests {
         #expect(lease.remaining <= .milliseconds(9_898 - 30))
         let end = Task.immediate { await lease.release() }
         while nodes.hasKey("a") { await clock.advance(by: .milliseconds(10)) }
-        await end.value
+        #expect(await end.value)
         await redlock.shutdown()
     }
 
     @Test("nodes that lose their keys over a restart grant nothing for a quarantine, and the holder reclaims")
     func forgetful() async throws {
         let (clock, nodes, redlock) = try make(3, keepsKeys: false)
-        let lease = try await redlock.acquire("a", ttl: .seconds(10))
+        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
         for node in nodes { node.restart() }
         await clock.advance(by: .seconds(1))
         #expect(nodes.hasKey("a"))
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("b", ttl: .seconds(10)) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("b", ttl: .seconds(10), autoRenew: false)
+        }
         #expect(error?.code == .unavailable)
         #expect(error?.votes.allSatisfy { $0.kind == .quarantined } == true)
         await clock.advance(by: .seconds(61))
-        let next = try await redlock.acquire("b", ttl: .seconds(10))
+        let next = try await redlock.acquire("b", ttl: .seconds(10), autoRenew: false)
         await next.release()
         await lease.release()
         await redlock.shutdown()
@@ -144,7 +148,7 @@ struct InMemoryTests {
     @Test("a lease on nodes whose clocks jump is lost")
     func clockJump() async throws {
         let (clock, nodes, redlock) = try make(3)
-        let lease = try await redlock.acquire("a", ttl: .seconds(10), extendingItself: true)
+        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: true)
         await clock.advance(by: .seconds(5))
         for node in nodes.prefix(2) { node.setClock(ahead: .seconds(3_600)) }
         await clock.advance(by: .seconds(5))
@@ -157,7 +161,9 @@ struct InMemoryTests {
     func refuses() async throws {
         let (_, nodes, redlock) = try make(3)
         for node in nodes.prefix(2) { node.refuse(with: "OOM command not allowed") }
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("a", ttl: .seconds(10)) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
+        }
         #expect(error?.code == .unavailable)
         #expect(error?.votes.filter { $0.detail.contains("OOM") }.count == 2)
         await redlock.shutdown()
@@ -171,8 +177,8 @@ struct InMemoryTests {
         let other = try Redlock(nodes: nodes, configuration: configuration)
         var last: Int64 = 0
         for redlock in [one, other, one] {
-            let lease = try await redlock.acquire("a", ttl: .seconds(10))
-            let token = try #require(lease.fencingToken)
+            let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
+            let token = try #require(lease.fencingTokenIfAny)
             #expect(token > last)
             last = token
             await lease.release()

@@ -1,3 +1,4 @@
+import Dispatch
 import Platform
 import Redlock
 import RedlockTesting
@@ -6,13 +7,12 @@ import Testing
 @Suite("A body runs where its caller is", .timeLimit(.minutes(1)))
 struct IsolationTests {
     enum Call: CaseIterable {
-        case withLock, reentrant, withLockIfAvailable, withPermit, once, lead
+        case withLock, reentrant, withLockIfAvailable, permit, once, lead
     }
 
     /// Not `Sendable`, as many connections to databases.
     private final class Connection {
         var statements = 0
-        var threads: Set<pthread_t> = []
     }
 
     private actor Worker {
@@ -23,8 +23,6 @@ struct IsolationTests {
         init(_ redlock: Redlock) { self.redlock = redlock }
 
         var statements: Int { connection.statements }
-        var threads: Set<pthread_t> { connection.threads }
-        var thread: pthread_t { pthread_self() }
 
         func work(by call: Call) async throws {
             try await IsolationTests.lock(by: call, redlock, connection, on: self)
@@ -54,10 +52,8 @@ struct IsolationTests {
     ) async throws {
         func execute() async {
             worker.preconditionIsolated()
-            connection.threads.insert(pthread_self())
             await Task.yield()
             worker.preconditionIsolated()
-            connection.threads.insert(pthread_self())
             connection.statements += 1
         }
         switch call {
@@ -67,13 +63,12 @@ struct IsolationTests {
                 try await redlock.withLock("r", reentrant: true) { _ in await execute() }
             }
         case .withLockIfAvailable: try await redlock.withLockIfAvailable("r") { _ in await execute() }
-        case .withPermit: try await redlock.withPermit("r", of: 2) { _ in await execute() }
-        case .once: try await redlock.once("r", slot: Slot("1")) { _ in await execute() }
+        case .permit: try await redlock.withLock("r", .permit(of: 2)) { _ in await execute() }
+        case .once: try await redlock.once("r", run: ScheduledRun("1")) { _ in await execute() }
         case .lead:
-            let candidacy = Candidacy()
-            try await redlock.lead("r", candidacy: candidacy) { _ in
+            try? await redlock.lead("r") { _ in
                 await execute()
-                candidacy.withdraw()
+                throw CancellationError()
             }
         }
     }
@@ -114,25 +109,22 @@ struct IsolationTests {
         }
     }
 
-    @Test("not on the coordinator's thread, even if the actor's caller prefers it", arguments: Call.allCases)
-    func offLoop(_ call: Call) async throws {
-        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
-            let loop = await Task(executorPreference: redlock.taskExecutor) { pthread_self() }.value
-            let worker = Worker(redlock)
-            try await Task(executorPreference: redlock.taskExecutor) { try await worker.work(by: call) }.value
-            #expect(await !worker.threads.contains(loop))
-        }
-    }
+    @Test("with the caller's preference of a task executor")
+    func executorPreference() async throws {
+        final class Executor: TaskExecutor {
+            let queue = DispatchQueue(label: "preferred")
 
-    @Test("the coordinator's thread runs no actor, because a body may be among the actor's jobs")
-    func noActorOnLoop() async throws {
-        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
-            let worker = Worker(redlock)
-            let (before, onActor, after) = await Task(executorPreference: redlock.taskExecutor) {
-                (pthread_self(), await worker.thread, pthread_self())
-            }.value
-            #expect(onActor != before)
-            #expect(after == before)
+            func enqueue(_ job: consuming ExecutorJob) {
+                let job = UnownedJob(job)
+                queue.async { unsafe job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+            }
         }
+        let executor = Executor()
+        let redlock = try Redlock(nodes: InMemoryNodes(3))
+        let task = Task(executorPreference: executor) {
+            try await redlock.withLock("r") { _ in dispatchPrecondition(condition: .onQueue(executor.queue)) }
+        }
+        try await task.value
+        await redlock.shutdown()
     }
 }

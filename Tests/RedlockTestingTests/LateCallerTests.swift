@@ -21,11 +21,11 @@ struct LateCallerTests {
         let clock = ManualClock()
         let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))
         let kinds = Locked<[Redlock.Event.Kind]>([])
-        let first = try await redlock.acquire("r", ttl: .seconds(10))
+        let first = try await redlock.acquire("r", ttl: .seconds(10), autoRenew: false)
         redlock.observe { event in kinds.withLock { $0.append(event.kind) } }
         let executor = Executor()
         let caller = Task(executorPreference: executor) {
-            try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .seconds(wait)).isValid
+            try await redlock.acquire("r", ttl: .seconds(10), waitingUpTo: .seconds(wait), autoRenew: false).isValid
         }
         try await eventually("it is queued") { kinds.withLock { $0.contains(.queued) } }
         executor.queue.sync { executor.queue.suspend() }

@@ -49,16 +49,12 @@ struct LeaderPauseTests {
         #expect(error?.code == .shutDown)
     }
 
-    @Test("counts as waiting, and prevents the second step of a change of the nodes")
+    @Test("counts as waiting")
     func counts() async throws {
         let leader = await start()
         #expect(await redlock.health.waiting == 1)
-        let both = try await redlock.replacingNodes(inMemory: nodes)
-        let error = await #expect(throws: RedlockError.self) { try await both.replacingNodes(inMemory: nodes) }
-        #expect(error?.code == .alreadyHeld)
         leader.cancel()
         await #expect(throws: CancellationError.self) { try await leader.value }
         #expect(await redlock.health.waiting == 0)
-        _ = try await both.replacingNodes(inMemory: nodes)
     }
 }

@@ -33,7 +33,7 @@ struct LeadershipTests {
             let tasks = try (0..<2).map { _ in
                 let redlock = try Redlock(nodes: nodes)
                 return Task.detached {
-                    try await redlock.once("job", slot: Slot("1"), waitingUpTo: .seconds(50)) { _ in 1 }
+                    try await redlock.once("job", run: ScheduledRun("1"), waitingUpTo: .seconds(50)) { _ in 1 }
                 }
             }
             var runs = 0
@@ -65,7 +65,7 @@ struct LeadershipTests {
         let (one, two) = (
             try Redlock(nodes: nodes, configuration: .minute), try Redlock(nodes: nodes, configuration: .minute)
         )
-        let lease = try await one.acquire("r", ttl: .seconds(60))
+        let lease = try await one.acquire("r", ttl: .seconds(60), autoRenew: false)
         for process in [one, two] {
             let error = await #expect(throws: RedlockError.self) {
                 try await process.handOver("r", waitingUpTo: .milliseconds(50))
@@ -154,66 +154,6 @@ struct LeadershipTests {
         }
         #expect(terms.withLock { $0 } == [1, 2, 3])
         await redlock.shutdown()
-    }
-
-    @Test(
-        "a withdrawal ends the wait of all calls that stand by, and later calls return at once", .timeLimit(.minutes(1))
-    )
-    func withdrawsWhileWaiting() async throws {
-        let nodes = InMemoryNodes(3, clock: ManualClock())
-        for role: Resource in ["a", "b"] { nodes.occupy(role, for: .seconds(60)) }
-        try await Redlock.withClient(nodes: nodes) { redlock in
-            let candidacy = Candidacy()
-            let calls = ["a", "b"].map { role in
-                Task { try await redlock.lead(role, candidacy: candidacy) { _ in Issue.record("a term began") } }
-            }
-            await nodes.wait { $0.waiters(for: "a") > 0 && $0.waiters(for: "b") > 0 }
-            candidacy.withdraw()
-            for call in calls { try await call.value }
-            #expect(await redlock.health.waiting == 0)
-            try await redlock.lead("free", candidacy: candidacy) { _ in Issue.record("a term began") }
-        }
-    }
-
-    @Test("a withdrawal lets a term go on, and no pause follows it", .timeLimit(.minutes(1)))
-    func withdrawsInTerm() async throws {
-        let clock = ManualClock()
-        let nodes = InMemoryNodes(3, clock: clock)
-        try await Redlock.withClient(nodes: nodes) { redlock in
-            let candidacy = Candidacy()
-            var terms = 0
-            try await redlock.lead("a", pause: .seconds(3_600), candidacy: candidacy) { term in
-                terms += 1
-                candidacy.withdraw()
-                await clock.advance(by: .seconds(30))
-                #expect(term.lease.isValid && !Task.isCancelled)
-            }
-            #expect(terms == 1 && !nodes.isHeld("a"))
-        }
-    }
-
-    @Test("a withdrawal ends the pause between two terms", .timeLimit(.minutes(1)))
-    func withdrawsInPause() async throws {
-        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
-            let candidacy = Candidacy()
-            let (wait, ended) = AsyncStream.makeStream(of: Void.self)
-            redlock.observe { if $0.kind == .released { ended.finish() } }
-            let call = Task { try await redlock.lead("a", pause: .seconds(3_600), candidacy: candidacy) { _ in } }
-            for await _ in wait {}
-            candidacy.withdraw()
-            try await call.value
-        }
-    }
-
-    @Test("no term begins if the candidacy is withdrawn while the lock is granted", .timeLimit(.minutes(1)))
-    func withdrawsAtGrant() async throws {
-        let nodes = InMemoryNodes(3, clock: ManualClock())
-        try await Redlock.withClient(nodes: nodes) { redlock in
-            let candidacy = Candidacy()
-            redlock.observe { if $0.kind == .vote { candidacy.withdraw() } }
-            try await redlock.lead("a", candidacy: candidacy) { _ in Issue.record("a term began") }
-            await nodes.wait { !$0.hasKey("a") }
-        }
     }
 
     @Test("a negative pause is an invalid argument")

@@ -14,29 +14,33 @@ import Testing
     @Test("Readers and permits can be held without a closure")
     func withoutClosure() async throws {
         let readers = [
-            try await redlock.acquire("r", .shared, ttl: ttl), try await redlock.tryLock("r", .shared, ttl: ttl),
+            try await redlock.acquire("r", .shared, ttl: ttl, autoRenew: false),
+            try await redlock.tryLock("r", .shared, ttl: ttl, autoRenew: false),
         ]
         #expect(readers[1] != nil)
-        #expect(try await redlock.tryLock("r", ttl: ttl) == nil)
+        #expect(try await redlock.tryLock("r", ttl: ttl, autoRenew: false) == nil)
         var permits: [Lease?] = []
-        for _ in 1...3 { permits.append(try await redlock.tryLock("p", .permit(of: 2), ttl: ttl)) }
+        for _ in 1...3 { permits.append(try await redlock.tryLock("p", .permit(of: 2), ttl: ttl, autoRenew: false)) }
         #expect(Set(permits.map { $0?.permit }) == [0, 1, nil])
         // Some of these first ask for a permit that is taken. The clock does not move.
-        for _ in 1...20 { permits.append(try await redlock.acquire("many", .permit(of: 20), ttl: ttl)) }
+        for _ in 1...20 {
+            permits.append(try await redlock.acquire("many", .permit(of: 20), ttl: ttl, autoRenew: false))
+        }
         #expect(try await redlock.withLockIfAvailable("q", .permit(of: 1), ttl: ttl) { $0.permit } == 0)
         for lease in readers + permits { await lease?.release() }
     }
 
     @Test("A minimum hold applies to a lease from acquire, and no ticket can drop it")
     func minimumHold() async throws {
-        let lease = try await redlock.acquire("r", .exclusive(holdingAtLeast: .seconds(100)), ttl: ttl)
+        let lease = try await redlock.acquire(
+            "r", .exclusive(holdingAtLeast: .seconds(100)), ttl: ttl, autoRenew: false)
         let error = await #expect(throws: RedlockError.self) { try await lease.detach() }
         #expect(error?.code == .invalidArgument)
         await lease.release()
         await clock.advance(by: .seconds(99))
-        #expect(try await redlock.tryLock("r", ttl: ttl) == nil)
+        #expect(try await redlock.tryLock("r", ttl: ttl, autoRenew: false) == nil)
         await clock.advance(by: .seconds(2))
-        #expect(try await redlock.tryLock("r", ttl: ttl) != nil)
+        #expect(try await redlock.tryLock("r", ttl: ttl, autoRenew: false) != nil)
     }
 
     @Test("A cancelled call leaves a minimum hold only if its body has begun")
@@ -52,18 +56,20 @@ import Testing
             task.cancel()
             if case .failure(let error) = await task.result { #expect(error is CancellationError) }
             guard !hasBegun.withLock({ $0 }) else { continue }
-            try await eventually("the lock is free") { try await redlock.tryLock(name, ttl: ttl) != nil }
+            try await eventually("the lock is free") {
+                try await redlock.tryLock(name, ttl: ttl, autoRenew: false) != nil
+            }
         }
     }
 
-    private static let kinds: [LockKind] = [
+    private static let kinds: [LockKind<Lease>] = [
         .exclusive, .shared, .permit(of: 2), .permit(of: 3), .exclusive(holdingAtLeast: .seconds(1)),
     ]
 
     @Test(
         "A reentrant call joins only a lease that gives all that it asks for",
         arguments: zip(kinds, [[0, 1], [1], [2], [3], [0, 1]]))
-    func reentrant(outer: LockKind, joined: [Int]) async throws {
+    func reentrant(outer: LockKind<Lease>, joined: [Int]) async throws {
         try await redlock.withLock("r", outer, ttl: ttl) { [self] _ in
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("r", .permit(of: 0), ttl: ttl, reentrant: true) { _ in }

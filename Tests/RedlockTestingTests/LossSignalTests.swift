@@ -30,7 +30,7 @@ struct LossSignalTests {
     func waiter() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1, clock: clock))
         for _ in 0..<Self.rounds {
-            let lease = try await redlock.acquire("job", ttl: .seconds(1))
+            let lease = try await redlock.acquire("job", ttl: .seconds(1), autoRenew: false)
             let waiter = Task.immediate { await lease.waitForLoss() }
             await clock.advance(by: .milliseconds(950))
             waiter.cancel()

@@ -15,7 +15,7 @@ struct NestingTests {
                 #expect(error?.code == .alreadyHeld)
             }
             let byHand = await #expect(throws: RedlockError.self) {
-                try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(3_600))
+                try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(3_600), autoRenew: false)
             }
             #expect(byHand?.code == .alreadyHeld)
             try await redlock.withLock("b", ttl: .seconds(10)) { _ in }
@@ -68,30 +68,41 @@ struct NestingTests {
         await redlock.shutdown()
     }
 
-    @Test("a task that outlives the body may acquire the lock itself")
-    func outlives() async throws {
-        let redlock = try Redlock(nodes: InMemoryNodes(3))
-        let (stream, released) = AsyncStream.makeStream(of: Void.self)
-        let child = try await redlock.withLock("a", ttl: .seconds(10)) { _ in
-            Task {
-                for await _ in stream {}
-                try await redlock.withLock("a", ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in }
+    @Test("a task that was started in the body waits for the lock", .timeLimit(.minutes(1)), arguments: [false, true])
+    func followUp(reentrant: Bool) async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(3)) { redlock in
+            let (first, task) = try await redlock.withLock("a") { lease in
+                let task = Task {
+                    try await redlock.withLock("a", waitingUpTo: .seconds(60), reentrant: reentrant) { $0.id }
+                }
+                while await redlock.health.waiting == 0 { await Task.yield() }
+                return (lease.id, task)
             }
+            #expect(try await task.value != first)
         }
-        released.finish()
-        try await child.value
-        await redlock.shutdown()
+    }
+
+    @Test("gets no fencing token by joining a lease that has none")
+    func joinsUnfenced() async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(1)) { redlock in
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("a") { _ in
+                    try await redlock.withLock("a", .fenced, reentrant: true) { _ in }
+                }
+            }
+            #expect(error?.code == .alreadyHeld)
+        }
     }
 
     @Test("a nested permit is refused with advice that works")
     func permits() async throws {
         try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
-            try await redlock.withPermit("p", of: 2) { outer in
+            try await redlock.withLock("p", .permit(of: 2)) { outer in
                 let error = await #expect(throws: RedlockError.self) {
-                    try await redlock.withPermit("p", of: 2) { _ in }
+                    try await redlock.withLock("p", .permit(of: 2)) { _ in }
                 }
-                #expect(error?.message.hasSuffix("`withPermit` with `reentrant: true`") == true)
-                try await redlock.withPermit("p", of: 2, reentrant: true) { #expect($0 === outer) }
+                #expect(error?.message.hasSuffix("`withLock` with `reentrant: true`") == true)
+                try await redlock.withLock("p", .permit(of: 2), reentrant: true) { #expect($0 === outer) }
             }
         }
     }
@@ -101,7 +112,9 @@ struct NestingTests {
         let nodes = InMemoryNodes(3)
         let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
         try await one.withLock("a", ttl: .seconds(10)) { _ in
-            let error = await #expect(throws: RedlockError.self) { try await two.acquire("a", ttl: .seconds(10)) }
+            let error = await #expect(throws: RedlockError.self) {
+                try await two.acquire("a", ttl: .seconds(10), autoRenew: false)
+            }
             #expect(error?.code == .heldByAnother)
         }
         await one.shutdown()

@@ -3,7 +3,7 @@ import Redlock
 import RedlockTesting
 import Testing
 
-/// What observers are told, and what a slow one does to the locks.
+/// What the events say.
 @Suite("Observers")
 struct ObserverTests {
     /// Events that a test reads after they have come.
@@ -24,11 +24,11 @@ struct ObserverTests {
         var configuration = Redlock.Configuration.minute
         configuration.observe(journal.note)
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
-        let first = try await redlock.acquire("r", ttl: .seconds(60))
-        async let second = redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600))
+        let first = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
+        async let second = redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
         while journal.events(.queued).isEmpty { await Task.yield() }
         await clock.advance(by: .milliseconds(1_234))
-        #expect(try await redlock.status(of: "r").owner?.token.hasPrefix(first.id) == true)
+        #expect(try await redlock.status(of: "r").owner?.id.hasPrefix(first.id) == true)
         await first.release()
         let lease = try await second
         #expect(journal.events(.queued).map(\.position) == [1])
@@ -46,66 +46,26 @@ struct ObserverTests {
         await redlock.shutdown()
     }
 
-    @Test("an observer may come and go while the instance runs")
-    func comeAndGo() async throws {
-        let redlock = try Redlock(nodes: InMemoryNodes(3))
-        let (early, late) = (Journal(), Journal())
-        let observation = redlock.observe(early.note)
-        redlock.observe(late.note)
-        await (try redlock.acquire("a", ttl: .seconds(10))).release()
-        #expect(early.events(.acquired).count == 1)
-        observation.cancel()
-        await (try redlock.acquire("a", ttl: .seconds(10))).release()
-        #expect(early.events(.acquired).count == 1)
-        #expect(late.events(.acquired).count == 2)
+    @Test("events wait for a slow reader, who learns how many were dropped; they end with the instance")
+    func slowReader() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1))
+        let (few, all) = (redlock.events(bufferingNewest: 2), redlock.events())
+        for _ in 1...5 { try await redlock.withLock("a") { _ in } }
         await redlock.shutdown()
-    }
-
-    @Test("an observer may call the library, and remove itself")
-    func reentrance() async throws {
-        let redlock = try Redlock(nodes: InMemoryNodes(3))
-        let observation = Locked<Redlock.Observation?>(nil)
-        let calls = Locked(0)
-        let added = redlock.observe { event in
-            guard event.kind == .acquired else { return }
-            calls.withLock { $0 += 1 }
-            observation.withLock { $0 }?.cancel()
-            redlock.observe { _ in }.cancel()
-        }
-        observation.withLock { $0 = added }
-        for _ in 1...2 { await (try redlock.acquire("a", ttl: .seconds(10))).release() }
-        #expect(calls.withLock { $0 } == 1)
-        observation.withLock { $0 = nil }
-        await redlock.shutdown()
-    }
-
-    @Test("an observer that blocks for longer than a ttl loses the leases, and the events say why")
-    func slowObserver() async throws {
-        let journal = Journal()
-        let hasBlocked = Locked(false)
-        var configuration = Redlock.Configuration()
-        configuration.observe(journal.note)
-        configuration.observe { event in
-            guard event.kind == .extended, !hasBlocked.withLock({ blocked in (blocked, blocked = true).0 }) else {
-                return
-            }
-            usleep(3_000_000)
-        }
-        let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
-        let lease = try await redlock.acquire("r", ttl: .seconds(2), extendingItself: true)
-        let loss = await lease.waitForLoss()
-        #expect(loss?.message.contains("did not run for at least") == true, "\(loss?.message ?? "")")
-        #expect(journal.events(.lost).first?.pause ?? .zero >= .seconds(2))
-        await lease.release()
-        await redlock.shutdown()
+        let kinds = await all.reduce(into: []) { $0.append($1.kind) }
+        #expect(kinds.contains(.nodeConnected) && kinds.count { $0 == .acquired } == 5 && all.droppedCount == 0)
+        #expect(await few.reduce(into: []) { $0.append($1.kind) } == kinds.suffix(2))
+        #expect(few.droppedCount == kinds.count - 2)
     }
 
     @Test("health counts votes, leases and callers that wait, without a command")
     func health() async throws {
         let nodes = InMemoryNodes(5)
         let redlock = try Redlock(nodes: nodes, configuration: .minute)
-        let lease = try await redlock.acquire("r", ttl: .seconds(60))
-        let waiting = Task.immediate { try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600)) }
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
+        let waiting = Task.immediate {
+            try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
+        }
         let healthy = await redlock.health
         #expect(healthy.voting == 5 && healthy.spare == 2 && healthy.hasQuorum)
         #expect(healthy.nodes == 5 && healthy.quorum == 3)
@@ -129,14 +89,14 @@ struct ObserverTests {
         configuration.observe { event in
             guard event.kind == .acquired, let redlock = redlock.withLock({ $0 }) else { return }
             let waiting = Task.immediate {
-                try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600))
+                try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
             }
             let health = Task.immediate { await redlock.health.waiting }
             calls.withLock { $0 = (waiting, health) }
         }
         let instance = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
         redlock.withLock { $0 = instance }
-        let lease = try await instance.acquire("r", ttl: .seconds(60))
+        let lease = try await instance.acquire("r", ttl: .seconds(60), autoRenew: false)
         redlock.withLock { $0 = nil }
         let (waiting, health) = try #require(calls.withLock { $0 })
         #expect(await health.value == 1)

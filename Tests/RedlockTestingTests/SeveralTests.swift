@@ -38,10 +38,10 @@ struct SeveralTests {
     func refused() async throws {
         let nodes = InMemoryNodes(3)
         let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
-        let lease = try await one.acquire("b", ttl: .seconds(10))
+        let lease = try await one.acquire("b", ttl: .seconds(10), autoRenew: false)
         for redlock in [one, two] {
             let error = await #expect(throws: RedlockError.self) {
-                try await redlock.acquire(["a", "b", "c"], ttl: .seconds(10))
+                try await redlock.acquire(["a", "b", "c"], ttl: .seconds(10), autoRenew: false)
             }
             #expect(error?.code == .heldByAnother)
             #expect(error?.message.hasSuffix("holds 'b'") == true, "\(String(describing: error))")
@@ -64,16 +64,21 @@ struct SeveralTests {
             try Redlock(nodes: nodes, configuration: configuration)
         )
         let (a, b) = (
-            try await one.acquire("a", ttl: .seconds(60)), try await two.acquire("b", ttl: .seconds(60))
+            try await one.acquire("a", ttl: .seconds(60), autoRenew: false),
+            try await two.acquire("b", ttl: .seconds(60), autoRenew: false)
         )
-        let task = Task { try await one.acquire(["b", "a"], ttl: .seconds(60), waitingUpTo: .seconds(3_000)) }
+        let task = Task {
+            try await one.acquire(["b", "a"], ttl: .seconds(60), waitingUpTo: .seconds(3_000), autoRenew: false)
+        }
         await nodes.wait { $0.waiters(for: "a") == 1 && $0.waiters(for: "b") == 1 }
         await a.release()
         await b.release()
         let lease = try await task.value
         #expect(nodes.isHeld("a") && nodes.isHeld("b"))
         // A waiter for one name hears of the release of all.
-        let next = Task { try await two.acquire("b", ttl: .seconds(60), waitingUpTo: .seconds(3_000)) }
+        let next = Task {
+            try await two.acquire("b", ttl: .seconds(60), waitingUpTo: .seconds(3_000), autoRenew: false)
+        }
         await nodes.wait { $0.waiters(for: "b") == 2 }
         await lease.release()
         await (try await next.value).release()
@@ -85,7 +90,7 @@ struct SeveralTests {
     func lost() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)
-        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10))
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
         await nodes.wait { $0.keys(of: "b").allSatisfy { $0 != nil } }
         nodes.takeAway("b")
         let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
@@ -102,11 +107,11 @@ struct SeveralTests {
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         // Ahead of the clock, so that the first number that is offered is too low.
         for node in nodes { node.setFencingNumber(of: "b", to: 4_000_000_000_000_000) }
-        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10))
-        #expect(lease.fencingToken == 4_000_000_000_000_001)
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
+        #expect(lease.fencingTokenIfAny == 4_000_000_000_000_001)
         await lease.release()
-        let next = try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(10))
-        #expect(try #require(next.fencingToken) > 4_000_000_000_000_001)
+        let next = try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(10), autoRenew: false)
+        #expect(try #require(next.fencingTokenIfAny) > 4_000_000_000_000_001)
         await next.release()
         await redlock.shutdown()
     }
@@ -117,7 +122,7 @@ struct SeveralTests {
         try await redlock.withLock(["a", "b"], ttl: .seconds(10)) { outer in
             for name in ["a", ["b", "c"]] as [Resource] {
                 let error = await #expect(throws: RedlockError.self) {
-                    try await redlock.acquire(name, ttl: .seconds(10), waitingUpTo: .seconds(3_600))
+                    try await redlock.acquire(name, ttl: .seconds(10), waitingUpTo: .seconds(3_600), autoRenew: false)
                 }
                 #expect(error?.code == .alreadyHeld)
             }
@@ -134,7 +139,7 @@ struct SeveralTests {
     func limits() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(1))
         let names = (0..<33).map { Resource("\($0)") }
-        let most = try await redlock.acquire(Resource(all: names.prefix(32)), ttl: .seconds(10))
+        let most = try await redlock.acquire(Resource(all: names.prefix(32)), ttl: .seconds(10), autoRenew: false)
         await most.release()
         func message(_ body: () async throws -> Void) async -> String {
             do { try await body() } catch let error as RedlockError where error.code == .invalidArgument {
@@ -143,13 +148,13 @@ struct SeveralTests {
             return "no error"
         }
         #expect(
-            await message { _ = try await redlock.acquire(Resource(all: names), ttl: .seconds(10)) }
+            await message { _ = try await redlock.acquire(Resource(all: names), ttl: .seconds(10), autoRenew: false) }
                 == "33 resources are to be locked together; it must be 1 to 32")
         #expect(
-            await message { _ = try await redlock.acquire([String](), ttl: .seconds(10)) }
+            await message { _ = try await redlock.acquire([String](), ttl: .seconds(10), autoRenew: false) }
                 == "0 resources are to be locked together; it must be 1 to 32")
         #expect(
-            await message { _ = try await redlock.acquire(["a", "b", "a"], ttl: .seconds(10)) }
+            await message { _ = try await redlock.acquire(["a", "b", "a"], ttl: .seconds(10), autoRenew: false) }
                 == "'a' is named twice; name each resource once")
         let plainOnly = "several resources have only a plain lock together"
         #expect(
@@ -158,12 +163,12 @@ struct SeveralTests {
             }.hasPrefix(plainOnly))
         #expect(
             await message {
-                try await redlock.once(["a", "b"], slot: Slot("1"), ttl: .seconds(10)) { _ in }
+                try await redlock.once(["a", "b"], run: ScheduledRun("1"), ttl: .seconds(10)) { _ in }
             }.hasPrefix(plainOnly))
         #expect(
             await message { _ = try await redlock.status(of: Resource(all: names)) }
                 == "several resources are named here; name one")
-        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10))
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
         #expect(await message { _ = try await lease.detach() }.hasPrefix("only an exclusive lock of one resource"))
         await lease.release()
         await redlock.shutdown()

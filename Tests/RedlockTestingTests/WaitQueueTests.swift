@@ -29,8 +29,8 @@ private final class Scene: Sendable {
     /// The processes in the order in which their requests were granted.
     var order: [Int] { grants.withLock { $0 } }
 
-    func hold(_ process: Int, _ resource: Resource = "r", _ kind: LockKind = .exclusive) async throws -> Lease {
-        let lease = try await processes[process].acquire(resource, kind, ttl: .seconds(60))
+    func hold(_ process: Int, _ resource: Resource = "r", _ kind: LockKind<Lease> = .exclusive) async throws -> Lease {
+        let lease = try await processes[process].acquire(resource, kind, ttl: .seconds(60), autoRenew: false)
         await clock.advance(by: .milliseconds(1))
         return lease
     }
@@ -38,11 +38,12 @@ private final class Scene: Sendable {
     /// Lets a process ask, and returns when all nodes have this many requests in the line. It releases at once if it gets the lock.
     @discardableResult
     func queue(
-        _ process: Int, as place: Int, _ resource: Resource = "r", _ kind: LockKind = .exclusive,
+        _ process: Int, as place: Int, _ resource: Resource = "r", _ kind: LockKind<Lease> = .exclusive,
         ttl: Duration = .seconds(10), wait: Duration = .seconds(600)
     ) async -> Task<Void, any Error> {
         let task = Task {
-            let lease = try await processes[process].acquire(resource, kind, ttl: ttl, waitingUpTo: wait)
+            let lease = try await processes[process].acquire(
+                resource, kind, ttl: ttl, waitingUpTo: wait, autoRenew: false)
             grants.withLock { $0.append(process) }
             await lease.release()
         }
@@ -57,8 +58,8 @@ private final class Scene: Sendable {
         return task
     }
 
-    func isRefused(_ process: Int, _ resource: Resource = "r", _ kind: LockKind) async throws -> Bool {
-        let lease = try await processes[process].tryLock(resource, kind, ttl: .seconds(10))
+    func isRefused(_ process: Int, _ resource: Resource = "r", _ kind: LockKind<Lease>) async throws -> Bool {
+        let lease = try await processes[process].tryLock(resource, kind, ttl: .seconds(10), autoRenew: false)
         await lease?.release()
         return lease == nil
     }
@@ -77,7 +78,7 @@ struct WaitQueueTests {
         let lease = try await scene.hold(0)
         var tasks: [Task<Void, any Error>] = []
         for process in 1...6 { tasks.append(await scene.queue(process, as: process)) }
-        #expect(try await scene.processes[0].status(of: "r").line.count == 6)
+        #expect(try await scene.processes[0].status(of: "r").waiters.count == 6)
         #expect(scene.positions.withLock { $0[6] } == 6)
         await lease.release()
         try await scene.end(tasks)
@@ -167,11 +168,13 @@ struct WaitQueueTests {
     func samePermit() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: .minute)
         var leases: [Lease] = []
-        for _ in 0..<3 { leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60))) }
+        for _ in 0..<3 {
+            leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60), autoRenew: false))
+        }
         for _ in 0..<3 {
             let permit = leases[0].permit
             await leases.removeFirst().release()
-            leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60)))
+            leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60), autoRenew: false))
             #expect(leases.last?.permit == permit)
         }
         for lease in leases { await lease.release() }
@@ -182,7 +185,7 @@ struct WaitQueueTests {
     func together() async throws {
         let redlock = try Redlock(nodes: InMemoryNodes(3))
         let asking = (0..<64).map { _ in
-            Task { try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(10)) }
+            Task { try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(10), autoRenew: false) }
         }
         var leases: [Lease] = []
         for task in asking { leases.append(try await task.value) }
@@ -193,7 +196,7 @@ struct WaitQueueTests {
     @Test("A free name is reserved for a request for several names, until that gives way to the holder of another")
     func several() async throws {
         let scene = try Scene(processes: 2)
-        let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), extendingItself: true)
+        let b = try await scene.processes[0].acquire("b", ttl: .seconds(60), autoRenew: true)
         let both = await scene.queue(1, as: 1, ["a", "b"])
         #expect(try await scene.isRefused(0, "a", .exclusive))
         #expect(try await scene.processes[0].status(of: "a").state == .reserved)

@@ -56,18 +56,10 @@ func absentNodes(_ count: Int) -> [String] {
     @Test("An old and a new list of nodes make a quorum together; a node of both is there once")
     func twoLists() async throws {
         let nodes = absentNodes(4)
-        let redlock = try Redlock(nodes: [nodes[3], nodes[1], nodes[0]], replacing: Array(nodes[0...2]))
+        let redlock = try Redlock(nodes: nodes[0...2] + ["|", nodes[3], nodes[1], nodes[0]])
         #expect(redlock.nodes == nodes.map { String($0.dropFirst("unix://".count)) })
         #expect(redlock.quorum == 2, "the first two nodes are more than half of each list")
         await redlock.shutdown()
-    }
-
-    @Test("An empty old or new list is refused", arguments: ["old", "new"])
-    func emptyList(_ name: String) {
-        let (old, new) = name == "old" ? ([], ["redis://a"]) : (["redis://a"], [])
-        let error = #expect(throws: RedlockError.self) { try Redlock(nodes: new, replacing: old) }
-        #expect(error?.code == .invalidArgument)
-        #expect(error?.message == "the \(name) list of nodes is empty; each of the two needs at least one node")
     }
 
     @Test("withClient passes both lists and the configuration on, and shuts down at its end")
@@ -76,7 +68,7 @@ func absentNodes(_ count: Int) -> [String] {
         var configuration = Redlock.Configuration()
         configuration.keyPrefix = "p:"
         let redlock = try await Redlock.withClient(
-            nodes: [nodes[1]], replacing: [nodes[0]], configuration: configuration
+            nodes: [nodes[0], "|", nodes[1]], configuration: configuration
         ) { $0 }
         #expect(redlock.quorum == 2 && redlock.configuration.keyPrefix == "p:")
         let error = await #expect(throws: RedlockError.self) { try await redlock.withLock("r") { _ in } }
@@ -137,7 +129,7 @@ func absentNodes(_ count: Int) -> [String] {
         change(&configuration)
         let redlock = try Redlock(nodes: absentNodes(1), configuration: configuration)
         let error = await #expect(throws: RedlockError.self, sourceLocation: location) {
-            _ = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: wait)
+            _ = try await redlock.acquire(resource, ttl: ttl, waitingUpTo: wait, autoRenew: false)
         }
         let again = await #expect(throws: RedlockError.self, sourceLocation: location) {
             try await redlock.withLock(resource, ttl: ttl, waitingUpTo: wait) { _ in
@@ -211,21 +203,13 @@ func absentNodes(_ count: Int) -> [String] {
         #expect(error.message.contains("has 1025 bytes with its prefix"))
     }
 
-    @Test("A negative wait is an error")
-    func negativeWait() async throws {
-        let error = try await refusal(wait: .nanoseconds(-1))
-        #expect(error.code == .invalidArgument)
-        #expect(error.message.contains("it must be zero or more"))
-        #expect(error.resource == "resource")
-    }
-
     @Test("Nothing can be acquired after the shutdown")
     func afterShutdown() async throws {
         let redlock = try Redlock(nodes: absentNodes(3))
         await redlock.shutdown()
         await redlock.shutdown()
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire("resource", ttl: .seconds(1), waitingUpTo: .seconds(3_600))
+            _ = try await redlock.acquire("resource", ttl: .seconds(1), waitingUpTo: .seconds(3_600), autoRenew: false)
         }
         #expect(error?.code == .shutDown)
         #expect(error?.votes.map(\.node) == redlock.nodes)
@@ -235,12 +219,11 @@ func absentNodes(_ count: Int) -> [String] {
     func cancelledTask() async throws {
         let redlock = try Redlock(nodes: absentNodes(3))
         let task = Task {
-            _ = try await redlock.acquire("resource", ttl: .seconds(1), waitingUpTo: .seconds(3_600))
+            _ = try await redlock.acquire("resource", ttl: .seconds(1), waitingUpTo: .seconds(3_600), autoRenew: false)
         }
         // The outcome is the same whether the cancellation comes before, during or after the attempt.
         task.cancel()
-        let error = await #expect(throws: RedlockError.self) { try await task.value }
-        #expect(error?.code == .cancelled)
+        await #expect(throws: CancellationError.self) { try await task.value }
         await redlock.shutdown()
     }
 
@@ -248,7 +231,7 @@ func absentNodes(_ count: Int) -> [String] {
     func unreachableNodes() async throws {
         let redlock = try Redlock(nodes: absentNodes(3))
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire("resource", ttl: .seconds(1))
+            _ = try await redlock.acquire("resource", ttl: .seconds(1), autoRenew: false)
         }
         #expect(error?.code == .unavailable)
         #expect(error?.resource == "resource")

@@ -25,7 +25,7 @@ import Testing
     func atOnce(node: String) async throws {
         let redlock = try Redlock(nodes: [node])
         let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("r", .shared, ttl: .seconds(10), waitingUpTo: .seconds(7_200))
+            try await redlock.acquire("r", .shared, ttl: .seconds(10), waitingUpTo: .seconds(7_200), autoRenew: false)
         }
         #expect(error?.code == .invalidArgument)
         #expect(error?.message.contains("a shared lock needs Redis") == true)

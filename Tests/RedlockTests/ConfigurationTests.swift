@@ -33,7 +33,7 @@ import Testing
             Case("driftFactor") { $0.driftFactor = .infinity },
             Case("ttlLimits.lowerBound") { $0.ttlLimits = .milliseconds(2) ... .seconds(1) },
             Case("ttlLimits.lowerBound") { $0.ttlLimits = .seconds(-1) ... .seconds(1) },
-            Case("ttlLimits.upperBound") { $0.ttlLimits = .seconds(1) ... .seconds(86_401) },
+            Case("maximumTTL") { $0.ttlLimits = .seconds(1) ... .seconds(86_401) },
             Case("lossMargin") { $0.lossMargin = .nanoseconds(-1) },
             Case("lossMargin") { $0.lossMargin = .seconds(86_401) },
             Case("maximumHold") { $0.maximumHold = .milliseconds(9) },

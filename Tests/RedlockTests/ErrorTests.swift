@@ -109,7 +109,7 @@ import Testing
     func hiddenPassword() async throws {
         let redlock = try Redlock(nodes: ["unix://me:hunter2@/nonexistent/a"])
         let error = await #expect(throws: RedlockError.self) {
-            _ = try await redlock.acquire("resource", ttl: .seconds(1))
+            _ = try await redlock.acquire("resource", ttl: .seconds(1), autoRenew: false)
         }
         let caught = try #require(error)
         #expect(!String(reflecting: caught).contains("hunter2"))

@@ -12,7 +12,7 @@ import Testing
         do {
             let redlock = try Redlock(nodes: nodes)
             driver = redlock.driver
-            _ = try? await redlock.acquire("x", ttl: .seconds(1))
+            _ = try? await redlock.acquire("x", ttl: .seconds(1), autoRenew: false)
             await redlock.shutdown()
         }
         // The loop's thread releases the driver when it ends.

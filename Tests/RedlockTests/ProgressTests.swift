@@ -28,7 +28,9 @@ import Testing
             count.withLock { $0 += 1 }
             continuation.yield(event)
         }
-        let request = Task { try await redlock.acquire("x", ttl: .seconds(10), waitingUpTo: .seconds(3_600)) }
+        let request = Task {
+            try await redlock.acquire("x", ttl: .seconds(10), waitingUpTo: .seconds(3_600), autoRenew: false)
+        }
         var iterator = reports.makeAsyncIterator()
         let report = try #require(await iterator.next())
         #expect(report.reason.contains("a lock is still due"))
@@ -52,7 +54,7 @@ import Testing
         let redlock = try driver(defect: nil) { event in
             if event.kind == .noProgress { count.withLock { $0 += 1 } }
         }
-        _ = try? await redlock.acquire("x", ttl: .seconds(10), waitingUpTo: .milliseconds(300))
+        _ = try? await redlock.acquire("x", ttl: .seconds(10), waitingUpTo: .milliseconds(300), autoRenew: false)
         await redlock.shutdown()
         #expect(count.withLock { $0 } == 0)
     }

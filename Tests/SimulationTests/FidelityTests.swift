@@ -82,7 +82,7 @@ struct FidelityTests {
         schedule.options.otherExtensions = 300
         let lines = Explanation.lines(schedule)
         #expect(lines.contains("Of 1000 extensions by hand, 300 are by another ttl."))
-        #expect(lines.contains { $0.hasSuffix("it may hold for 4000 ms.") })
+        #expect(lines.contains { $0.contains("it may hold for 4000 ms") })
     }
 
     @Test("a schedule without the newer members keeps its meaning")

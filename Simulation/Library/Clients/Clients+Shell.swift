@@ -53,7 +53,7 @@ extension Clients {
         case .broadcast(let command, let targets, _, _):
             if case .raise = command.verb {
                 timeline.outcome.raises += 1
-                timeline.mark(.numberRaised)
+                timeline.mark(.fencingTokenRaised)
             }
             let attempt = attempt(of: command, client, &timeline)
             for node in targets { send(command, from: client, to: node, attempt: attempt, &network, &timeline) }

@@ -269,6 +269,13 @@ extension Clients {
             timeline.record(.released(caller: worker))
             tell(worker, "released", &timeline)
             think(worker, &timeline)
+        case .foundGone:
+            if schedule.faults.isEmpty, options.nodeRates.isEmpty, options.clientRates.isEmpty,
+                options.clientSettings.isEmpty
+            {
+                timeline.record(
+                    .strayAnswer(client: client, "told that its lock was gone, although nothing had failed"))
+            }
         // Nobody waits for the answer to an operator.
         case .surveyed, .stepsDown: break
         case .detached:
@@ -339,7 +346,7 @@ extension Clients {
         switch refusal.reason {
         case .unavailable: timeline.mark(.unavailable)
         case .expired: timeline.mark(.expiredWhileAcquiring)
-        case .heldByAnother, .cancelled, .shutDown, .alreadyDone, .otherPermits: break
+        case .heldByAnother, .denied, .cancelled, .shutDown, .alreadyDone, .otherPermits: break
         }
         if workers[worker].request?.maximumAttempts == refusal.attempts { timeline.mark(.attemptsSpent) }
         recordPause(refusal.pause, client, &timeline)

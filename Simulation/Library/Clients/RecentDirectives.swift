@@ -56,6 +56,7 @@ extension CallerAnswer {
         case .recovered: "recovered"
         case .doubted: "doubted"
         case .lost: "lost"
+        case .foundGone: "found gone"
         case .remembered(_, let nodes, _): "remembered by \(nodes.count) nodes"
         case .released: "released"
         case .surveyed: "surveyed"

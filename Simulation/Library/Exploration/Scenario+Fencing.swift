@@ -15,7 +15,7 @@ extension Scenario {
             },
             Scenario(
                 "fencing-clock-behind", "the second holder's clock is an hour behind: its number is raised", grants: 2,
-                marks: [.numberRaised, .writeFenced]
+                marks: [.fencingTokenRaised, .writeFenced]
             ) {
                 $0.writeLate()
                 $0.fault(.clientClockJump, at: 50, clients: [0], amount: 3_600_000)
@@ -24,7 +24,7 @@ extension Scenario {
             },
             Scenario(
                 "fencing-raise-on-bare-majority", "only one of the granting nodes knows the higher number", grants: 2,
-                marks: [.numberRaised, .quorumExactly]
+                marks: [.fencingTokenRaised, .quorumExactly]
             ) {
                 $0.fenceAll()
                 $0.fault(.clientClockJump, at: 50, clients: [0], amount: 3_600_000)
@@ -94,12 +94,12 @@ extension Scenario {
                 "fencing-numbers-forgotten",
                 "old numbers are deleted, and the next client's clock is behind: the floor replaces the numbers",
                 grants: 2,
-                marks: [.numberRaised]
+                marks: [.fencingTokenRaised]
             ) {
                 $0.fenceAll()
                 $0.acquire(0, at: 100)
                 $0.then(.release, 0, at: 500)
-                $0.fault(.nodeForgetNumbers, at: 1_000, nodes: [0, 1, 2, 3, 4], amount: 100)
+                $0.fault(.nodeForgetCounters, at: 1_000, nodes: [0, 1, 2, 3, 4], amount: 100)
                 $0.fault(.clientClockJump, at: 1_100, clients: [1], amount: -3_600_000)
                 $0.acquire(1, at: 1_200, wait: 1_000)
             },

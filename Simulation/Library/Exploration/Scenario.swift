@@ -87,8 +87,10 @@ extension Schedule {
     /// Adds an acquire. Times are in milliseconds here, possibly with a fraction.
     mutating func acquire(
         _ worker: Int, at time: Double, wait: Int64 = 0, extendsItself: Bool = false, maximumHold: Int64 = 0,
-        maximumAttempts: Int = 0
+        maximumAttempts: Int? = nil
     ) {
+        // A request that does not wait would repeat split votes for seconds, and meet another state than the script means.
+        let maximumAttempts = maximumAttempts ?? (wait == 0 ? 2 : 0)
         var step = Step(.acquire, at: Self.time(time), worker: worker)
         step.wait = WorldOptions.milliseconds(wait)
         step.extendsItself = extendsItself

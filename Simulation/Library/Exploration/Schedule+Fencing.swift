@@ -38,7 +38,7 @@ extension Schedule {
     }
 
     mutating func removeFaultsOfNumbers() {
-        faults.removeAll { $0.kind == .nodeBadNumber || $0.kind == .nodeForgetNumbers }
+        faults.removeAll { $0.kind == .nodeBadNumber || $0.kind == .nodeForgetCounters }
     }
 
     /// Writes the highest number that a node reports into one node after the other, and repairs it.
@@ -107,7 +107,7 @@ extension Schedule {
                         faults.append(fault.with(amount: WorldOptions.milliseconds(6 * 86_400_000)))
                     }
                 } else {
-                    let fault = Fault(.nodeForgetNumbers, at: time / 1_000 * 1_000, nodes: [node])
+                    let fault = Fault(.nodeForgetCounters, at: time / 1_000 * 1_000, nodes: [node])
                     faults.append(fault.with(amount: WorldOptions.milliseconds(1)))
                 }
                 time += options.ttl + random.below(options.ttl * 2)

@@ -56,7 +56,7 @@ extension Judge {
         let ttl: Nanoseconds
         switch operation {
         case .verb(.take(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): ttl = .milliseconds(time)
-        case .verb(.raise), .verb(.release), .requestHandOver, .ask, .replaceRecord: return
+        case .verb(.raise), .verb(.release), .requestHandOver, .note, .ask, .replaceRecord: return
         }
         let (client, place) = (attempts[attempt].client, attempt * options.nodes + node)
         promises[place] = max(promises[place], clientTime(client) + (ttl - clients[client].rules.drift(of: ttl)))

@@ -348,7 +348,7 @@ extension Judge {
             attempts[Int(attempt)].releasedOn.insert(node)
             endAttempt(Int(attempt))
         case .verb(.extend), .verb(.repair): judgeRepair(operation, of: Int(attempt), on: node)
-        case .verb(.raise), .requestHandOver, .ask, .replaceRecord: break
+        case .verb(.raise), .requestHandOver, .note, .ask, .replaceRecord: break
         }
     }
 

@@ -8,6 +8,7 @@ extension Refusal.Reason {
         case .heldByAnother: "others hold it"
         case .unavailable: "too few nodes could be reached or could vote"
         case .expired: "the answers took longer than the validity"
+        case .denied: "too many nodes refuse the user"
         case .cancelled: "it was cancelled"
         case .alreadyDone: "the work is done"
         case .otherPermits(let count): "there are \(count) permits"

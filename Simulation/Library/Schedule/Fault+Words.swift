@@ -28,7 +28,7 @@ extension Fault {
             return "a replica that is \(size) behind takes the place of \(who), which answers on for \(time)"
         case .nodeBadNumber:
             return "\(who) \(isAre) given the fencing number \(amount), and an operator comes after \(time)"
-        case .nodeForgetNumbers: return "\(who) forgets fencing numbers that are older than \(size)"
+        case .nodeForgetCounters: return "\(who) forgets fencing numbers that are older than \(size)"
         case .nodeSettings: return "\(who) keeps keys as \(text) does, for \(time)"
         case .nodeReplica:
             return "a replica that is \(size) behind has the address of \(who), and is promoted after \(time)"

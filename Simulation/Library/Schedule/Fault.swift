@@ -47,8 +47,8 @@ package struct Fault: Hashable, Sendable {
         case partition
         /// The fencing number `amount` is written into the node for all resources, and repaired after `duration`.
         case nodeBadNumber = "node-bad-number"
-        /// Fencing numbers that are older than `amount` are deleted, as `redlock forget-numbers` does.
-        case nodeForgetNumbers = "node-forget-numbers"
+        /// Fencing numbers that are older than `amount` are deleted, as `redlock admin forget-counters` does.
+        case nodeForgetCounters = "node-forget-counters"
         /// The node's persistence changes to `text`, a ``WorldOptions/Persistence``, and back after `duration`. If the
         /// node is down, the change applies at its next start.
         case nodeSettings = "node-settings"
@@ -158,7 +158,8 @@ extension Fault.Kind {
         switch self {
         case .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .nodeClockJump, .nodeClockRate,
             .nodeClockStrobe, .nodeFlush, .nodeEvict, .nodeFailover, .scriptFlush, .nodeSettings, .nodeReplica,
-            .nodeInfoDenied, .nodeBadNumber, .nodeForgetNumbers, .nodeMemory, .nodeGreeting, .nodeRestore, .nodeDeposed:
+            .nodeInfoDenied, .nodeBadNumber, .nodeForgetCounters, .nodeMemory, .nodeGreeting, .nodeRestore,
+            .nodeDeposed:
             .node
         case .clientStop, .clientPause, .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump,
             .clientClockRate, .clientBreak:
@@ -180,7 +181,7 @@ extension Fault.Kind {
     package var unit: Unit? {
         switch self {
         case .nodeSlow, .fsyncStall, .nodeClockJump, .nodeClockStrobe, .nodeFailover, .nodeReplica, .clientClockJump,
-            .linkDelay, .nodeForgetNumbers, .nodeGreeting, .nodeRestore, .clientStop, .nodeDeposed:
+            .linkDelay, .nodeForgetCounters, .nodeGreeting, .nodeRestore, .clientStop, .nodeDeposed:
             .time
         case .nodeClockRate, .clientClockRate: .partsPerBillion
         case .linkLoss, .nodeMemory: .perMille
@@ -209,7 +210,7 @@ extension Fault.Kind {
     var isInstant: Bool {
         switch self {
         case .nodeClockJump, .nodeFlush, .nodeEvict, .nodeFailover, .scriptFlush, .clientClockJump, .linkReset,
-            .nodeForgetNumbers, .nodeRestore:
+            .nodeForgetCounters, .nodeRestore:
             true
         default: false
         }

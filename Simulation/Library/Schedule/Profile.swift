@@ -29,7 +29,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
             .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .scriptFlush, .clientPause,
             .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump, .linkDelay, .linkLoss, .linkReset,
             .partition, .nodeClockRate, .clientClockRate, .nodeClockJump, .nodeBadNumber,
-            .nodeForgetNumbers, .nodeInfoDenied, .nodeMemory, .nodeGreeting,
+            .nodeForgetCounters, .nodeInfoDenied, .nodeMemory, .nodeGreeting,
         ]
         let clock: [Fault.Kind] = [.nodeClockStrobe, .clientStop]
         let amnesia: [Fault.Kind] = [
@@ -41,7 +41,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
             [.nodeKill, .nodeFailover, .nodeReplica, .nodeDeposed, .nodePowerLoss, .clientPause, .partition]
         case .operators: tolerated + [.clientBreak]
         // The new nodes do not know numbers that are ahead of the clocks, until the lock is acquired on them.
-        case .rollout: tolerated.filter { ![.nodeBadNumber, .nodeForgetNumbers, .clientClockJump].contains($0) }
+        case .rollout: tolerated.filter { ![.nodeBadNumber, .nodeForgetCounters, .clientClockJump].contains($0) }
         case .clock: tolerated + clock
         case .amnesia: tolerated + amnesia
         case .chaos: tolerated + clock + amnesia

@@ -160,7 +160,7 @@ extension Schedule {
         case .nodeFailover, .nodeReplica, .nodeRestore, .nodeDeposed:
             return random.logarithmic(WorldOptions.milliseconds(1)...options.ttl * 2)
         case .nodeBadNumber: return random.choose(Self.badNumbers)
-        case .nodeForgetNumbers: return random.logarithmic(WorldOptions.milliseconds(1)...options.ttl * 4)
+        case .nodeForgetCounters: return random.logarithmic(WorldOptions.milliseconds(1)...options.ttl * 4)
         case .nodeEvict, .clientBreak: return random.below(Int64(options.resources))
         case .linkLoss: return random.within(5...400)
         default: return 0

@@ -164,7 +164,7 @@ extension Faults {
         case .nodeRestore: cluster.restoreMachine(node, age: fault.amount, &network, &timeline)
         case .scriptFlush: cluster.nodes[node].stored.forgetScripts()
         case .nodeBadNumber: cluster.nodes[node].change(at: timeline.now) { $0.setNumbers(to: fault.amount) }
-        case .nodeForgetNumbers: cluster.nodes[node].forgetNumbers(olderThan: fault.amount, at: timeline.now)
+        case .nodeForgetCounters: cluster.nodes[node].forgetNumbers(olderThan: fault.amount, at: timeline.now)
         default: preconditionFailure("\(fault.kind) is no fault of a node")
         }
     }

@@ -42,10 +42,6 @@ int cprocess_start(const struct cprocess_start *how, pid_t *id);
 // Makes this process the parent of its descendants whose parents end, so that it learns of their end. Linux only.
 void cprocess_adopt_orphans(void);
 
-// Keeps the memory and the environment of this process from other processes of its user, and out of core dumps.
-// Linux only.
-void cprocess_hide_memory(void);
-
 // Has the kernel kill a process group when this process ends, however it ends, unless it is untethered before. Without
 // two free descriptors it has no effect. Linux only.
 struct cprocess_tether {

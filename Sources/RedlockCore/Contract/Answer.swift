@@ -116,7 +116,7 @@ extension Answer {
         switch self {
         case .granted, .released: .granted
         case .tooLow(let highest):
-            highest < Limits.fencingNumber ? .numberTooLow(highest) : .failed(.implausibleNumber(highest))
+            highest < Limits.fencingNumber ? .fencingTokenTooLow(highest) : .failed(.implausibleNumber(highest))
         case .refused(.otherPermits(let count), _, _, _): .failed(.errorReply("the resource has \(count) permits"))
         case .refused: .heldByAnother
         case .missing: .missing

@@ -41,7 +41,7 @@ package struct Capabilities: Hashable, Sendable {
         case .requestHandOver where !hasAllModes: reason = "\(store) passes on no request for a hand-over"
         case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
         case .verb(.take(let milliseconds, _)): reason = objection(to: command.mode, ttl: .milliseconds(milliseconds))
-        case .verb(.release(.marker)): reason = objection(to: .once)
+        case .verb(.release(.marker)), .note: reason = objection(to: .once)
         case .verb, .requestHandOver, .ask, .replaceRecord: reason = objection(to: command.mode)
         }
         return reason.map { .failed(.other, $0) }

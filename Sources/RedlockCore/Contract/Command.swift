@@ -4,6 +4,8 @@ package struct Command: Hashable, Sendable {
         case verb(Verb)
         /// Ask the leader with this token to step down, on the channel of the key. Answer: `granted`.
         case requestHandOver
+        /// Store this text under the key for a time. It is for people, and decides nothing. Answer: `granted`.
+        indirect case note(String, milliseconds: Int64)
         case ask(Question)
         /// Store this text as the ``NodeRecord``, if the node still has the other one. Answers: `granted`, `refused`.
         indirect case replaceRecord(String, insteadOf: String?)
@@ -83,6 +85,12 @@ extension Command {
         let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
         return key.contains(close) ? key + suffix : [open] + key + [close] + suffix
     }
+
+    /// What comes between the name of a job and that of a scheduled run.
+    package static let runSeparator = UInt8(ascii: "@")
+
+    /// The names whose fencing counters the command uses. All scheduled runs of a job share one.
+    package var counterNames: [[UInt8]] { mode == .once ? [Array(key.prefix { $0 != Self.runSeparator })] : names }
 
     /// The suffix of every key that holds a number.
     package static let numberSuffix = ":fencing"

@@ -34,6 +34,8 @@ struct Nodes: Sendable {
     private var denying = NodeSet()
     /// The nodes that got the source of a script that acquires, on their present connection: for shared holders, and for other locks.
     private var haveSource = (rows: NodeSet(), locks: NodeSet())
+    /// The nodes that have last refused the user, the password or an acquire for lack of a permission.
+    private(set) var denied = NodeSet()
     private var connections: UInt64 = 0
     private var broadcasts: UInt64 = 0
     /// The commands of all broadcasts, to each node.
@@ -266,6 +268,11 @@ extension Nodes {
             forgetScripts(of: node)
         }
         if !isLate { batch.endPart(of: entry.broadcast, node) }
+        if error == .denied, entry.command.isTake {
+            denied.insert(node)
+        } else if entry.command.isTake {
+            denied.remove(node)
+        }
         switch entry.command.operation {
         case .ask(.clock):
             let quarantine = sessions[node].compareClock(answer, sentAt: entry.sentAt, &batch)
@@ -279,7 +286,7 @@ extension Nodes {
                 sessions[node].warn(.facts, .unverified(node: node, "its record: \(error.text)"), &batch)
             }
             return nil
-        case .verb, .requestHandOver, .ask(.key):
+        case .verb, .requestHandOver, .note, .ask(.key):
             break
         }
         if case .survey = entry.purpose {
@@ -357,6 +364,7 @@ extension Nodes {
         case .success(let facts):
             sessions.identify(node, as: facts.name, &batch)
             forgetScripts(of: node)
+            denied.remove(node)
             batch.report(.connected(node: node))
             let loss = sessions[node].memory.lossNoticedAt
             carryOut(sessions[node].connected(connection, facts, isWanted: isWanted, &batch), node, &batch)
@@ -381,6 +389,7 @@ extension Nodes {
         guard let end = sessions[node].disconnected(connection, reason: reason, kind: kind, at: &batch.moment) else {
             return
         }
+        if kind == .denied { denied.insert(node) } else { denied.remove(node) }
         endConfirmation(node, &batch)
         sessions.startHandover(of: node, at: batch.moment)
         if end.isNews, case .backingOff(let until, _) = sessions[node].phase, !batch.isShuttingDown {

@@ -38,7 +38,7 @@ struct Fencing: Sendable {
     /// If more nodes confirm the number later, it becomes plausible, and ``hear(_:of:_:_:)`` corrects the earlier
     /// votes.
     mutating func judge(_ vote: Vote, of node: Int, _ policy: Policy) -> Vote {
-        guard case .numberTooLow(let reported) = vote, Limits.isNearClocksEnd(reported) else { return vote }
+        guard case .fencingTokenTooLow(let reported) = vote, Limits.isNearClocksEnd(reported) else { return vote }
         beyondClocks.removeAll { $0.node == node }
         beyondClocks.append((node, reported))
         return isPlausible(reported, policy) ? vote : .failed(.implausibleNumber(reported))
@@ -58,7 +58,7 @@ struct Fencing: Sendable {
         switch vote {
         case .granted:
             owned.insert(node)
-        case .numberTooLow(let reported):
+        case .fencingTokenTooLow(let reported):
             owned.insert(node)
             highestReported = max(highestReported, reported)
             if Limits.isNearClocksEnd(reported) { correctDoubts(&tally, policy) }
@@ -81,7 +81,7 @@ struct Fencing: Sendable {
             }
             owned.insert(node)
             highestReported = max(highestReported, number)
-            tally.record(.numberTooLow(number), of: node)
+            tally.record(.fencingTokenTooLow(number), of: node)
         }
     }
 
@@ -99,8 +99,8 @@ struct Fencing: Sendable {
         guard raises > 0 else { return nil }
         switch tally[node] {
         case .granted: break
-        case .numberTooLow(let reported) where reported < number: break
-        case .pending, .notAsked, .numberTooLow, .heldByAnother, .missing, .failed: return nil
+        case .fencingTokenTooLow(let reported) where reported < number: break
+        case .pending, .notAsked, .fencingTokenTooLow, .heldByAnother, .missing, .failed: return nil
         }
         return offer(to: NodeSet(node), &tally)
     }

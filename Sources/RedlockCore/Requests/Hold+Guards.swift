@@ -58,7 +58,7 @@ extension Hold {
     /// round is won without it. A node that reports its key gone stops being one at once.
     mutating func updateGuard(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) {
         switch vote {
-        case .granted, .numberTooLow:
+        case .granted, .fencingTokenTooLow:
             guard round == guarding.round else { break }
             guarding.keys.nodes.insert(node)
             if !isAtRest { activity.hear(NodeSet(node)) }

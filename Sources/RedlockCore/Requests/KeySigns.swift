@@ -27,7 +27,7 @@ extension Requests {
                 !nodes.hasLostData(node, since: keys.wonAt)
             else { return nil }
             return .gone(early: early)
-        case .pending, .notAsked, .numberTooLow, .failed:
+        case .pending, .notAsked, .fencingTokenTooLow, .failed:
             return nil
         }
     }
@@ -61,7 +61,7 @@ extension Requests {
             let latestEnd = keys.wonAt + keys.ttl + policy.parameters.nodeTimeout
             let sign: KeySign
             switch vote {
-            case .granted, .numberTooLow: sign = .gone(early: early)
+            case .granted, .fencingTokenTooLow: sign = .gone(early: early)
             case .heldByAnother:
                 // With several names, the key that is taken may be that of another name.
                 guard let remaining, locks[place].request.mode != .several, locks[lost].request.mode != .several else {

@@ -28,21 +28,32 @@ struct LockMachine: Sendable {
         var confirmed = NodeSet()
         /// Nodes that had the key, and deleted it.
         var deleted = NodeSet()
+        /// Nodes that did not have the key, so that another client may have had them.
+        var open = NodeSet()
         var failed = NodeSet()
+        /// Whether the loss of the lease was reported before.
+        var wasLost = false
         /// Whether the release leaves something. Then `deleted` has the nodes that keep it.
         var isLeaving = false
 
         /// Whether more votes can change nothing that the holder has to know.
         func isOver(_ policy: Policy) -> Bool {
             let isComplete = confirmed.count + failed.count == policy.parameters.nodes
-            guard isLeaving else { return isComplete || policy.quorum.isMet(by: confirmed) }
+            guard isLeaving else {
+                return isComplete || isGone(policy)
+                    || policy.quorum.isMet(by: wasLost ? confirmed : confirmed.subtracting(open))
+            }
             let isHopeless = policy.quorum.isOutOfReach(without: confirmed.subtracting(deleted))
             return policy.rules.isRemembered(by: deleted, policy.quorum)
                 || isComplete && (isHopeless || !policy.rules.repeatsRemains)
         }
 
+        /// In one list is enough: another client may know only that one.
+        func isGone(_ policy: Policy) -> Bool { policy.quorum.isMetInOneList(by: open) }
+
         /// Records a vote. A later vote of a node replaces an earlier one.
-        mutating func record(_ vote: Vote, of node: Int) {
+        mutating func record(_ vote: Vote, of node: Int, isOpen: Bool = false) {
+            if isOpen { open.insert(node) } else { open.remove(node) }
             confirmed.remove(node)
             failed.remove(node)
             switch vote {
@@ -51,7 +62,7 @@ struct LockMachine: Sendable {
                 deleted.insert(node)
             case .heldByAnother, .missing: confirmed.insert(node)
             case .failed: failed.insert(node)
-            case .pending, .notAsked, .numberTooLow: break
+            case .pending, .notAsked, .fencingTokenTooLow: break
             }
         }
     }
@@ -367,7 +378,7 @@ extension LockMachine {
     mutating func judged(_ vote: Vote, of node: Int, attempt number: UInt32, _ policy: Policy) -> Vote {
         guard number == attemptNumber, let judged = changeAttempt({ $0.fencing?.judge(vote, of: node, policy) ?? vote })
         else {
-            guard case .numberTooLow(let reported) = vote, reported > Limits.fencingProposal else { return vote }
+            guard case .fencingTokenTooLow(let reported) = vote, reported > Limits.fencingProposal else { return vote }
             return .failed(.implausibleNumber(reported))
         }
         return judged
@@ -588,7 +599,7 @@ extension LockMachine {
     mutating func beginRelease(_ leaving: Leaving? = nil) -> Bool {
         switch state {
         case .held(let hold), .lost(let hold, _):
-            state = .releasing(hold, ReleaseVotes(isLeaving: leaving != nil))
+            state = .releasing(hold, ReleaseVotes(wasLost: !isHeld, isLeaving: leaving != nil))
             if let leaving { changeHold { $0.activity.leaving = leaving } }
             return true
         case .releasing, .ended:
@@ -608,13 +619,18 @@ extension LockMachine {
         /// The nodes that keep what the release leaves, if it leaves something and is over.
         var marked: NodeSet?
         var isMarkedByQuorum = false
+        /// Set if a quorum lacked the key of a valid lease.
+        var loss: Loss?
     }
 
     /// Counts the result of the release on one node.
-    mutating func countRelease(_ vote: Vote, of node: Int, _ sign: KeySign?, _ policy: Policy) -> ReleaseOutcome {
+    mutating func countRelease(
+        _ vote: Vote, of node: Int, isOpen: Bool = false, _ sign: KeySign?, at moment: borrowing Moment
+    ) -> ReleaseOutcome {
+        let policy = moment.policy
         guard case .releasing(var hold, var releases) = state else { return ReleaseOutcome() }
         state = .ended(nil)
-        releases.record(vote, of: node)
+        releases.record(vote, of: node, isOpen: isOpen)
         let gone =
             sign.map {
                 hold.value.countKeySign($0, on: node, round: Hold.KeyAnswers.release, deleted: releases.deleted)
@@ -626,6 +642,13 @@ extension LockMachine {
             return outcome
         }
         outcome.wonAt = hold.value.wonAt
+        // After the end of validity, keys may simply have expired.
+        if releases.isGone(policy), !releases.wasLost, moment.now < hold.value.validUntil {
+            let votes: [Vote] = (0..<policy.parameters.nodes).map {
+                releases.open.contains($0) ? .missing : releases.deleted.contains($0) ? .granted : .pending
+            }
+            outcome.loss = Loss(reason: .taken, validUntil: moment.now, votes: votes)
+        }
         if releases.isLeaving {
             outcome.marked = releases.deleted
             outcome.isMarkedByQuorum = policy.rules.isRemembered(by: releases.deleted, policy.quorum)

@@ -122,7 +122,7 @@ extension Requests {
             refusal.pause = pause.length
         case .unavailable:
             refusal.pause = pauses.sum(since: attempt.start, atLeast: shortestPauseOfNode)?.length
-        case .heldByAnother, .cancelled, .shutDown, .alreadyDone, .otherPermits:
+        case .heldByAnother, .denied, .cancelled, .shutDown, .alreadyDone, .otherPermits:
             return
         }
     }

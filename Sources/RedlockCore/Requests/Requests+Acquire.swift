@@ -90,7 +90,7 @@ extension Requests {
         _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         var vote = vote
-        if case .numberTooLow(let highest) = vote { vote = judgeNumber(highest, of: node, lock, attempt: number) }
+        if case .fencingTokenTooLow(let highest) = vote { vote = judgeNumber(highest, of: node, lock, attempt: number) }
         batch.report(.vote(lock, node: node, vote))
         guard let place = locks.place(of: lock) else { return }
         var remaining: Nanoseconds?
@@ -132,6 +132,8 @@ extension Requests {
             if locks[place].request.stepsDown { waiting.listen(for: place, &nodes, &batch) }
         case .raise(let raise):
             offer(raise, place, &nodes, &waiting, &batch)
+        case .retry where locks[place].request.endsIfDenied && policy.quorum.isOutOfReach(without: nodes.denied):
+            if let refusal = locks[place].abandon(.denied, policy) { refuse(place, refusal, &nodes, &batch) }
         case .retry(var refusal):
             noteRefusal(&refusal, place, &waiting)
             retry(after: refusal, place, &nodes, &waiting, &batch)
@@ -182,7 +184,7 @@ extension Requests {
     /// Returns the vote of a node that has this number: a failed one if the number is not plausible. Otherwise the next
     /// proposal is above it.
     private mutating func judgeNumber(_ highest: Int64, of node: Int, _ lock: LockID, attempt: UInt32) -> Vote {
-        var vote = Vote.numberTooLow(highest)
+        var vote = Vote.fencingTokenTooLow(highest)
         guard let place = locks.place(of: lock) else { return vote }
         if Limits.isNearClocksEnd(highest) { vote = locks[place].judged(vote, of: node, attempt: attempt, policy) }
         if vote.isOurs { numbers.remember(highest, of: locks[place].request.key) }
@@ -207,7 +209,9 @@ extension Requests {
         _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         var vote = vote
-        if case .numberTooLow(let highest) = vote { vote = judgeNumber(highest, of: node, lock, attempt: attempt) }
+        if case .fencingTokenTooLow(let highest) = vote {
+            vote = judgeNumber(highest, of: node, lock, attempt: attempt)
+        }
         batch.report(.vote(lock, node: node, vote))
         guard let place = locks.place(of: lock) else { return }
         checkKeyOfRaise(vote, of: node, place, attempt: attempt, &nodes, &waiting, &batch)

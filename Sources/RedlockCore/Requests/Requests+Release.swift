@@ -68,7 +68,9 @@ extension Requests {
     ) {
         guard let place = locks.place(of: lock) else { return }
         let sign = keySign(ofRelease: vote, node, place, nodes, at: batch.moment)
-        let outcome = locks.count(in: place) { [policy] in $0.countRelease(vote, of: node, sign, policy) }
+        // A node in quarantine has kept other clients out, even without the key.
+        let isOpen = (vote == .missing || vote == .heldByAnother) && !nodes.isRecovering(node, at: batch.now)
+        let outcome = locks.count(in: place) { $0.countRelease(vote, of: node, isOpen: isOpen, sign, at: batch.moment) }
         for node in outcome.gone { barForLostKey(on: node, early: outcome.early, &nodes, &waiting, &batch) }
         endRelease(outcome, lock, &batch)
     }
@@ -80,8 +82,24 @@ extension Requests {
             batch.answer(.remembered(lock, by: marked, isQuorum: outcome.isMarkedByQuorum))
         }
         let held = batch.now - wonAt
+        if let loss = outcome.loss {
+            batch.report(.lost(lock, loss, held: held))
+            batch.answer(.foundGone(lock, loss))
+        }
         batch.report(.released(lock, held: held))
         batch.answer(.released(lock))
+    }
+
+    /// Lets a lease expire that nobody can release any more. Only a release can leave a minimum hold that lasts longer.
+    mutating func drop(_ lock: LockID, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        guard let place = locks.place(of: lock), let hold = locks[place].hold?.value else { return }
+        if locks[place].isHeld,
+            hold.attempt.start + (locks[place].request.minimumHold ?? .zero) <= hold.guarding.keys.until
+        {
+            detach(lock, &nodes, &batch)
+        } else {
+            release(lock, &nodes, &waiting, &batch)
+        }
     }
 
     /// Forgets a lease without a release, so that another process can adopt it.
@@ -121,7 +139,7 @@ extension Requests {
             nodes.broadcast(command, to: targets, purpose: .none, &batch)
         }
         for node in leave(leaving, on: targets, place, &nodes, &batch) {
-            _ = locks[place].countRelease(.pending, of: node, nil, policy)
+            _ = locks[place].countRelease(.pending, of: node, nil, at: batch.moment)
         }
     }
 

@@ -151,11 +151,11 @@ extension Redlock {
 
     /// "granted", or the vote of the only node.
     func answer(ttl: Duration = .seconds(60)) async -> String {
-        do throws(RedlockError) {
+        do {
             await (try acquire("resource", ttl: ttl)).release()
             return "granted"
         } catch {
-            return error.votes.first.map { "\($0.kind.rawValue) \($0.detail)" } ?? "\(error)"
+            return (error as? RedlockError)?.votes.first.map { "\($0.kind.rawValue) \($0.detail)" } ?? "\(error)"
         }
     }
 }

@@ -7,7 +7,7 @@ tests:
     interval: 1m
     input_series:
       - {series: redlock_doctor_exit_code, values: "0 69 69 0"}
-      - {series: redlock_doctor_bears_more, values: "2 0 0 2"}
+      - {series: redlock_doctor_spare_nodes, values: "2 0 0 2"}
     alert_rule_test:
       - {eval_time: 0m, alertname: RedlockNoQuorum}
       - eval_time: 1m
@@ -22,7 +22,7 @@ tests:
     interval: 1m
     input_series:
       - {series: redlock_doctor_exit_code, values: "0 1x20"}
-      - {series: redlock_doctor_bears_more, values: "2 1x20"}
+      - {series: redlock_doctor_spare_nodes, values: "2 1x20"}
       - {series: 'redlock_doctor_node_votes{node="a:6379"}', values: "1 0x20"}
       - {series: 'redlock_doctor_node_votes{node="b:6379"}', values: "1x21"}
     alert_rule_test:
@@ -43,13 +43,24 @@ tests:
     interval: 1m
     input_series:
       - {series: redlock_doctor_exit_code, values: "0 1x5"}
-      - {series: redlock_doctor_bears_more, values: "1 0x5"}
+      - {series: redlock_doctor_spare_nodes, values: "1 0x5"}
+      - {series: 'redlock_doctor_node_votes{node="a"}', values: "1x6"}
+      - {series: 'redlock_doctor_node_votes{node="b"}', values: "1x6"}
     alert_rule_test:
       - eval_time: 1m
         alertname: RedlockNoSpareNode
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations: {summary: "No spare lock node: one more failure, and nobody gets a lock"}
+
+  - name: a single server pages nobody, even if the doctor warns
+    interval: 1m
+    input_series:
+      - {series: redlock_doctor_exit_code, values: "1x5"}
+      - {series: redlock_doctor_spare_nodes, values: "0x5"}
+      - {series: 'redlock_doctor_node_votes{node="a"}', values: "1x5"}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: RedlockNoSpareNode, exp_alerts: []}
 
   - name: the doctor cannot run
     interval: 1m
@@ -121,16 +132,3 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, node: "a:6379", vote: timedOut}
             exp_annotations: {summary: "Votes of a:6379 are timedOut"}
-
-  - name: a change of the leader is normal, and a role without one is not
-    interval: 1m
-    input_series:
-      - {series: 'redlock_leader{role="reports", instance="a"}', values: "1 1 0x10"}
-      - {series: 'redlock_leader{role="reports", instance="b"}', values: "0 0 0 1x10"}
-      - {series: 'redlock_leader{role="billing", instance="a"}', values: "1 0x10"}
-    alert_rule_test:
-      - eval_time: 5m
-        alertname: RedlockNobodyLeads
-        exp_alerts:
-          - exp_labels: {severity: page, role: billing}
-            exp_annotations: {summary: "No process leads for the role billing"}

@@ -8,7 +8,8 @@ groups:
         annotations: {summary: "Too few lock nodes vote: nobody gets a lock"}
       - alert: RedlockNoSpareNode
         # With three nodes, add `for: 2m`: each planned restart looks like this for 20 s.
-        expr: redlock_doctor_bears_more == 0 and redlock_doctor_exit_code == 1
+        expr: redlock_doctor_spare_nodes == 0 and redlock_doctor_exit_code == 1
+          and on (instance) count by (instance) (redlock_doctor_node_votes) > 1
         labels: {severity: page}
         annotations: {summary: "No spare lock node: one more failure, and nobody gets a lock"}
       - alert: RedlockNodeHasNoVote
@@ -62,9 +63,3 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "Votes of {{ $labels.node }} are {{ $labels.vote }}"}
-      - alert: RedlockNobodyLeads
-        # Longer than the ttl of the role, which is how long the others wait if the leader's machine dies.
-        expr: sum by (role) (redlock_leader) == 0
-        for: 2m
-        labels: {severity: page}
-        annotations: {summary: "No process leads for the role {{ $labels.role }}"}

@@ -24,18 +24,11 @@ final class PrometheusText: MetricsFactory {
     /// The upper bounds of the buckets in seconds: from a fast lock to a long wait.
     fileprivate static let bounds = [0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 10, 30, 60, 300, 3_600]
 
-    private let help: [String: String]
     private let families = Mutex<[String: Family]>([:])
-
-    /// - Parameter help: Help texts by the metrics' labels.
-    init(help: [String: String] = [:]) {
-        self.help = Dictionary(uniqueKeysWithValues: help.map { (Self.name(of: $0), $1) })
-    }
 
     var text: String {
         var lines: [String] = []
         for (name, family) in families.withLock({ $0 }).sorted(by: { $0.key < $1.key }) {
-            if let help = help[name] { lines.append("# HELP \(name) \(help)") }
             lines.append("# TYPE \(name) \(family.kind)")
             for (labels, series) in family.series.sorted(by: { $0.key < $1.key }) {
                 lines += Self.lines(name, family.kind, labels, series)

@@ -2,56 +2,42 @@ import Foundation
 import Logging
 import Metrics
 import Redlock
-import RedlockAdapters
 import ServiceLifecycle
 
-/// A service that runs on several machines. One of them writes reports.
-@main
-struct Reporter {
-    static func main() async {
-        // Bootstrap your tracer here, too: InstrumentationSystem.bootstrap(...)
-        let exporter = PrometheusText(help: LockMetrics.help)
-        MetricsSystem.bootstrap(exporter)
-        do {
-            let settings = try Settings(ProcessInfo.processInfo.environment)
-            var logger = Logger(label: "reporter")
-            logger.logLevel = settings.logLevel
-            let group = try makeGroup(settings, logger, exporter) { nodes, configuration throws(RedlockError) in
-                try Redlock(nodes: nodes, configuration: configuration)
-            }
-            try await group.run()
-        } catch {
-            FileHandle.standardError.write(Data("reporter: \(error)\n".utf8))
-            exit(1)
+extension Redlock: @retroactive Service {
+    public func run() async throws { await run(until: gracefulShutdown) }
+}
+
+/// Writes a report at each interval, on one of the machines. A report that has begun is finished at a shutdown.
+struct ReportService: Service {
+    let redlock: Redlock
+    let interval: Duration
+    let logger: Logger
+
+    func run() async throws {
+        try await redlock.withWaitsEnding(when: gracefulShutdown) {
+            try await redlock.runOnSchedule("report", .every(interval)) { _ in logger.info("report written") }
         }
     }
+}
 
-    /// Puts the service together.
-    ///
-    /// - Parameter connect: Makes the lock. Tests put nodes in memory behind it.
-    static func makeGroup(
-        _ settings: Settings, _ logger: Logger, _ exporter: PrometheusText,
-        connect: ([String], Redlock.Configuration) throws(RedlockError) -> Redlock
-    ) throws -> ServiceGroup {
-        let log = LockLog(logger)
-        let metrics = LockMetrics(factory: exporter)
-        var configuration = settings.configuration
-        configuration.observe(log.observe)
-        configuration.observe(metrics.observe)
-        let redlock = try connect(settings.nodes, configuration)
-
-        // They shut down in reverse order: reports, then the lock, then the probes.
-        var group = ServiceGroupConfiguration(
-            services: [
-                ProbeService(port: settings.port, redlock: redlock, metrics: exporter),
-                RedlockService(redlock, log: log),
-                LeaderService("reporter", on: redlock, metrics: metrics, logger: logger) { _ in
-                    ReportService(redlock: redlock, interval: settings.interval, metrics: metrics, logger: logger)
-                },
-            ],
-            gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
-        // Less than the time from SIGTERM to SIGKILL, which is 30 s in Kubernetes.
-        group.maximumGracefulShutdownDuration = .seconds(25)
-        return ServiceGroup(configuration: group)
+@main
+struct Reporter {
+    static func main() async throws {
+        let (environment, logger, metrics) = (
+            ProcessInfo.processInfo.environment, Logger(label: "reporter"), PrometheusText()
+        )
+        MetricsSystem.bootstrap(metrics)
+        let nodes = try Redlock.nodes(inList: environment["REDLOCK_NODES"] ?? "", named: "REDLOCK_NODES")
+        let interval = environment["REPORT_INTERVAL_S"].flatMap { Int($0) } ?? 60
+        let redlock = try Redlock(nodes: nodes)
+        // Services shut down in reverse order.
+        let services: [any Service] = [
+            ProbeService(port: environment["PORT"].flatMap { UInt16($0) } ?? 8_080, redlock: redlock, metrics: metrics),
+            Telemetry(events: redlock.events(), logger: logger),
+            redlock,
+            ReportService(redlock: redlock, interval: .seconds(interval), logger: logger),
+        ]
+        try await ServiceGroup(services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger).run()
     }
 }

@@ -1,0 +1,39 @@
+internal import Platform
+
+extension Redlock {
+    /// The events of an instance, for logs and metrics. The sequence ends after ``Redlock/shutdown()``. Iterate over it once.
+    ///
+    /// A slow reader never delays a lock. If the buffer is full, the oldest event is dropped and counted.
+    public struct Events: AsyncSequence, Sendable {
+        fileprivate let stream: AsyncStream<Event>
+        fileprivate let dropped: Locked<Int>
+
+        /// How many events were dropped so far, because they were not read in time.
+        public var droppedCount: Int { dropped.withLock { $0 } }
+
+        /// Returns the iterator.
+        public func makeAsyncIterator() -> AsyncStream<Event>.Iterator { stream.makeAsyncIterator() }
+    }
+
+    /// Returns the events from now on. If it is called before the first request for a lock, it also has those since the start.
+    ///
+    /// ```swift
+    /// for await event in redlock.events() where event.kind != .vote { print(event) }
+    /// ```
+    ///
+    /// - Parameter limit: How many unread events are kept; at least 1. Default 4,096.
+    public func events(bufferingNewest limit: Int = 4_096) -> Events {
+        let (stream, continuation) = AsyncStream<Event>.makeStream(bufferingPolicy: .bufferingNewest(max(limit, 1)))
+        let (dropped, observers) = (Locked(0), driver.observers)
+        let id = observers.add {
+            if case .dropped = continuation.yield($0) { dropped.withLock { $0 += 1 } }
+        } ending: {
+            continuation.finish()
+        }
+        continuation.onTermination = { _ in observers.remove(id) }
+        return Events(stream: stream, dropped: dropped)
+    }
+
+    /// Adds an observer that runs on the event loop, and so must not block.
+    package func observe(_ observer: @escaping @Sendable (Event) -> Void) { _ = driver.observers.add(observer) }
+}

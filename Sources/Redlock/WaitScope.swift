@@ -1,0 +1,83 @@
+internal import Platform
+
+extension Redlock {
+    /// Runs `operation`, and ends its waits for locks when `signal` returns. Bodies that run at that moment finish, with all locks that
+    /// they need. Use it for a graceful shutdown, where cancellation would interrupt the work too:
+    ///
+    /// ```swift
+    /// try await redlock.withWaitsEnding(when: gracefulShutdown) {
+    ///     try await redlock.runOnSchedule("report", .cron("0 3 * * *")) { _ in try await report() }
+    /// }
+    /// ```
+    ///
+    /// After the signal, every call in `operation` that asks for a lock throws `CancellationError`, and this function then returns.
+    ///
+    /// - Parameters:
+    ///   - signal: Returns or throws when the waits are to end. It is cancelled if `operation` ends first.
+    ///   - isolation: The actor that `operation` runs on. Default: the caller's.
+    ///   - operation: The code that locks.
+    /// - Throws: Every other error of `operation`.
+    public func withWaitsEnding(
+        when signal: @escaping @Sendable () async throws -> Void, isolation: isolated (any Actor)? = #isolation,
+        _ operation: () async throws -> Void
+    ) async throws {
+        let scope = WaitScope()
+        let watcher = Task { @concurrent in
+            try? await signal()
+            if !Task.isCancelled { scope.end() }
+        }
+        defer { watcher.cancel() }
+        do {
+            try await WaitScope.$current.withValue(scope) {
+                _ = isolation
+                try await operation()
+            }
+        } catch is CancellationError where scope.hasEnded && !Task.isCancelled {}
+    }
+}
+
+/// The waits of one call of ``Redlock/withWaitsEnding(when:isolation:_:)``. To them, its end is the same as the cancellation of their task.
+final class WaitScope: Sendable {
+    /// Nil in the body of a lock.
+    @TaskLocal static var current: WaitScope?
+
+    private struct State {
+        var hasEnded = false
+        var count = 0
+        var handlers: [Int: @Sendable () -> Void] = [:]
+    }
+
+    private let state = Locked(State())
+
+    var hasEnded: Bool { state.withLock { $0.hasEnded } }
+
+    /// Throws if the task is cancelled, or its scope has ended.
+    static func check() throws {
+        if Task.isCancelled || current?.hasEnded == true { throw CancellationError() }
+    }
+
+    /// Runs a wait, and calls `interrupt` if the task is cancelled or its scope ends.
+    static func wait(_ wait: () async -> Void, interrupt: @escaping @Sendable () -> Void) async {
+        let id = current?.add(interrupt)
+        await withTaskCancellationHandler(operation: wait, onCancel: interrupt)
+        if let id { current?.state.withLock { $0.handlers[id] = nil } }
+    }
+
+    private func add(_ handler: @escaping @Sendable () -> Void) -> Int {
+        let (id, hasEnded) = state.withLock { state in
+            state.count += 1
+            state.handlers[state.count] = handler
+            return (state.count, state.hasEnded)
+        }
+        if hasEnded { handler() }
+        return id
+    }
+
+    fileprivate func end() {
+        let handlers = state.withLock { state in
+            state.hasEnded = true
+            return state.handlers
+        }
+        for handler in handlers.values { handler() }
+    }
+}

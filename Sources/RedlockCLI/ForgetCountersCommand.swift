@@ -1,0 +1,135 @@
+import CommandSupport
+import NodeLinks
+import Platform
+import Redlock
+import RedlockCore
+import RedlockDoctor
+import RedlockRedis
+
+#if Etcd
+import RedlockEtcd
+#endif
+#if PostgreSQL || MySQL
+import RedlockSQL
+#endif
+
+/// `redlock admin forget-counters`: deletes fencing numbers that have not changed for a long time, node by node.
+enum ForgetCountersCommand {
+    private static let ageLimits: ClosedRange<Duration> = .seconds(3_600) ... .seconds(3_650 * 86_400)
+    private static let rateLimits = 1_000...1_000_000
+
+    static let subcommand = Subcommand(
+        "forget-counters", summary: "deletes old fencing numbers; new tokens stay higher",
+        options: Nodes.options + [
+            .init("older-than", .text("TIME"), "least age of the numbers, 1h to 3650d; required"),
+            .init("rate", .text("NUMBER"), "keys per second, 1000 to 1000000 (20000)"),
+            .init("dry-run", "change nothing; print what would be deleted"),
+            .init("json", "print a JSON object for each node"),
+        ],
+        notes: """
+            It first raises each node's floor, which replaces the deleted numbers.
+            It is safe while locks are in use. It may be interrupted and repeated.
+            On other stores than Redis, --rate has no effect.
+            exit: 0 done, 69 a node is incomplete, 64 wrong arguments
+            example: redlock admin forget-counters --older-than 30d --node redis://a
+            """,
+        run: { try await run($0) })
+
+    private static func run(_ arguments: Arguments) async throws -> Int32 {
+        _ = try arguments.words(atMost: 0)
+        guard let age = try arguments.time("older-than", ageLimits) else {
+            throw UsageError("--older-than is required, as in --older-than 30d")
+        }
+        let nanoseconds = Nanoseconds(age)
+        var removal = NumberRemoval(cutoff: WallClock.microseconds - nanoseconds.count / 1_000, age: nanoseconds)
+        removal.keySpaces = try Nodes.keySpaces(arguments)
+        removal.isDry = arguments.has("dry-run")
+        removal.rate = try arguments.number("rate", rateLimits, otherwise: removal.rate)
+        let addresses: [NodeAddress]
+        do {
+            addresses = try NodeAddress.set(of: try Nodes.urls(arguments), tls: try Nodes.tls(arguments).settings)
+        } catch let error as NodeAddress.ParseError {
+            throw UsageError("\(error)")
+        }
+        let asJSON = arguments.has("json")
+        var isComplete = true
+        for address in addresses {
+            let report = await Task.detached { [removal] in
+                let progress = { (report: NumberRemoval.Report) in
+                    Console.progress("\(address): \(report.summary(isDry: removal.isDry))")
+                }
+                if address.store != .redis { return removal.runOnStore(at: address, progress: progress) }
+                return removal.run(
+                    on: address, pause: { (usleep(UInt32($0.count / 1_000)), true).1 }, progress: progress)
+            }.value
+            Console.endProgress()
+            isComplete = isComplete && report.failure == nil
+            Console.say(
+                asJSON
+                    ? report.json(address.description, isDry: removal.isDry)
+                    : "\(address): \(report.summary(isDry: removal.isDry))"
+                        + (report.failure.map { "; not finished: \($0)" } ?? ""))
+        }
+        return isComplete ? 0 : ExitCode.unavailable
+    }
+}
+
+extension NumberRemoval {
+    /// Removes numbers from a node of another store than Redis. It blocks.
+    fileprivate func runOnStore(at address: NodeAddress, progress: (Report) -> Void) -> Report {
+        var report = Report()
+        #if Etcd
+        if address.store == .etcd {
+            func showProgress(_ found: EtcdNumbers.Report) {
+                report.floor = found.floor
+                report.numbers = Int64(found.numbers)
+                report.deleted = Int64(found.deleted)
+                report.failure = found.failure
+            }
+            showProgress(
+                EtcdNumbers.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
+                    showProgress($0)
+                    progress(report)
+                })
+            return report
+        }
+        #endif
+        #if PostgreSQL || MySQL
+        do throws(SQLTable.Failure) {
+            try SQLNumbers.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
+                (report.floor, report.numbers, report.deleted) = ($0.floor, $0.numbers, $0.deleted)
+                progress(report)
+            }
+        } catch {
+            report.failure = error.description
+        }
+        #endif
+        return report
+    }
+}
+
+extension NumberRemoval.Report {
+    fileprivate func summary(isDry: Bool) -> String {
+        var text = "\(numbers) numbers, \(deleted) \(isDry ? "would be deleted" : "deleted")"
+        if floor > 0 { text += ", floor \(floor)" }
+        if implausible > 0 { text += ", \(implausible) above 2^52 (redlock doctor --resource NAME finds bad ones)" }
+        if others > 0 { text += ", \(others) keys kept because they hold no number" }
+        return text
+    }
+
+    fileprivate func json(_ node: String, isDry: Bool) -> String {
+        var object = JSONObject()
+        object.add("schema", "redlock-forget-counters")
+        object.add("version", 1)
+        object.add("node", node)
+        object.add("dry_run", isDry)
+        object.add("floor", Int(floor))
+        object.add("numbers", Int(numbers))
+        object.add("deleted", Int(deleted))
+        object.add("implausible", Int(implausible))
+        object.add("others", Int(others))
+        object.add("finished", failure == nil)
+        if let failure { object.add("failure", failure) }
+        return object.text
+    }
+}

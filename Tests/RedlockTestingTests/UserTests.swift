@@ -1,0 +1,189 @@
+import Redlock
+import RedlockTesting
+import Testing
+
+/// A service that locks, as small as it can be: what docs/testing.md tests.
+actor Payments {
+    let redlock: Redlock
+    private(set) var paid: [String] = []
+
+    init(redlock: Redlock) {
+        self.redlock = redlock
+    }
+
+    /// False if another process works on the invoice.
+    func pay(_ invoice: String, work: @Sendable () async throws -> Void = {}) async throws -> Bool {
+        try await redlock.withLockIfAvailable("invoice:\(invoice)") { _ in
+            try await work()
+            paid.append(invoice)
+        } != nil
+    }
+}
+
+/// The tests of docs/testing.md, which show how a service that locks is tested.
+@Suite("Tests of a service that locks")
+struct UnitTests {
+    @Test("a first try, as README.md has it")
+    func firstTry() async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(5)) { redlock in
+            try await redlock.withLock("invoice:42") { print($0) }  // lease of 'invoice:42', valid for 9897 ms
+        }
+    }
+
+    @Test("an invoice is paid under the lock")
+    func pays() async throws {
+        let nodes = InMemoryNodes(5)
+        let payments = Payments(redlock: try Redlock(nodes: nodes))
+        let isPaid = try await payments.pay("42") { #expect(nodes.isHeld("invoice:42")) }
+        #expect(isPaid)
+        await payments.redlock.shutdown()
+    }
+
+    @Test("an invoice that another process works on is left alone")
+    func contention() async throws {
+        let nodes = InMemoryNodes(5)
+        nodes.occupy("invoice:42", for: .seconds(60))
+        let payments = Payments(redlock: try Redlock(nodes: nodes))
+        #expect(try await payments.pay("42") == false)
+        #expect(try await payments.pay("43") == true)
+        await payments.redlock.shutdown()
+    }
+
+    @Test("two processes take turns")
+    func turns() async throws {
+        let nodes = InMemoryNodes(5)
+        let one = try Redlock(nodes: nodes)
+        let other = try Redlock(nodes: nodes)
+        let lease = try await one.acquire("invoice:42", ttl: .seconds(10))
+        async let next = other.acquire("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(60))
+        await nodes.wait { $0.waiters(for: "invoice:42") > 0 }
+        await lease.release()
+        let second = try await next
+        #expect(second.isValid)
+        await second.release()
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @Test("work is cancelled when the lock is lost in the middle of it")
+    func loss() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(5, clock: clock)
+        let payments = Payments(redlock: try Redlock(nodes: nodes))
+        let payment = Task {
+            try await payments.pay("42") {
+                // Hangs until it is cancelled.
+                while true { try await Task.sleep(for: .seconds(3_600)) }
+            }
+        }
+        await nodes.wait { $0.isHeld("invoice:42") }
+        for node in nodes.prefix(3) { node.stop() }
+        await clock.advance(by: .seconds(10))
+        let error = await #expect(throws: RedlockError.self) { try await payment.value }
+        #expect(error?.code == .lost)
+        #expect(await payments.paid.isEmpty)
+        await payments.redlock.shutdown()
+    }
+
+    @Test("somebody deletes the key: the next extension tells the holder")
+    func takenAway() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(5, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        let lease = try await redlock.acquire("job", ttl: .seconds(10), autoRenew: true)
+        nodes.takeAway("job")
+        await clock.advance(by: .seconds(4))
+        #expect(lease.loss?.code == .lost)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("in an outage nobody gets the lock, and afterwards somebody does")
+    func outage() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(5, clock: clock)
+        let payments = Payments(redlock: try Redlock(nodes: nodes))
+        for node in nodes.prefix(3) { node.stop() }
+        let error = await #expect(throws: RedlockError.self) { try await payments.pay("42") }
+        #expect(error?.code == .unavailable)
+        for node in nodes { node.start() }
+        // A node that was restarted may have lost locks: it grants after a quarantine, 20 s by default.
+        await clock.advance(by: .seconds(21))
+        #expect(try await payments.pay("42"))
+        await payments.redlock.shutdown()
+    }
+
+    @Test("a caller that is cancelled while it waits throws, and leaves no key behind")
+    func cancellation() async throws {
+        let nodes = InMemoryNodes(5)
+        nodes.occupy("job", for: .seconds(60))
+        let redlock = try Redlock(nodes: nodes)
+        let task = Task {
+            try await redlock.withLock("job", ttl: .seconds(10), waitingUpTo: .seconds(60)) { _ in }
+        }
+        await nodes.wait { $0.waiters(for: "job") > 0 }
+        task.cancel()
+        await #expect(throws: CancellationError.self) { try await task.value }
+        nodes.takeAway("job")
+        await redlock.shutdown()
+        #expect(!nodes.hasKey("job"))
+    }
+
+    @Test("Waiters are served in order")
+    func order() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(3, clock: clock)
+        let holder = try Redlock(nodes: nodes)
+        let others = [try Redlock(nodes: nodes), try Redlock(nodes: nodes)]
+        let lease = try await holder.acquire("job", ttl: .seconds(10))
+        var requests: [Task<Lease, any Error>] = []
+        for other in others {
+            requests.append(Task { try await other.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60)) })
+            await nodes.wait { [count = requests.count] in $0.queueLength(of: "job") == count }
+            await clock.advance(by: .milliseconds(1))
+        }
+        await lease.release()
+        // This would hang if the second came first.
+        for request in requests { await (try await request.value).release() }
+        for redlock in others + [holder] { await redlock.shutdown() }
+    }
+
+    @Test("a job runs once a day, and again when the nodes have forgotten its slot")
+    func slots() async throws {
+        let clock = ManualClock()
+        let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))
+        // In production, the caller passes `try ScheduledRun.due(every: .seconds(86_400))`.
+        func report(for slot: ScheduledRun) async throws -> Bool {
+            try await redlock.once("report", run: slot, rememberedFor: .seconds(60)) { _ in } != nil
+        }
+        #expect(try await report(for: ScheduledRun("today")))
+        #expect(try await !report(for: ScheduledRun("today")))
+        #expect(try await report(for: ScheduledRun("tomorrow")))
+        await clock.advance(by: .seconds(61))
+        #expect(try await report(for: ScheduledRun("today")))  // The nodes have forgotten it.
+        await redlock.shutdown()
+    }
+
+    @Test("a function that takes a lease gets a real one")
+    func lease() async throws {
+        let nodes = InMemoryNodes(1)
+        let redlock = try Redlock(nodes: nodes)
+        let lease = try await redlock.acquire("job", ttl: .seconds(10))
+        #expect(lease.isValid)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("a shutdown releases nothing that is held, and reports the loss")
+    func shutdown() async throws {
+        let nodes = InMemoryNodes(5)
+        let redlock = try Redlock(nodes: nodes)
+        let lease = try await redlock.acquire("job", ttl: .seconds(10))
+        async let loss = lease.waitForLoss()
+        async let end: Void = redlock.shutdown()
+        #expect(await loss?.code == .lost)
+        await lease.release()
+        await end
+        #expect(!nodes.hasKey("job"))
+    }
+}

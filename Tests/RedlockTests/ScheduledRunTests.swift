@@ -1,0 +1,93 @@
+import Testing
+
+@testable import Redlock
+
+@Suite("The slot of a schedule")
+struct ScheduledRunTests {
+    /// Tuesday, 2026-12-01T03:00Z, in seconds.
+    private static let three: Int64 = 1_796_094_000
+
+    private func slot(after seconds: Int64, every period: Int, offset: Int = 0, skew: Int? = nil) throws -> ScheduledRun
+    {
+        try ScheduledRun.due(
+            every: .seconds(period), offset: .seconds(offset), clockSkew: skew.map { .seconds($0) },
+            at: (Self.three + seconds) * 1_000)
+    }
+
+    private func slot(_ schedule: String, after seconds: Int64 = 0, in zone: (Int64) -> Int64 = { _ in 0 }) throws
+        -> ScheduledRun
+    {
+        try ScheduledRun.due(schedule: schedule, clockSkew: nil, at: (Self.three + seconds) * 1_000, in: zone)
+    }
+
+    @Test("is the time that was due, until shortly before the next one")
+    func late() throws {
+        for (seconds, day) in [(-11, "11-30"), (-10, "12-01"), (0, "12-01"), (86_389, "12-01"), (86_390, "12-02")] {
+            let slots = [
+                try slot(after: Int64(seconds), every: 86_400, offset: 10_800),
+                try slot("0 3 * * *", after: Int64(seconds)),
+            ]
+            #expect(slots.allSatisfy { $0 == ScheduledRun("2026-\(day)T03:00Z") }, "\(seconds)")
+        }
+    }
+
+    @Test("is taken early by a tenth of a short period, or by the given skew up to half of it")
+    func skew() throws {
+        for (skew, first) in [(nil, 36), (0, 40), (15, 25), (3_600, 20)] as [(Int?, Int64)] {
+            let names = try [first - 1, first].map { try slot(after: $0, every: 40, skew: skew).name }
+            #expect(names == ["2026-12-01T03:00Z", "2026-12-01T03:00:40Z"])
+        }
+    }
+
+    @Test("is remembered until the next one is due on all clocks")
+    func memory() throws {
+        let day = Duration.seconds(86_400)
+        #expect(try slot("0 3 1 * *", after: -5).memory(atLeast: day) == day * 31 + .seconds(3_605))
+        #expect(try slot(after: 0, every: 60).memory(atLeast: day) == day)
+    }
+
+    @Test("follows the fields of a crontab line")
+    func fields() throws {
+        for (schedule, name) in [
+            ("*/7 2 * * *", "2026-12-01T02:56Z"), ("5,10-40/20 * * * *", "2026-12-01T02:30Z"),
+            ("0 4 * * Mon-Fri", "2026-11-30T04:00Z"), ("0 0 * * 7", "2026-11-29T00:00Z"),
+            ("@weekly", "2026-11-29T00:00Z"),
+            ("0 0 13 * fri", "2026-11-27T00:00Z"), ("0 0 */2 * thu", "2026-11-19T00:00Z"),
+            ("59 23 29 feb *", "2024-02-29T23:59Z"), ("0\t0  1 3 *", "2026-03-01T00:00Z"),
+        ] { #expect(try slot(schedule).name == name, "\(schedule)") }
+        #expect(try slot("0 0 1 1 *") { _ in 14 * 60 }.name == "2025-12-31T10:00Z")
+        #expect(try slot("59 23 1 1 *") { _ in -12 * 60 }.name == "2026-01-02T11:59Z")
+    }
+
+    /// The clock changes at 03:00 UTC: from 03:00 to 04:00, or from 03:00 to 02:00.
+    @Test("is due once for a time of day that a change of the clock skips or repeats")
+    func summerTime() throws {
+        for (schedule, change, times) in [
+            ("30 3 * * *", 60, ["03:00"]), ("0 3 * * *", 60, ["03:00"]), ("59 2 * * *", 60, ["02:59"]),
+            ("30 4 * * *", 60, ["03:30"]), ("30 2 * * *", -60, ["02:30"]), ("0 2 * * *", -60, ["02:00"]),
+            ("0 3 * * *", -60, ["04:00"]), ("*/30 2 * * *", -60, ["02:00", "02:30", "03:00", "03:30"]),
+            ("*/30 3 * * *", 60, []), ("30 */2 * * *", -60, ["00:30", "02:30", "03:30"]),
+        ] as [(String, Int64, [String])] {
+            let names = try stride(from: Int64(-3_600), to: 7_200, by: 900).map { seconds in
+                try slot(schedule, after: seconds) { $0 < Self.three / 60 ? 0 : change }.name
+            }
+            #expect(Set(names.filter { $0 > "2026-12" }).sorted() == times.map { "2026-12-01T\($0)Z" }, "\(schedule)")
+        }
+    }
+
+    @Test("an invalid schedule is an error that says what is right")
+    func invalid() {
+        func check(_ words: String, _ body: () throws -> ScheduledRun) {
+            #expect(#expect(throws: RedlockError.self, performing: body)?.message.contains(words) == true, "\(words)")
+        }
+        for minute in ["60", "-1", "5-1", "*/0", "5/2", "1,", "x", "*/", "1-2-3"] {
+            check("minute of the schedule must be from 0 to 59") { try slot("\(minute) 3 * * *") }
+        }
+        check("five fields, not 6") { try slot("0 0 3 * * *") }
+        check("1970") { try slot(after: -Self.three, every: 60) }
+        check("never due") { try slot("0 3 30 2 *") }
+        for period in [0, -5, 367 * 86_400] { check("from 1 second to 366 days") { try slot(after: 0, every: period) } }
+        for offset in [-1, 60] { check("less than the period") { try slot(after: 0, every: 60, offset: offset) } }
+        for skew in [-1, 3_601] { check("zero to 1 hour") { try slot(after: 0, every: 60, skew: skew) } }
+    }
+}

@@ -1,0 +1,21 @@
+// What the examples of the documentation call, so that .ci/examples can compile them.
+
+let (payer, payee, environment, vault) = (1, 2, [String: String](), Vault())
+
+func charge() async throws {}
+func plan(_ token: Int64) async throws {}
+func report() async throws {}
+func transfer() async throws {}
+func write() async throws {}
+
+struct Vault {
+    func token(for node: String) async throws -> String { "" }
+}
+
+// These stand for swift-service-lifecycle.
+
+protocol Service: Sendable {
+    func run() async throws
+}
+
+func gracefulShutdown() async throws {}
