@@ -40,6 +40,8 @@ struct Settings {
         guard parts.count == 2, parts[0].allSatisfy({ (0x41...0x5a).contains($0) || $0 == UInt8(ascii: "_") }) else {
             throw UsageError("\(position) is not NAME=value, as in REDLOCK_NODES=redis://a,redis://b")
         }
+        // Read as a part of the value, a comment would silently change the key prefix.
+        guard parts[1].firstRange(of: " #".utf8) == nil else { throw UsageError("\(position) has a comment after its value; give it a line of its own") }
         var value = parts[1]
         while let last = value.last, last <= 0x20 { value.removeLast() }
         if value.count > 1, value.first == value.last, "\"'".utf8.contains(value.last ?? 0) {

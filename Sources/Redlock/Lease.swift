@@ -203,9 +203,9 @@ extension Lease {
     /// - Returns: Whether the lock was held until now. If not, another client may have had it meanwhile, and ``loss`` says why.
     @discardableResult
     public func release() async -> Bool {
-        let wasValid = isValid || state.releaseBegun
+        let lapse = isValid || state.releaseBegun ? nil : await lossOrLapse()
         await release(by: .release(lock))
-        return wasValid && loss == nil
+        return lapse == nil && loss == nil
     }
 
     @inline(__always)

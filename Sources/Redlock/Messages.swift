@@ -167,7 +167,7 @@ extension Loss.Reason {
             "a node lost the lock before its time, and without that node no quorum guards it (Configuration.clockGuard)"
         case .clockGained: "the lease may be over, and no quorum of nodes confirmed it"
         case .maximumHold: "the lease was held for as long as it may be (Configuration.maximumHold)"
-        case .shutDown: "the coordinator was shut down"
+        case .shutDown: "the client was shut down"
         }
     }
 }

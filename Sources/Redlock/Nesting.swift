@@ -8,13 +8,14 @@ internal import RedlockCore
 struct HeldLeases: Sendable {
     @TaskLocal private static var inherited: HeldLeases?
 
-    private let task: Int?
+    /// Nil once the body has ended, because another task may then get the same address.
+    private let task: Locked<Int?>
     private let leases: [Lease]
 
     private static var currentTask: Int? { unsafe withUnsafeCurrentTask { unsafe $0?.hashValue } }
 
     static var ofThisTask: [Lease] {
-        guard let inherited, inherited.task == currentTask else { return [] }
+        guard let inherited, inherited.task.withLock({ $0 }) == currentTask else { return [] }
         return inherited.leases.filter { !$0.state.releaseBegun }
     }
 
@@ -27,7 +28,9 @@ struct HeldLeases: Sendable {
     static func holding<Value>(
         _ leases: [Lease], isolation: isolated (any Actor)?, _ body: () async throws -> Value
     ) async throws -> Value {
-        try await $inherited.withValue(HeldLeases(task: currentTask, leases: leases)) {
+        let held = HeldLeases(task: Locked(currentTask), leases: leases)
+        defer { held.task.withLock { $0 = nil } }
+        return try await $inherited.withValue(held) {
             // Without the capture, this closure leaves the actor, and so does `body`. The compiler does not notice.
             _ = isolation
             return try await body()

@@ -39,7 +39,7 @@ extension Redlock {
         if kind.memory != nil, end == .interrupted {
             try Task.checkCancellation()
             throw RedlockError(
-                .notRemembered, "the lease was not valid when the work ended, so the work does not count as done",
+                .lost, "the lease was not valid when the work ended, so the work does not count as done",
                 resource: lease.resource)
         }
         return try outcome.get()?.value
@@ -60,6 +60,8 @@ private func withContextOfBody<Value>(
         try await withTaskExecutorPreference(executor, isolation: isolation) {
             // Without the capture, this closure leaves the actor, and so does `body`.
             _ = isolation
+            // The preference takes effect only at the next suspension.
+            if executor != nil { await Task.yield() }
             return try await body()
         }
     }

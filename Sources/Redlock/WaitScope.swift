@@ -26,7 +26,12 @@ extension Redlock {
             try? await signal()
             if !Task.isCancelled { scope.end() }
         }
-        defer { watcher.cancel() }
+        let outer = WaitScope.current
+        let link = outer?.add { scope.end() }
+        defer {
+            watcher.cancel()
+            outer?.remove(link)
+        }
         do {
             try await WaitScope.$current.withValue(scope) {
                 _ = isolation
@@ -60,10 +65,12 @@ final class WaitScope: Sendable {
     static func wait(_ wait: () async -> Void, interrupt: @escaping @Sendable () -> Void) async {
         let id = current?.add(interrupt)
         await withTaskCancellationHandler(operation: wait, onCancel: interrupt)
-        if let id { current?.state.withLock { $0.handlers[id] = nil } }
+        current?.remove(id)
     }
 
-    private func add(_ handler: @escaping @Sendable () -> Void) -> Int {
+    fileprivate func remove(_ id: Int?) { if let id { state.withLock { $0.handlers[id] = nil } } }
+
+    fileprivate func add(_ handler: @escaping @Sendable () -> Void) -> Int {
         let (id, hasEnded) = state.withLock { state in
             state.count += 1
             state.handlers[state.count] = handler

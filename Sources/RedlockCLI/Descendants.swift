@@ -53,7 +53,9 @@ struct Descendants {
         return found
     }
 
-    func areThere(of command: ChildProcess) -> Bool { command.hasGroup || members().contains { !$0.hasEnded } }
+    /// While a descendant is left, this program has a child, which stays in /proc until its status is collected. So processes that
+    /// fork and end during the search cannot hide the rest.
+    func areThere(of command: ChildProcess) -> Bool { command.hasGroup || !members().isEmpty }
 
     /// Signals the command's group, and the descendants outside of it. A nested `redlock` passes the signal on by itself.
     ///

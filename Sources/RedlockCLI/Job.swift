@@ -83,6 +83,8 @@ final class Job {
     private static let groupInterval = Duration.milliseconds(20)
     /// How long the rest of the group may run before a line says so. Then its members are read at this interval.
     private static let groupPatience = Duration.seconds(3)
+    /// For how long SIGKILL is repeated.
+    private static let killPatience = Duration.milliseconds(500)
     /// If the command ends within this time after a signal, it counts as ended by the signal.
     private static let reactionTime = Duration.seconds(1)
     /// The time from SIGTSTP to SIGSTOP, for processes that do not stop by themselves. An inner `redlock run` must be done
@@ -301,13 +303,11 @@ extension Job {
         while descendants.areThere(of: child) {
             if let killTime, killTime <= .now {
                 killRest(of: child)
-                if settings.rest != .ended { return }
+                // A process may have forked just before the signal, so that is repeated. One that hangs in the kernel never ends.
+                if settings.rest != .ended, killTime + Self.killPatience <= .now { return }
             }
             if nextLook <= .now {
-                let members = descendants.members()
-                // Their parent has left the group, and does not collect their status.
-                if !members.isEmpty, members.allSatisfy(\.hasEnded) { return }
-                if !isReported { log.waitingForDescendants(members, mayLeave: killTime == nil) }
+                if !isReported { log.waitingForDescendants(descendants.members(), mayLeave: killTime == nil) }
                 (nextLook, isReported) = (.now + Self.groupPatience, true)
             }
             // Without the group, each check reads all of /proc.

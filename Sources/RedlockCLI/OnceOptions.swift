@@ -57,7 +57,7 @@ struct OnceOptions: Sendable {
         if let zone = unsafe getenv("CRON_TZ"), unsafe zone.pointee != 0 { unsafe setenv("TZ", zone, 1) }
         defer { if let own { unsafe setenv("TZ", own, 1) } else { unsafe unsetenv("TZ") } }
         do { return try ScheduledRun.due(schedule: text) } catch {
-            throw UsageError("--schedule: \(error.message)")
+            throw UsageError("--schedule: \(error.message)" + (unsafe getenv("CRON_TZ") == nil ? "" : " (CRON_TZ replaces TZ)"))
         }
     }
 

@@ -95,9 +95,10 @@ enum StatusCommand {
     private static func withLatestRuns(_ names: [Resource], _ redlock: Redlock) async throws -> [LockStatus] {
         var statuses = try await redlock.statuses(of: names)
         for index in names.indices where statuses[index].state == .free {
-            let note = names[index].bytes + [Command.runSeparator]
+            let note = names[index].bytes.prefix { $0 != Command.runSeparator } + [Command.runSeparator]
             guard let run = try? await redlock.status(of: Resource(bytes: note)).owner, run.isForeign,
-                let status = try? await redlock.status(of: Resource(bytes: note + run.id.utf8))
+ (note + run.id.utf8).starts(with: names[index].bytes + [Command.runSeparator]),
+ let status = try? await redlock.status(of: Resource(bytes: note + run.id.utf8))
             else { continue }
             if status.state != .free { statuses[index] = status }
         }

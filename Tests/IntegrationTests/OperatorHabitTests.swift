@@ -38,6 +38,8 @@ struct OperatorHabitTests {
         try await cluster.expect(
             "cd \(folder.path); echo REDLOCK_PREFIX=a >conf; $R run --config conf r -- true", exits: 64,
             saying: "REDLOCK_PREFIX")
+        try await cluster.expect(
+            "cd \(folder.path); echo 'REDLOCK_KEY_PREFIX=a # b' >conf; $R run --config conf r -- true", exits: 64, saying: "a comment")
         try await cluster.expect("$R run --config /missing r -- true", exits: 64, saying: "/missing")
         withExtendedLifetime(folder) {}
     }
@@ -56,6 +58,7 @@ struct OperatorHabitTests {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$RUN --every 1d report -- $R status $LOOK report", saying: "'report@2", "is held by")
         try await cluster.expect("$R status $LOOK report", saying: "is done")
+        try await cluster.expect("$RUN --once 1 a@b -- $R status $LOOK a@b", saying: "'a@b@1' is held")
     }
 
     @Test("a schedule follows CRON_TZ, and the command keeps TZ")
@@ -70,6 +73,14 @@ struct OperatorHabitTests {
     func gone() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect("$RUN r -- redis-cli -p \(cluster.nodes[0].port) del r", exits: 76)
+    }
+
+    @Test("the lock outlasts a chain of processes, each of which starts the next in a new session")
+    func chain() async throws {
+        let (cluster, folder) = (try await startCluster(nodes: 1), try TemporaryFolder())
+        try folder.write(#"if [ $1 -gt 0 ]; then setsid sh chain $(($1 - 1)) & else touch done; fi"#, to: "chain")
+        try await cluster.expect("cd \(folder.path); $RUN r -- sh chain 600; test -e done")
+        withExtendedLifetime(folder) {}
     }
 
     @Test(

@@ -33,12 +33,14 @@ struct ServiceTests {
         #expect(error?.code == .shutDown)
     }
 
-    @Test("the signal ends a wait for a lock")
+    @Test("the signal ends a wait for a lock, also in a nested call")
     func endsWait() async throws {
         nodes.occupy("r", for: .seconds(60))
         let call = Task {
             try await redlock.withWaitsEnding(when: signal.wait) {
-                try await redlock.lead("r") { _ in Issue.record("a term began") }
+                try await redlock.withWaitsEnding(when: Signal().wait) {
+                    try await redlock.lead("r") { _ in Issue.record("a term began") }
+                }
             }
         }
         await nodes.wait { $0.waiters(for: "r") > 0 }
