@@ -7,24 +7,11 @@ enum ExploreCommand {
     static let subcommand = Subcommand(
         "explore", operands: "[WORLD...]", summary: "tries every set of a few deviations in small worlds",
         options: [
-            .init("depth", .text("N"), "deviations in a run: 1 to 4 (2); with --states 0 to 4 (0)"),
-            .init("states", "visit every state, in every order of commands and timers"),
-            .init("traces", .text("N"), "print N random runs of one world, for the Promela model"), .first, .mutant,
-            .jobs, .timeLimit, .saveFolder,
+            .init("depth", .text("N"), "deviations in a run: 1 to 4 (2)"), .mutant, .jobs, .timeLimit, .saveFolder,
         ],
-        notes: "With --states, the time limit is for each world.",
         run: { try await run($0).rawValue })
 
     private static func run(_ arguments: Arguments) async throws -> ExitCode {
-        if arguments.has("traces") {
-            try refuse(["states", "depth", "jobs", "time-limit", "save"], in: arguments, with: "--traces")
-            return try StatesCommand.walk(arguments)
-        }
-        try refuse(["first"], in: arguments, with: "a search")
-        if arguments.has("states") {
-            try refuse(["save"], in: arguments, with: "--states")
-            return try await StatesCommand.search(arguments)
-        }
         let named = try arguments.words(atMost: 100).map(world)
         let depth = try arguments.number("depth", 1...4, otherwise: 2)
         let mutant = try arguments.value("mutant").map { name throws(UsageError) in try RedlockSim.mutant(name) }
@@ -53,12 +40,6 @@ enum ExploreCommand {
         }
         Console.say("no violation. Not covered: more deviations, clocks, adoption, other kinds of locks, other stores")
         return exitCode
-    }
-
-    private static func refuse(_ options: [String], in arguments: Arguments, with mode: String) throws {
-        if let option = options.first(where: arguments.has) {
-            throw UsageError("--\(option) does not apply to \(mode)")
-        }
     }
 
     private static func world(_ name: String) throws -> SmallWorld {

@@ -11,10 +11,10 @@ enum RedlockSim {
             exit: 0 as expected, 1 safety, 2 inconclusive, 3 liveness
             """,
         [
-            RunCommand.subcommand, SweepCommand.sweep, SearchCommand.subcommand, ReplayCommand.replay,
+            RunCommand.subcommand, SweepCommand.sweep,  ReplayCommand.replay,
             ReplayCommand.shrink, ReplayCommand.explain, ScenarioCommand.subcommand, MutantCommand.subcommand,
             MutateCommand.subcommand, SweepCommand.determinism, ExploreCommand.subcommand,
-            ExperimentCommand.subcommand, LiveCommand.subcommand, AgreeCommand.subcommand,
+            ExperimentCommand.subcommand, LiveCommand.subcommand,
         ])
 
     static func profile(_ arguments: Arguments) -> Profile {

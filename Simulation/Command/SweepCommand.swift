@@ -1,4 +1,3 @@
-internal import CCounters
 import CommandSupport
 internal import JSONText
 import RedlockSimulation
@@ -10,7 +9,6 @@ enum SweepCommand {
         options: [
             .seeds, .first, .jobs, .profile, .mutant, .timeLimit,
             .init("fault", .text("KEY=VALUE"), "change a setting of every run: clock_guard=false; repeatable"),
-            .init("guided", "in turns with new seeds, vary the schedules that reached something new"),
             .init("regressions", .input("FOLDER"), "known failures (Simulation/Regressions)"), .json,
             .init("junit", .output("FILE"), "write the result as JUnit XML"), .saveFolder,
         ],
@@ -30,9 +28,7 @@ enum SweepCommand {
         for setting in settings { try RunCommand.set(setting, in: &probe) }
 
         let regressions = try replayRegressions(arguments.value("regressions") ?? "Simulation/Regressions")
-        // All threads share the counters, so they show which run took a branch only if runs do not overlap.
-        let jobs = arguments.has("guided") && branches_counted() > 0 ? 1 : seeds.jobs
-        Console.say("sweep: \(seeds.words), profile \(seeds.profile.rawValue), \(jobs) jobs")
+        Console.say("sweep: \(seeds.words), profile \(seeds.profile.rawValue), \(seeds.jobs) jobs")
         let begin = ContinuousClock.now
         let schedule: @Sendable (Int) -> Schedule = { number in
             var schedule = seeds.schedule(number)
@@ -41,17 +37,11 @@ enum SweepCommand {
             return applying(settings, to: schedule)
         }
         let deadline = seeds.timeLimit.map { begin + $0 }
-        let tally =
-            arguments.has("guided")
-            ? await runGuided(seeds, jobs: jobs, settings: settings, until: deadline, schedule)
-            : await run(seeds, until: deadline, schedule)
+        let tally = await run(seeds, until: deadline, schedule)
         Console.endProgress()
-        var report = SweepReport(
-            tally, seeds.profile, jobs: jobs, elapsed: begin.duration(to: .now), failedRegressions: regressions)
-        report.hasTarget = settings.isEmpty && seeds.mutant == nil && tally.runs >= Profile.seedsForCoverage
-        report.hasVariants = arguments.has("guided")
+        let report = SweepReport(
+ tally, seeds.profile, jobs: seeds.jobs, elapsed: begin.duration(to: .now), failedRegressions: regressions)
         report.print()
-        if branches_counted() > 0 { Console.say("branches taken: \(Format.grouped(branches_taken()))") }
         if let path = arguments.value("json") { try File.write(report.json.pretty, to: path) }
         if let path = arguments.value("junit") { try File.write(report.junit, to: path) }
         if let folder = arguments.value("save") { try report.save(in: folder) }
@@ -79,36 +69,6 @@ enum SweepCommand {
                 return tally.violated.count < mostViolations
             },
             add: { $0.add($1) })
-    }
-
-    /// The corpus changes only between rounds of this many runs, so the result is the same for any number of jobs.
-    private static let round = 128
-
-    private static func runGuided(
-        _ seeds: SeedArguments, jobs: Int, settings: [String], until deadline: ContinuousClock.Instant?,
-        _ schedule: @escaping @Sendable (Int) -> Schedule
-    ) async -> Tally {
-        var (total, corpus) = (Tally(), Corpus())
-        for first in stride(from: 0, to: seeds.count, by: round) where total.violated.count < mostViolations {
-            if let deadline, deadline <= .now { break }
-            Console.progress("\(Format.grouped(first)) of \(Format.grouped(seeds.count)) runs")
-            let runs = await Parallel.run(
-                count: min(round, seeds.count - first), jobs: jobs, start: { [(Int, Schedule, Outcome, Bool)]() },
-                work: { [corpus] number, runs in
-                    let variant =
-                        number % 2 == 1 ? corpus.variant(seeds.first + UInt64(first + number), seeds.profile) : nil
-                    var world = World(variant.map { applying(settings, to: $0) } ?? schedule(first + number))
-                    let before = branches_taken()
-                    runs.append((number, world.schedule, world.run(), branches_taken() > before))
-                    return true
-                },
-                add: { $0 += $1 })
-            for (_, schedule, outcome, tookNewBranch) in runs.sorted(by: { $0.0 < $1.0 }) {
-                total.add(schedule, outcome)
-                corpus.offer(schedule, outcome.coverage, tookNewBranch: tookNewBranch)
-            }
-        }
-        return total
     }
 
     /// Replays old failures, which must not return. Returns the paths of the failures that did.

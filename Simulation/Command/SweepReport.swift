@@ -9,10 +9,6 @@ struct SweepReport {
     let jobs: Int
     let elapsed: Duration
     let failedRegressions: [String]
-    /// Whether the sweep must reach the profile's target of coverage.
-    var hasTarget = false
-    /// Whether some runs are variants, which no seed reproduces.
-    var hasVariants = false
 
     init(_ tally: Tally, _ profile: Profile, jobs: Int, elapsed: Duration, failedRegressions: [String]) {
         self.tally = tally
@@ -26,11 +22,8 @@ struct SweepReport {
         if let worst = violated.first?.violation { return worst.oracle.isLiveness ? .liveness : .safety }
         if !failedRegressions.isEmpty { return .safety }
         if !tally.nondeterministic.isEmpty { return .nondeterminism }
-        return tally.isVacuous || missesTarget ? .inconclusive : .asExpected
+        return tally.isVacuous  ? .inconclusive : .asExpected
     }
-
-    private var reached: Int { Coverage.possibleCount - tally.coverage.missing.count }
-    private var missesTarget: Bool { hasTarget && reached < profile.coverageTarget }
 
     private var violated: [Tally.Failure] { tally.violated.sorted { $0.schedule.seed < $1.schedule.seed } }
     private var milliseconds: Int { Int(max(1, elapsed.milliseconds)) }
@@ -83,22 +76,7 @@ struct SweepReport {
             "\(Format.grouped(tally.events)) events in \(Format.decimal(Int64(milliseconds), per: 1_000)) s: "
                 + "\(Format.grouped(eventsPerSecondAndCore)) events/s on each core, "
                 + "\(Format.grouped(timesRealTime)) times real time on each core")
-        printCoverage()
         printJudged()
-    }
-
-    /// The most situations that are named in the text. The JSON has all.
-    private static let namedSituations = 24
-
-    private func printCoverage() {
-        let missing = tally.coverage.missing
-        Console.say(
-            "\(missesTarget ? "BELOW THE TARGET" : "coverage"): \(reached) of \(Coverage.possibleCount) situations "
-                + "(target: \(profile.coverageTarget) in \(Format.grouped(Profile.seedsForCoverage)) seeds), "
-                + "\(Format.grouped(tally.coverage.count)) with their pairs")
-        guard !missing.isEmpty else { return }
-        let rest = missing.count > Self.namedSituations ? "; …" : ""
-        Console.say("  never reached: " + missing.prefix(Self.namedSituations).joined(separator: "; ") + rest)
     }
 
     /// Prints the evidence for the verdict: how much was judged without an excuse, and how often each oracle judged.
@@ -125,7 +103,6 @@ struct SweepReport {
 
     private func printFailure(_ failure: Tally.Failure) {
         Self.say(failure, profile)
-        guard !hasVariants else { return Console.say("  the same sweep with --save FOLDER keeps it for a replay") }
         let mutant = failure.schedule.mutant.map { " --mutant \($0)" } ?? ""
         Console.say("  redlock-sim run --seed \(failure.schedule.seed) --profile \(profile.rawValue)\(mutant)")
     }
@@ -182,7 +159,6 @@ struct SweepReport {
             "events_per_second_and_core": JSON(eventsPerSecondAndCore), "times_real_time": JSON(timesRealTime),
             "least_margins": .array(tally.margins.map { JSON($0) }),
             "missed": .array(tally.marks.missing(in: profile).map { .string($0.words) }),
-            "never_reached": .array(tally.coverage.missing.map { .string($0) }),
             "hash": .string(String(tally.hash, radix: 16)),
             "failures": .array(
                 violated.map {

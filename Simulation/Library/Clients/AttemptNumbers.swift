@@ -7,9 +7,6 @@ struct AttemptNumbers: Sendable {
     private var latest: [Int32]
     private var tokens: [Token] = []
     private var numbers: [Token: Int32] = [:]
-    /// How far each attempt has come, and what it met last.
-    private(set) var stages: [Coverage.Stage] = []
-    var situations: [Coverage.Situation?] = []
 
     /// How many of the latest tokens are compared before the lookup by hash. Most commands carry one of these.
     private static let recent = 8
@@ -40,15 +37,7 @@ struct AttemptNumbers: Sendable {
         let number = Int32(tokens.count)
         tokens.append(token)
         numbers[token] = number
-        stages.append(.asking)
-        situations.append(nil)
         return number
     }
 
-    /// A release ends an attempt that got no lease as ``Coverage/Stage/givenUp``.
-    mutating func advance(_ number: Int32, to stage: Coverage.Stage) {
-        guard number >= 0 else { return }
-        let hasNoLease = stages[Int(number)] == .asking || stages[Int(number)] == .givenUp
-        stages[Int(number)] = stage == .released && hasNoLease ? .givenUp : stage
-    }
 }

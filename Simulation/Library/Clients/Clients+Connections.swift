@@ -29,7 +29,7 @@ extension Clients {
                 command.words)
         }
         network.send(
-            .command(command, attempt: attempt, sentAt: timeline.now), over: place, after: options.writeDelay, &timeline
+            .command(command, attempt: attempt), over: place, after: options.writeDelay, &timeline
         )
     }
 
@@ -118,7 +118,6 @@ extension Clients {
                 if reply.isGrant, options.workersPerClient == 1, workers[client].phase == .held {
                     timeline.mark(.lateGrant)
                 }
-                cover(reply, of: client, &timeline)
                 timeline.trace(.reply, client: client, node: node, reply.answer.words)
             }
             feed(.answers(node: nodeOfClient, id, replies.map(\.answer)), to: client, &network, &timeline)
@@ -136,15 +135,6 @@ extension Clients {
                 .disconnected(node: nodeOfClient, id, reason: reason, kind: isRefused ? .refused : .unreachable),
                 to: client, &network, &timeline)
         }
-    }
-
-    private mutating func cover(_ reply: Connection.Reply, of client: Int, _ timeline: inout Timeline) {
-        guard reply.attempt >= 0, let verb = reply.verb else { return }
-        let left = reply.sentAt + options.nodeTimeout(of: client) - timeline.now
-        let situation = Coverage.Situation(attempts.stages[Int(reply.attempt)], verb, reply.answer, isLate: left < 0)
-        timeline.outcome.coverage.insert(situation, after: attempts.situations[Int(reply.attempt)])
-        timeline.outcome.coverage.insert(.answerAtTimeout, left: left)
-        attempts.situations[Int(reply.attempt)] = situation
     }
 
     /// Removes the replies that have arrived by now. They are read together.

@@ -36,7 +36,7 @@ extension Clients {
         if options.writeDelay > 0, mutant?.ignoresLateWrites != true {
             processes[client].engine.wroteLate(batchesSince: time, at: time + Nanoseconds(options.writeDelay))
         }
-        if processes[client].peer == nil, let invariant = processes[client].engine.check() {
+        if let invariant = processes[client].engine.check() {
             endWithoutProgress("in client \(client), it does not hold that \(invariant.rawValue)", &timeline)
         }
         if isTurnRecorded { timeline.record(.turnEnded(client)) }
@@ -138,9 +138,7 @@ extension Clients {
     /// The number of a command's token; -1 for a command without one.
     private mutating func attempt(of command: Command, _ client: Int, _ timeline: inout Timeline) -> Int32 {
         guard case .take(let milliseconds, _) = command.verb else {
-            let number = command.key.isEmpty ? -1 : attempts.number(of: command.token) ?? -1
-            if command.isRelease { attempts.advance(number, to: .released) }
-            return number
+            return command.key.isEmpty ? -1 : attempts.number(of: command.token) ?? -1
         }
         if let number = attempts.number(of: command.token) { return number }
         let number = attempts.add(command.token)

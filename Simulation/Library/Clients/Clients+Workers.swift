@@ -192,7 +192,6 @@ extension Clients {
         if options.scripted, options.use(of: workers[worker].resource) == .kept {
             _ = beginJob(worker, &network, &timeline)
         }
-        cover(.releaseAtEnd, of: worker, &timeline)
         timeline.record(.releasing(caller: worker))
         workers[worker].phase = .releasing
         workers[worker].releaseAsked = timeline.now
@@ -222,7 +221,6 @@ extension Clients {
             timeline.mark(.extended)
             count(callers, &timeline)
             guard let worker = worker(of: lock, client), workers[worker].phase == .held else { return }
-            cover(.extensionAtEnd, of: worker, &timeline)
             workers[worker].validUntil = max(workers[worker].validUntil, validUntil)
             workers[worker].isInDoubt = false
             timeline.record(.extended(caller: worker, validUntil: validUntil))
@@ -305,8 +303,6 @@ extension Clients {
         workers[worker].fencingToken = grant.fencingToken
         grantCount += 1
         workers[worker].attempt = attempt(of: worker)
-        attempts.advance(workers[worker].attempt, to: .held)
-        cover(.grantAtEnd, of: worker, &timeline)
         timeline.record(
             .granted(
                 caller: worker, resource: resource, attempt: workers[worker].attempt, validUntil: grant.validUntil,
@@ -386,7 +382,6 @@ extension Clients {
         recordPause(loss.pause, client, &timeline)
         tell(worker, "lost: \(loss.reason.words)" + Format.pause(loss.pause), &timeline)
         workers[worker].isLost = true
-        attempts.advance(workers[worker].attempt, to: .lost)
         timeline.record(
             .lost(caller: worker, byMaximumHold: loss.reason == .maximumHold, validUntil: loss.validUntil))
         guard !options.scripted else { return }
@@ -446,12 +441,6 @@ extension Clients {
     private func isOverAtShutdown(_ worker: Int, at time: Int64) -> Bool {
         let client = workers[worker].client
         return processes[client].isShuttingDown && clientTime(client, at: time) >= workers[worker].validUntil
-    }
-
-    /// Records what happens to a lease just at the end of its validity.
-    private func cover(_ threshold: Coverage.Threshold, of worker: Int, _ timeline: inout Timeline) {
-        let left = workers[worker].validUntil - clientTime(workers[worker].client, at: timeline.now)
-        timeline.outcome.coverage.insert(threshold, left: left.count)
     }
 
     /// Adds an answer to the trace.

@@ -23,8 +23,6 @@ struct SimulatedClient {
     /// The world's node numbers, in the order of the client's own list.
     var view: [Int]
     var engine: Engine
-    /// If set, it decides in place of the engine, which only names the requests.
-    var peer: Peer?
     /// The random numbers of the engine, and of its shell.
     var engineRandom: any RandomNumberGenerator
     var random: Randomness
@@ -44,12 +42,11 @@ struct SimulatedClient {
     var isRunning: Bool { pauses == 0 && !isDown }
 
     var nextDeadline: Instant {
-        mutating get { peer?.nextDeadline ?? engine.nextDeadline }
+        mutating get { engine.nextDeadline }
     }
 
     /// Calls the engine. `wall` is the wall clock in microseconds; nil if the engine does not get it.
     mutating func handle(_ event: Input, at time: Instant, wall: Int64?, into directives: inout [Directive]) {
-        if let decided = peer?.handle(event, at: time) { return directives += decided }
         engine.handle(event, at: time, wall: wall, using: &engineRandom, into: &directives)
     }
 }

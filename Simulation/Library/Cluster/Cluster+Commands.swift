@@ -10,7 +10,6 @@ extension Cluster {
     ) -> Answer {
         let node = network.connections[place].node
         makeRoom(node, &timeline)
-        coverExpiry(command, on: node, &timeline)
         let store = nodes[node].store
         var (answer, effect): (Answer, StoredKeys.Effect)
         if let refusal = store.capabilities.refusal(of: command) {
@@ -37,15 +36,6 @@ extension Cluster {
         return answer
     }
 
-    /// Records a take or an extension that meets a key just at its end.
-    private func coverExpiry(_ command: Command, on node: Int, _ timeline: inout Timeline) {
-        guard command.isTake || command.isExtension, let key = nodes[node].key(SimulatedNode.resource(of: command))
-        else { return }
-        let left = WorldOptions.milliseconds(key.expiresAt + 1) - nodes[node].clock.reading(at: timeline.now)
-        timeline.outcome.coverage.insert(command.isTake ? .takeAtExpiry : .extensionAtExpiry, left: left)
-    }
-
-    /// The command as a node takes it whose wait queues are wrong.
     private mutating func misplaced(_ command: Command, on node: Int) -> Command {
         guard node >= options.nodes - options.lyingLines, let order = command.entry?.order, order != .last else {
             return command

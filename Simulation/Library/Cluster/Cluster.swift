@@ -119,13 +119,13 @@ extension Cluster {
             // Two more ways, because the greeting follows the handshake.
             let handshake = 2 * network.links[network.link(of: place)].delay
             network.send(.connected(greeting(of: node, at: timeline.now)), over: place, after: handshake, &timeline)
-        case .command(let command, let attempt, let sentAt):
+        case .command(let command, let attempt):
             let isLook = command.operation == .ask(.identity)
             let reply =
                 isLook ? probe(node, at: timeline.now) : execute(command, attempt, place, &network, &timeline)
             if !network.connections[place].isClosedByClient {
                 network.send(
-                    .reply(Connection.Reply(answer: reply, verb: command.verb, attempt: attempt, sentAt: sentAt)),
+                    .reply(Connection.Reply(answer: reply, verb: command.verb, attempt: attempt)),
                     over: place,
                     after: max(nodes[node].busyUntil - timeline.now, 0) + Self.usualService, &timeline)
             }
@@ -139,7 +139,7 @@ extension Cluster {
     private mutating func takeAsDeposed(
         _ message: Connection.ToNode, _ place: Int, _ network: inout Network, _ timeline: inout Timeline
     ) {
-        guard case .command(let command, let attempt, let sentAt) = message else {
+        guard case .command(let command, let attempt) = message else {
             return take(message, place, &network, &timeline)
         }
         let node = network.connections[place].node
@@ -154,7 +154,7 @@ extension Cluster {
             timeline.record(.numberLost(node: node, resource: resource, number))
         }
         guard !network.connections[place].isClosedByClient else { return }
-        let reply = Connection.Reply(answer: answer, verb: command.verb, attempt: attempt, sentAt: sentAt)
+        let reply = Connection.Reply(answer: answer, verb: command.verb, attempt: attempt)
         network.send(.reply(reply), over: place, after: Self.usualService, &timeline)
     }
 

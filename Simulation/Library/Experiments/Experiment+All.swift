@@ -2,7 +2,7 @@
 
 extension Experiment {
     package static var all: [Experiment] {
-        [clockJump, clockRate, pause, persistence, restarts, nodes, ttl, outage, overload, peers]
+        [clockJump, clockRate, pause, persistence, restarts, nodes, ttl, outage, overload]
     }
 }
 

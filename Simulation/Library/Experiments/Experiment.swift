@@ -15,8 +15,6 @@ package struct Experiment: Sendable {
     package struct Series: Sendable {
         package let name: String
         let apply: @Sendable (inout WorldOptions) -> Void
-        /// The library whose rules the clients follow; nil for this one.
-        var peer: PeerRules?
 
         init(_ name: String, _ apply: @escaping @Sendable (inout WorldOptions) -> Void = { _ in }) {
             self.name = name
@@ -77,8 +75,6 @@ package struct Experiment: Sendable {
     package func run(_ seed: UInt64, point: Int, series: Int, into cell: inout ExperimentCell) {
         let schedule = schedule(seed, point: point, series: series)
         var world = World(schedule, stopsAtViolation: false)
-        let peer = self.series[series].peer
-        if let peer { world.follow(peer) }
-        cell.add(schedule, world.run(), isOurs: peer == nil)
+        cell.add(schedule, world.run())
     }
 }

@@ -17,15 +17,14 @@ package struct ExperimentCell: Sendable {
     package var runs: Int { overlap.total }
     package var grants: Int { granted.count }
 
-    /// - Parameter isOurs: Whether the clients ran this library. Others have not made its promises.
-    package mutating func add(_ schedule: Schedule, _ outcome: Outcome, isOurs: Bool = true) {
+    package mutating func add(_ schedule: Schedule, _ outcome: Outcome) {
         unheld.add(Proportion(Int(outcome.duration - outcome.heldTime), of: Int(outcome.duration)))
         overlap.add(outcome.violations.contains { $0.oracle == .overlap })
         damage.add(outcome.damages > 0)
         loss.add(outcome.extendingLosses > 0)
         granted.add(Proportion(outcome.grants, of: outcome.grants + outcome.refusals))
         waits += outcome.waits
-        if isOurs, outcome.verdict == .violated, let worst = outcome.worst {
+        if outcome.verdict == .violated, let worst = outcome.worst {
             violated.append(Tally.Failure(schedule: schedule, violation: worst))
         }
     }

@@ -18,7 +18,6 @@ package struct Tally: Sendable {
     package var duration: Int64 = 0
     package var faults = 0
     package var marks = Marks()
-    package var coverage = Coverage()
     /// The number of runs for each least margin. The last element is for runs without a hold.
     package var margins: [Int] = Array(repeating: 0, count: 10)
     /// The number of runs in which each oracle failed, by its place in `Oracle.allCases`. One run may count for
@@ -65,7 +64,6 @@ package struct Tally: Sendable {
         duration += outcome.duration
         faults += schedule.faults.count
         marks.formUnion(outcome.marks)
-        coverage.formUnion(outcome.coverage)
         margins[outcome.leastMargin.map { min(max($0, 0), 8) } ?? 9] += 1
         // A sum, so that the order in which threads finish does not matter.
         hash &+= outcome.hash
@@ -94,7 +92,6 @@ package struct Tally: Sendable {
         duration += other.duration
         faults += other.faults
         marks.formUnion(other.marks)
-        coverage.formUnion(other.coverage)
         for index in margins.indices { margins[index] += other.margins[index] }
         for index in failures.indices { failures[index] += other.failures[index] }
         hash &+= other.hash

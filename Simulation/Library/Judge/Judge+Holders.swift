@@ -265,7 +265,6 @@ extension Judge {
                     attempt: holders.all[index].attempt, value: Int64(max(margin, 0))))
         }
         guard margin <= 0 else {
-            if measuresSlack, options.rollout == nil { measureSlack(index, margin, view, at: moment) }
             return
         }
         // A broken world may have thousands of these, so the message is made for only one of them.
@@ -276,22 +275,6 @@ extension Judge {
             "\(name(ofHold: index)) believes that it holds resource \(Format.letter(holders.all[index].resource)) until "
                 + "\(seconds(holders.all[index].end)), but \(gone.count) of \(view.count) nodes do not have its key: another "
                 + "could get the lock now", at: moment)
-    }
-
-    /// Measures how long the keys would still keep others out after the end of the belief, if nothing else happened.
-    private mutating func measureSlack(_ index: Int, _ margin: Int, _ view: [Int], at moment: Int64) {
-        var ends: [Int64] = []
-        let hold = holders.all[index]
-        for node in view where nodes[node].isUp {
-            guard let key = nodes[node].live(hold.resource, at: moment), key.attempt == hold.attempt else { continue }
-            // The key is gone when the clock reads more than the expiry.
-            ends.append(nodes[node].clock.time(of: (key.expiresAt + 1) * 1_000_000))
-        }
-        // While the clock of the holder's machine is stopped, the end of its belief is not known.
-        guard ends.count >= margin, hold.end < Clock.never else { return }
-        ends.sort()
-        let slack = ends[margin - 1] - hold.end
-        findings.leastSlack = min(findings.leastSlack ?? slack, slack)
     }
 
     /// Measures all open leases. Must be called before a node changes by anything but a command of the library, and

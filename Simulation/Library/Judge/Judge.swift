@@ -59,18 +59,15 @@ package struct Judge: Sendable {
     package internal(set) var findings = Findings()
     package var trace: [TraceRecord] = []
     let isTracing: Bool
-    /// Whether the least slack is measured.
-    let measuresSlack: Bool
 
     package init(
-        _ schedule: Schedule, evidence: Evidence = .everything, tracing: Bool = false, measuringSlack: Bool = false
+        _ schedule: Schedule, evidence: Evidence = .everything, tracing: Bool = false
     ) {
         options = schedule.options
         faults = schedule.faults
         longestTTL = schedule.script.reduce(schedule.options.ttl) { max($0, $1.ttl) }
         self.evidence = evidence
         isTracing = tracing
-        measuresSlack = measuringSlack
         let resources = schedule.options.resources
         nodes = (0..<options.nodes).map { _ in NodeScene(resources: resources) }
         clients = (0..<options.clients).map { index in
@@ -144,7 +141,6 @@ package struct Findings: Sendable {
     /// How often each oracle judged something, by its place in `Oracle.allCases`.
     package var judged = Array(repeating: 0, count: Oracle.allCases.count)
     package var leastMargin: Int?
-    package var leastSlack: Int64?
     package var damages = 0
     package var fencedGrants = 0
     /// The time in which somebody believed in a lease, in nanoseconds.

@@ -28,13 +28,9 @@ package struct Outcome: Sendable {
     /// The smallest number of nodes that would have had to lose a held key until another client could get the lock; nil
     /// without a hold.
     package var leastMargin: Int?
-    /// The shortest time from the end of a belief until another client could get the lock. Only for worlds that measure
-    /// it.
-    package var leastSlack: Int64?
     /// The time in which somebody believed in a lease, in nanoseconds.
     package var heldTime: Int64 = 0
     package var marks = Marks()
-    package var coverage = Coverage()
     package var hash: UInt64 = 0
     /// How often each oracle judged something, by its place in `Oracle.allCases`.
     package var judged = Array(repeating: 0, count: Oracle.allCases.count)
@@ -52,7 +48,6 @@ package struct Outcome: Sendable {
         heldTime = findings.heldTime
         fencedGrants = findings.fencedGrants
         leastMargin = findings.leastMargin
-        leastSlack = findings.leastSlack
         judged = findings.judged
         unexcusedGrants = findings.unexcusedGrants
         unexcusedFencedGrants = findings.unexcusedFencedGrants

@@ -9,7 +9,7 @@ struct Connection: Sendable {
     enum ToNode: Sendable {
         /// The dial and the greeting. The node answers only if its process runs.
         case hello
-        case command(Command, attempt: Int32, sentAt: Int64)
+        case command(Command, attempt: Int32)
         case subscribe(Bool, resource: Int)
         /// The client has closed its end.
         case close
@@ -20,8 +20,6 @@ struct Connection: Sendable {
         /// What it answers; nil for another command.
         var verb: Verb?
         var attempt: Int32
-        /// When the command was sent.
-        var sentAt: Int64
 
         /// Whether it says that an attempt has the key.
         var isGrant: Bool {

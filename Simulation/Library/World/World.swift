@@ -23,14 +23,13 @@ package struct World {
     var stepLimit: Int
 
     package init(
-        _ schedule: Schedule, tracing: Bool = false, measuringSlack: Bool = false, stopsAtViolation: Bool = true
+        _ schedule: Schedule, tracing: Bool = false,  stopsAtViolation: Bool = true
     ) {
         self.schedule = schedule
         self.stopsAtViolation = stopsAtViolation
         stepLimit = schedule.stepLimit
         let mutant = schedule.mutant.flatMap(Mutant.named)
-        // A search needs the least slack, but for a sweep it costs too much time.
-        timeline = Timeline(Judge(schedule, tracing: tracing, measuringSlack: measuringSlack), tracing: tracing)
+        timeline = Timeline(Judge(schedule, tracing: tracing), tracing: tracing)
         clients = Clients(schedule, mutant, tracing: tracing)
         network = Network(schedule.options, seed: schedule.seed)
         cluster = Cluster(schedule, mutant)
@@ -38,14 +37,6 @@ package struct World {
         resource = ProtectedResource(
             resources: schedule.options.resources, acceptsLower: mutant?.resourceAcceptsLower == true)
         addPlannedEvents()
-    }
-
-    /// Lets all clients follow the rules of another library. They must have one worker each, and never end.
-    mutating func follow(_ rules: PeerRules) {
-        for client in clients.processes.indices {
-            let random = Randomness(seed: schedule.seed, .engine, client)
-            clients.processes[client].peer = Peer(rules, nodes: schedule.options.nodes, random: random)
-        }
     }
 
     package var outcome: Outcome { timeline.outcome }
