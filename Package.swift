@@ -1,6 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
+// Every name begins with Redlock or CRedlock, because SwiftPM refuses two targets of one name in a dependency graph.
+
 let strict: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .strictMemorySafety(),
@@ -18,318 +20,173 @@ let isLinux = true
 let isLinux = false
 #endif
 
+let base: [Target.Dependency] = ["RedlockCore", "RedlockIO", "RedlockPlatform"]
+let openSSL = Target.Dependency.target(name: "CRedlockOpenSSL", condition: .when(traits: ["TLS"]))
+let sql = Target.Dependency.target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"]))
+let etcd = Target.Dependency.target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"]))
+
+/// What a user of the library compiles.
+let library: [Target] = [
+    // The decisions. It imports nothing.
+    .target(name: "RedlockCore"),
+    // The C library, and all that differs between operating systems.
+    .target(
+        name: "RedlockPlatform", dependencies: [.target(name: "CRedlockLinux", condition: .when(platforms: [.linux]))]),
+    // What the links to all stores share: the event loop, addresses and clocks.
+    .target(name: "RedlockIO", dependencies: ["RedlockCore", "RedlockPlatform"]),
+    .target(name: "RedlockRedis", dependencies: base + ["CRedlockHiredis", openSSL]),
+    .target(
+        name: "RedlockSQL",
+        dependencies: base + [
+            .target(name: "CRedlockPostgreSQL", condition: .when(traits: ["PostgreSQL"])),
+            .target(name: "CRedlockMariaDB", condition: .when(traits: ["MySQL"])),
+        ]),
+    .target(
+        name: "RedlockEtcd",
+        dependencies: base + ["RedlockJSON", .target(name: "CRedlockCurl", condition: .when(traits: ["Etcd"]))]),
+    .target(name: "RedlockJSON", dependencies: ["RedlockPlatform"]),
+    // The public API, and the driver of the core.
+    .target(name: "Redlock", dependencies: base + ["RedlockRedis", sql, etcd]),
+    .target(name: "RedlockAdmin", dependencies: base + ["Redlock", "RedlockRedis"]),
+    // What a node does with a command, for nodes in memory and for the simulator.
+    .target(name: "RedlockNodeModel", dependencies: ["RedlockCore"]),
+    .target(name: "RedlockTesting", dependencies: base + ["Redlock", "RedlockNodeModel"]),
+
+    .systemLibrary(name: "CRedlockLinux"),
+    .systemLibrary(
+        name: "CRedlockHiredis", pkgConfig: isLinux ? nil : "hiredis",
+        providers: [.apt(["libhiredis-dev"]), .brew(["hiredis"])]),
+    .systemLibrary(name: "CRedlockOpenSSL", providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(name: "CRedlockPostgreSQL", providers: [.apt(["libpq-dev"])]),
+    .systemLibrary(name: "CRedlockMariaDB", providers: [.apt(["libmariadb-dev"])]),
+    .systemLibrary(name: "CRedlockCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
+]
+
+let command: [Target] = [
+    // What happens between fork and exec.
+    .target(name: "CRedlockProcess"),
+    // Child processes and folders.
+    .target(name: "RedlockHost", dependencies: ["CRedlockProcess", "RedlockPlatform"]),
+    // Arguments, help, completion and the console.
+    .target(name: "RedlockCommandSupport", dependencies: ["CRedlockProcess", "RedlockJSON", "RedlockPlatform"]),
+    .target(
+        name: "RedlockCLI",
+        dependencies: base + [
+            "CRedlockProcess", "Redlock", "RedlockAdmin", "RedlockCommandSupport", "RedlockHost", "RedlockRedis", sql,
+            etcd,
+        ]),
+    .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"]),
+]
+
+let simulation: [Target] = [
+    .target(
+        name: "RedlockSimulation", dependencies: ["RedlockCore", "RedlockJSON", "RedlockNodeModel"],
+        path: "Simulation/Library"),
+    // Real servers of every store on this machine, and a proxy that disturbs connections to them.
+    .target(
+        name: "RedlockServers",
+        dependencies: base + ["CRedlockLinux", "RedlockHost", "RedlockJSON", "RedlockRedis", sql, openSSL],
+        path: "Simulation/Servers",
+        linkerSettings: ["ssl", "crypto"].map { .linkedLibrary($0, .when(traits: ["TLS"])) }),
+    // The simulator's faults on those servers.
+    .target(
+        name: "RedlockLive", dependencies: ["CRedlockLivePage", "Redlock", "RedlockServers", "RedlockSimulation"],
+        path: "Simulation/Live"),
+    .systemLibrary(name: "CRedlockLivePage", path: "Simulation/LivePage"),
+    .target(name: "CRedlockClockShim", path: "Simulation/ClockShim"),
+    .executableTarget(
+        name: "RedlockSimulator", dependencies: ["RedlockCommandSupport", "RedlockLive"], path: "Simulation/Command"),
+    .executableTarget(
+        name: "RedlockDemo", dependencies: ["Redlock", "RedlockCommandSupport", "RedlockServers"],
+        path: "Simulation/Demo"),
+]
+
+let tests: [Target] = [
+    .target(name: "RedlockTestSupport", dependencies: ["RedlockPlatform"], path: "Tests/Support"),
+    .executableTarget(
+        name: "RedlockLockWorker", dependencies: ["Redlock", "RedlockServers"], path: "Tests/LockWorker"),
+    .executableTarget(
+        name: "RedlockBenchmarks", dependencies: ["RedlockCommandSupport", "RedlockServers", "RedlockTesting"],
+        path: "Tests/Benchmarks"),
+    .testTarget(
+        name: "RedlockCoreTests",
+        dependencies: ["RedlockAdmin", "RedlockHost", "RedlockSimulation", "RedlockTestSupport"],
+        path: "Tests/Core"),
+    .testTarget(
+        name: "RedlockAPITests", dependencies: ["RedlockAdmin", "RedlockTestSupport", "RedlockTesting"],
+        path: "Tests/API"),
+    .testTarget(
+        name: "RedlockStoreTests",
+        dependencies: ["RedlockEtcd", "RedlockLive", "RedlockSQL", "RedlockTestSupport", "RedlockTesting"],
+        path: "Tests/Stores"),
+    .testTarget(
+        name: "RedlockCommandTests", dependencies: ["RedlockAdmin", "RedlockBenchmarks", "RedlockTestSupport"],
+        path: "Tests/Command"),
+    .testTarget(
+        name: "RedlockSimulationTests", dependencies: ["RedlockSimulator", "RedlockTestSupport"],
+        path: "Tests/Simulation"),
+    .testTarget(
+        name: "RedlockIntegrationTests",
+        dependencies: [
+            "RedlockBenchmarks", "RedlockCLI", "RedlockDemo", "RedlockLockWorker", "RedlockMain", "RedlockSimulator",
+            "RedlockTestSupport", "RedlockTesting",
+        ], path: "Tests/Integration"),
+]
+
 let package = Package(
     name: "redlock",
     platforms: [.macOS(.v15)],
     products: [
         .library(name: "Redlock", targets: ["Redlock"]),
+        // Who holds a lock, and how to take it away.
+        .library(name: "RedlockAdmin", targets: ["RedlockAdmin"]),
         // Nodes in memory, for the tests of code that locks.
         .library(name: "RedlockTesting", targets: ["RedlockTesting"]),
         .executable(name: "redlock", targets: ["RedlockMain"]),
-        .executable(name: "redlock-bench", targets: ["Benchmarks"]),
-        .executable(name: "redlock-demo", targets: ["RedlockDemo"]),
-        .executable(name: "redlock-sim", targets: ["redlock-sim"]),
-        // Preloaded into servers whose clock is to be off, by `redlock-sim live`.
-        .library(name: "ClockShim", type: .dynamic, targets: ["ClockShim"]),
-        // Preloaded into programs that a test stops at a certain moment.
-        .library(name: "StopShim", type: .dynamic, targets: ["StopShim"]),
-        // Preloaded into programs whose system calls a test disturbs.
-        .library(name: "FaultShim", type: .dynamic, targets: ["FaultShim"]),
-        // Preloaded into programs whose file system hangs.
-        .library(name: "HangShim", type: .dynamic, targets: ["HangShim"]),
     ],
     traits: [
         .trait(name: "TLS", description: "rediss:// URLs, by OpenSSL 3 (libssl-dev)"),
         .trait(name: "PostgreSQL", description: "postgres:// nodes, by libpq 14 or later (libpq-dev)"),
-        .trait(
-            name: "MySQL",
-            description: "mysql:// nodes: MariaDB and MySQL, by MariaDB's client library (libmariadb-dev)"),
+        .trait(name: "MySQL", description: "mysql:// nodes, by MariaDB's client library (libmariadb-dev)"),
         .trait(name: "Etcd", description: "etcd:// nodes, by libcurl (libcurl4-openssl-dev)"),
         .default(enabledTraits: []),
     ],
-    targets: [
-        // The decisions: pure value types, no I/O, no clock, no Dispatch, no Foundation.
-        .target(name: "RedlockCore", swiftSettings: strict),
-        // epoll and other declarations that the Glibc module lacks.
-        .systemLibrary(name: "CLinux"),
-        // The C library, and all that differs between operating systems: waiting, sockets, clocks, threads and mutexes.
-        .target(
-            name: "Platform", dependencies: [.target(name: "CLinux", condition: .when(platforms: [.linux]))],
-            swiftSettings: strict),
-        // What the links of all stores share: the event loop, addresses, clocks and the seam.
-        .target(
-            name: "NodeLinks", dependencies: ["Platform", "PrintableText", "RedlockCore"],
-            swiftSettings: strict),
-        // hiredis. On Linux, the compiler finds it without help.
-        .systemLibrary(
-            name: "CHiredis", pkgConfig: isLinux ? nil : "hiredis",
-            providers: [.apt(["libhiredis-dev"]), .brew(["hiredis"])]),
-        // OpenSSL, where TLS is built in.
-        .systemLibrary(name: "COpenSSL", providers: [.apt(["libssl-dev"])]),
-        // Nodes that are Redis servers: connections, the wire format, scripts and their answers.
-        .target(
-            name: "RedlockRedis",
-            dependencies: [
-                "CHiredis", "NodeLinks", "Platform", "PrintableText", "RedlockCore",
-                .target(name: "COpenSSL", condition: .when(traits: ["TLS"])),
-            ],
-            swiftSettings: strict),
-        // The client library of PostgreSQL, if the trait is on.
-        .systemLibrary(name: "CPostgreSQL", providers: [.apt(["libpq-dev"])]),
-        // The client library of MariaDB, if the trait is on.
-        .systemLibrary(name: "CMariaDB", providers: [.apt(["libmariadb-dev"])]),
-        // Nodes that are SQL servers. Without a trait, nothing depends on it.
-        .target(
-            name: "RedlockSQL",
-            dependencies: [
-                "NodeLinks", "Platform", "PrintableText", "RedlockCore",
-                .target(name: "CPostgreSQL", condition: .when(traits: ["PostgreSQL"])),
-                .target(name: "CMariaDB", condition: .when(traits: ["MySQL"])),
-            ],
-            swiftSettings: strict),
-        // libcurl, if the trait is on.
-        .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
-        // Nodes that are etcd clusters. Without the trait, nothing depends on it.
-        .target(
-            name: "RedlockEtcd",
-            dependencies: [
-                "JSONText", "NodeLinks", "Platform", "PrintableText", "RedlockCore",
-                .target(name: "CCurl", condition: .when(traits: ["Etcd"])),
-            ],
-            swiftSettings: strict),
-        // Text from outside, fit for a terminal.
-        .target(name: "PrintableText", swiftSettings: strict),
-        // The public API.
-        .target(
-            name: "Redlock",
-            dependencies: [
-                "NodeLinks", "Platform", "PrintableText", "RedlockCore", "RedlockRedis",
-                .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
-                .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
-            ],
-            swiftSettings: strict),
-        // What a node does with a command.
-        .target(name: "NodeModel", dependencies: ["RedlockCore"], swiftSettings: strict),
-        // Nodes in memory and a clock that tests move.
-        .target(
-            name: "RedlockTesting", dependencies: ["NodeLinks", "NodeModel", "Platform", "Redlock", "RedlockCore"],
-            swiftSettings: strict),
-        // JSON, written and read without Foundation.
-        .target(name: "JSONText", dependencies: ["PrintableText"], swiftSettings: strict),
-        // Random numbers that follow from a seed.
-        .target(name: "SeededRandom", swiftSettings: strict),
-        // Connections that pass through this process, and what a network may do to them.
-        .target(
-            name: "TCPProxy",
-            dependencies: [
-                "CLinux", "NodeLinks", "Platform", "SeededRandom",
-                .target(name: "COpenSSL", condition: .when(traits: ["TLS"])),
-            ],
-            swiftSettings: strict, linkerSettings: ["ssl", "crypto"].map { .linkedLibrary($0, .when(traits: ["TLS"])) }),
-        // What happens between fork and exec, and the words of the command line.
-        .target(name: "CProcess"),
-        // Child processes and folders, without Foundation.
-        .target(name: "HostSystem", dependencies: ["CProcess", "Platform", "PrintableText"], swiftSettings: strict),
-        // What both commands share: arguments, help, completion, the console.
-        .target(
-            name: "CommandSupport", dependencies: ["CProcess", "JSONText", "Platform", "PrintableText"],
-            swiftSettings: strict),
-        .executableTarget(name: "RedlockMain", dependencies: ["RedlockCLI"], swiftSettings: strict),
-        // The command. It is a library, because the benchmarks share its options and its handling of signals.
-        .target(
-            name: "RedlockCLI",
-            dependencies: [
-                "CProcess", "CommandSupport", "HostSystem", "NodeLinks", "Platform", "PrintableText", "Redlock",
-                "RedlockCore", "RedlockDoctor", "RedlockRedis",
-                .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
-                .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
-            ],
-            swiftSettings: strict),
-        // Real servers of every store on this machine, for the demo, the tests and live runs.
-        .target(
-            name: "LocalCluster",
-            dependencies: [
-                "HostSystem", "JSONText", "NodeLinks", "Platform", "RedlockCore", "RedlockRedis",
-                .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
-            ],
-            swiftSettings: strict),
-        .executableTarget(
-            name: "RedlockDemo", dependencies: ["CommandSupport", "LocalCluster", "Platform", "Redlock"],
-            swiftSettings: strict),
-        // The library beside the bare wire, in one run: what `redlock bench` does.
-        .executableTarget(
-            name: "Benchmarks",
-            dependencies: [
-                "CHiredis", "CLinux", "CommandSupport", "HostSystem", "JSONText", "LocalCluster", "NodeLinks",
-                "Platform",
-                "PrintableText", "Redlock", "RedlockCLI", "RedlockCore", "RedlockRedis", "RedlockTesting", "TCPProxy",
-            ],
-            swiftSettings: strict),
-
-        // What `redlock doctor` asks nodes, and what it finds.
-        .target(
-            name: "RedlockDoctor",
-            dependencies: ["NodeLinks", "Platform", "PrintableText", "RedlockCore", "RedlockRedis"],
-            swiftSettings: strict),
-
-        // The core's decisions in a hostile world, judged and replayable.
-        .target(
-            name: "RedlockSimulation", dependencies: ["JSONText", "NodeModel", "RedlockCore", "SeededRandom"],
-            path: "Simulation/Library",
-            swiftSettings: strict),
-        // The same faults and promises on real servers, networks and processes.
-        .systemLibrary(name: "CLivePage", path: "Simulation/LivePage"),
-        .target(name: "ClockShim", path: "Simulation/ClockShim"),
-        .target(
-            name: "RedlockLive",
-            dependencies: [
-                "CLivePage", "HostSystem", "JSONText", "LocalCluster", "NodeLinks", "Platform", "Redlock",
-                "RedlockCore", "RedlockRedis", "RedlockSimulation", "SeededRandom", "TCPProxy",
-            ],
-            path: "Simulation/Live", swiftSettings: strict),
-        .systemLibrary(name: "CCounters", path: "Simulation/Counters"),
-        .executableTarget(
-            name: "redlock-sim",
-            dependencies: [
-                "CCounters", "CommandSupport", "HostSystem", "JSONText", "Platform", "RedlockLive", "RedlockSimulation",
-            ],
-            path: "Simulation/Command",
-            swiftSettings: strict),
-
-        // What tests of several modules need.
-        .target(name: "TestSupport", dependencies: ["Platform"], path: "Tests/Support", swiftSettings: strict),
-        .testTarget(
-            name: "PlatformTests", dependencies: ["HostSystem", "Platform", "TestSupport"], swiftSettings: strict),
-        .testTarget(name: "PrintableTextTests", dependencies: ["PrintableText"], swiftSettings: strict),
-        .testTarget(name: "CommandSupportTests", dependencies: ["CommandSupport", "Platform"], swiftSettings: strict),
-        .testTarget(
-            name: "RedlockCoreTests",
-            dependencies: ["HostSystem", "NodeModel", "RedlockCore", "SeededRandom", "TestSupport"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "NodeLinksTests",
-            dependencies: ["HostSystem", "NodeLinks", "Platform", "PrintableText", "TestSupport"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "RedlockRedisTests",
-            dependencies: ["HostSystem", "LocalCluster", "NodeLinks", "RedlockCore", "RedlockRedis", "TestSupport"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "RedlockSQLTests", dependencies: ["NodeLinks", "RedlockCore", "RedlockSQL"], swiftSettings: strict
-        ),
-        .testTarget(
-            name: "RedlockEtcdTests", dependencies: ["JSONText", "NodeLinks", "RedlockCore", "RedlockEtcd"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "SimulationTests",
-            dependencies: [
-                "HostSystem", "JSONText", "LocalCluster", "NodeModel", "Platform", "RedlockCore", "RedlockSimulation",
-                "TestSupport", "redlock-sim",
-            ],
-            swiftSettings: strict),
-        .testTarget(
-            name: "LiveTests",
-            dependencies: [
-                "HostSystem", "JSONText", "LocalCluster", "Platform", "Redlock", "RedlockLive", "RedlockSimulation",
-                "TCPProxy", "TestSupport", "redlock-sim",
-            ],
-            swiftSettings: strict),
-        // Every store against the node model, answer by answer.
-        .testTarget(
-            name: "NodeContract",
-            dependencies: [
-                "HostSystem", "LocalCluster", "NodeLinks", "NodeModel", "Platform", "Redlock", "RedlockCore",
-                "RedlockLive", "RedlockRedis", "RedlockTesting", "SeededRandom", "TestSupport",
-            ], swiftSettings: strict),
-        // On the containers of docker-compose.yml, when .ci/compose has brought them up.
-        .testTarget(
-            name: "ComposeTests",
-            dependencies: ["HostSystem", "LocalCluster", "Platform", "Redlock", "TestSupport"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "RedlockTests", dependencies: ["NodeLinks", "Platform", "Redlock", "RedlockCore"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "BenchmarksTests",
-            dependencies: [
-                "Benchmarks", "LocalCluster", "NodeLinks", "RedlockCLI", "RedlockCore", "RedlockRedis", "TCPProxy",
-                "TestSupport",
-            ],
-            swiftSettings: strict),
-        .testTarget(
-            name: "RedlockDoctorTests", dependencies: ["NodeLinks", "RedlockCore", "RedlockDoctor", "RedlockRedis"],
-            swiftSettings: strict),
-        .testTarget(
-            name: "RedlockTestingTests", dependencies: ["Platform", "Redlock", "RedlockTesting", "TestSupport"],
-            swiftSettings: strict
-        ),
-        .target(name: "StopShim", path: "Tests/StopShim"),
-        .target(name: "FaultShim", path: "Tests/FaultShim"),
-        .target(name: "HangShim", path: "Tests/HangShim"),
-        // A process that takes locks: the integration tests start several of them.
-        .executableTarget(
-            name: "LockWorker", dependencies: ["HostSystem", "LocalCluster", "Platform", "Redlock"],
-            path: "Tests/LockWorker",
-            swiftSettings: strict),
-        .testTarget(
-            name: "IntegrationTests",
-            dependencies: [
-                "HostSystem", "JSONText", "LocalCluster", "LockWorker", "NodeLinks", "Platform", "Redlock",
-                "RedlockCLI", "RedlockCore", "RedlockDemo", "RedlockDoctor", "RedlockMain", "RedlockRedis",
-                "RedlockTesting", "TCPProxy", "TestSupport", "redlock-sim",
-                .target(name: "RedlockSQL", condition: .when(traits: ["PostgreSQL", "MySQL"])),
-                .target(name: "RedlockEtcd", condition: .when(traits: ["Etcd"])),
-            ],
-            swiftSettings: strict),
-    ]
+    targets: library + command
 )
 
-// The tools that need /proc, LD_PRELOAD or timers of Linux, and the tests that use them or Linux's own programs.
-if !isLinux {
-    let linuxOnly = [
-        "Benchmarks", "CLivePage", "ClockShim", "FaultShim", "HangShim", "LockWorker", "RedlockLive", "StopShim",
-        "TCPProxy",
-        "redlock-bench", "redlock-sim",
-        "BenchmarksTests", "ComposeTests", "IntegrationTests", "LiveTests", "NodeContract", "NodeLinksTests",
-        "RedlockRedisTests", "SimulationTests",
+// The tools and most tests need /proc, LD_PRELOAD or timers of Linux.
+if isLinux {
+    package.targets += simulation + tests
+    package.products += [
+        .executable(name: "redlock-bench", targets: ["RedlockBenchmarks"]),
+        .executable(name: "redlock-demo", targets: ["RedlockDemo"]),
+        .executable(name: "redlock-sim", targets: ["RedlockSimulator"]),
+        // `redlock-sim live` preloads it into servers whose clock is to be wrong. Only a product can be a shared library.
+        .library(name: "redlock-clock", type: .dynamic, targets: ["CRedlockClockShim"]),
     ]
-    package.products.removeAll { linuxOnly.contains($0.name) }
-    package.targets.removeAll { linuxOnly.contains($0.name) }
+} else {
+    package.targets += tests.filter { ["RedlockAPITests", "RedlockTestSupport"].contains($0.name) }
 }
 
-// SwiftPM builds all tests or none. These take a third of a build, and the code that they test does not depend on traits
-// or system libraries. So .ci/test leaves them out of the builds that differ only in those.
+for target in package.targets where !target.name.hasPrefix("C") { target.swiftSettings = strict }
+
+// SwiftPM builds all tests or none. .ci/test leaves these out of builds that differ only in traits or system libraries.
 if Context.environment["REDLOCK_WIRE_TESTS_ONLY"] != nil {
-    let portable = [
-        "CommandSupportTests", "PrintableTextTests", "RedlockCoreTests", "RedlockDoctorTests", "RedlockTestingTests",
-        "SimulationTests",
-    ]
-    package.targets.removeAll { portable.contains($0.name) }
+    package.targets.removeAll { ["RedlockCommandTests", "RedlockCoreTests"].contains($0.name) }
 }
 
-// For `redlock-sim mutate`: its copy of the core, and the tests that need no servers.
-if Context.environment["REDLOCK_MUTATED_CORE"] != nil {
-    package.targets.first { $0.name == "RedlockCore" }?.path = ".build-mutation/core"
-    let quick = ["RedlockCoreTests", "RedlockTestingTests", "RedlockTests"]
-    package.targets.removeAll { $0.isTest && !quick.contains($0.name) }
-}
-
-// For .ci/branches: only the core counts its branches.
-if Context.environment["REDLOCK_COUNTED_CORE"] != nil,
-    let core = package.targets.first(where: { $0.name == "RedlockCore" })
-{
-    core.swiftSettings = strict + [.unsafeFlags(["-profile-generate", "-profile-coverage-mapping"])]
-    core.linkerSettings = [.unsafeFlags(["-profile-generate"])]
+// `redlock-sim mutants` and `mutate` build with changed copies of the core and of the node model.
+if let folder = Context.environment["REDLOCK_MUTATED_SOURCES"] {
+    for target in package.targets where ["RedlockCore", "RedlockNodeModel"].contains(target.name) {
+        target.path = "\(folder)/\(target.name)"
+    }
+    package.targets.removeAll { $0.isTest && !["RedlockAPITests", "RedlockCoreTests"].contains($0.name) }
 }
 
 // For .ci/fuzz. libFuzzer has the `main`, so this target links only with it.
 if Context.environment["REDLOCK_FUZZER"] != nil {
     package.targets.append(
         .executableTarget(
-            name: "Fuzzer",
-            dependencies: [
-                "CommandSupport", "JSONText", "NodeLinks", "PrintableText", "Redlock", "RedlockCore", "RedlockDoctor",
-                "RedlockRedis",
-            ], path: "Tests/Fuzzer",
+            name: "RedlockFuzzer", dependencies: ["RedlockAdmin", "RedlockCommandSupport"], path: "Tests/Fuzzer",
             swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
 }

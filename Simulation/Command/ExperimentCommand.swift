@@ -1,5 +1,5 @@
-import CommandSupport
-internal import JSONText
+import RedlockCommandSupport
+internal import RedlockJSON
 import RedlockSimulation
 
 /// `experiment`: measures how often exclusion fails for faults of growing size, and updates their pages in docs.

@@ -1,4 +1,4 @@
-import CommandSupport
+import RedlockCommandSupport
 import RedlockSimulation
 
 /// The pages of experiments in a folder, and their pictures.

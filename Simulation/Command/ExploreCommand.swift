@@ -1,5 +1,5 @@
-import CommandSupport
-internal import JSONText
+import RedlockCommandSupport
+internal import RedlockJSON
 import RedlockSimulation
 
 /// `explore`: tries every set of a few deviations in small worlds.

@@ -1,6 +1,6 @@
-import HostSystem
-internal import JSONText
-import Platform
+import RedlockHost
+internal import RedlockJSON
+import RedlockPlatform
 
 /// Reads and writes whole files, and lists folders.
 enum File {
@@ -18,7 +18,7 @@ enum File {
         var content: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
-            let count = unsafe Platform.read(descriptor, &buffer, buffer.count)
+            let count = unsafe RedlockPlatform.read(descriptor, &buffer, buffer.count)
             guard count >= 0 else { throw failure("cannot read", path) }
             guard count > 0 else { return content }
             content += buffer[..<count]
@@ -33,7 +33,9 @@ enum File {
         guard descriptor >= 0 else { throw failure("cannot write", path) }
         var bytes = Array(text.utf8)[...]
         while !bytes.isEmpty {
-            let count = unsafe bytes.withUnsafeBytes { unsafe Platform.write(descriptor, $0.baseAddress, $0.count) }
+            let count = unsafe bytes.withUnsafeBytes {
+                unsafe RedlockPlatform.write(descriptor, $0.baseAddress, $0.count)
+            }
             guard count > 0 else {
                 let failure = failure("cannot write", path)
                 close(descriptor)

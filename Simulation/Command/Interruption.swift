@@ -1,4 +1,4 @@
-import Platform
+import RedlockPlatform
 import Synchronization
 
 /// Whether a signal asked the program to end (Ctrl-C, SIGTERM, SIGHUP). A second signal ends it at once.

@@ -1,7 +1,7 @@
-import CommandSupport
-import HostSystem
-import Platform
+import RedlockCommandSupport
+import RedlockHost
 import RedlockLive
+import RedlockPlatform
 import RedlockSimulation
 
 /// `live`: runs a schedule on real servers and real processes.

@@ -1,6 +1,6 @@
-import CommandSupport
-import Platform
+import RedlockCommandSupport
 import RedlockLive
+import RedlockPlatform
 import RedlockSimulation
 
 /// `scenario run --live`: runs named scenarios on real servers, and shows the simulator's verdict beside the real one.

@@ -1,7 +1,7 @@
-import CommandSupport
-import HostSystem
-import Platform
+import RedlockCommandSupport
+import RedlockHost
 import RedlockLive
+import RedlockPlatform
 import RedlockSimulation
 
 /// `mutate`: puts faults of one line into the core, one at a time, and prints those that nothing notices.

@@ -1,5 +1,5 @@
-import CommandSupport
-import HostSystem
+import RedlockCommandSupport
+import RedlockHost
 import RedlockSimulation
 
 /// A copy of RedlockCore with mutations behind switches, and the programs that are built with it.

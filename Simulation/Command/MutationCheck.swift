@@ -1,5 +1,5 @@
-import HostSystem
-import Platform
+import RedlockHost
+import RedlockPlatform
 import RedlockSimulation
 
 /// A program that may notice a mutation: one suite of tests, one test, or one command of the simulator.

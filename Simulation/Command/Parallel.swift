@@ -1,4 +1,4 @@
-import Platform
+import RedlockPlatform
 import Synchronization
 
 /// Hands out numbers to threads, one thread for each job.

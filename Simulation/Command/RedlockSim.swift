@@ -1,5 +1,5 @@
-import CommandSupport
-internal import JSONText
+import RedlockCommandSupport
+internal import RedlockJSON
 import RedlockLive
 import RedlockSimulation
 
@@ -11,7 +11,7 @@ enum RedlockSim {
             exit: 0 as expected, 1 safety, 2 inconclusive, 3 liveness
             """,
         [
-            RunCommand.subcommand, SweepCommand.sweep,  ReplayCommand.replay,
+            RunCommand.subcommand, SweepCommand.sweep, ReplayCommand.replay,
             ReplayCommand.shrink, ReplayCommand.explain, ScenarioCommand.subcommand, MutantCommand.subcommand,
             MutateCommand.subcommand, SweepCommand.determinism, ExploreCommand.subcommand,
             ExperimentCommand.subcommand, LiveCommand.subcommand,

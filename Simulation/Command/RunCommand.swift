@@ -1,5 +1,5 @@
-import CommandSupport
-internal import JSONText
+import RedlockCommandSupport
+internal import RedlockJSON
 import RedlockSimulation
 
 /// `run`: runs one world, from a seed or from a file.

@@ -1,5 +1,5 @@
-import CommandSupport
-internal import JSONText
+import RedlockCommandSupport
+internal import RedlockJSON
 import RedlockSimulation
 
 /// Writes the files that a run can produce.

@@ -1,4 +1,4 @@
-import CommandSupport
+import RedlockCommandSupport
 import RedlockSimulation
 
 /// `scenario`: runs named scenarios, each with an expected outcome.

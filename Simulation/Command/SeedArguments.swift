@@ -1,4 +1,4 @@
-import CommandSupport
+import RedlockCommandSupport
 import RedlockSimulation
 
 /// The arguments that `sweep` and `search` share: the seeds, their worlds, the number of threads, and the time limit.

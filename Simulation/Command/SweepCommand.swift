@@ -1,5 +1,5 @@
-import CommandSupport
-internal import JSONText
+import RedlockCommandSupport
+internal import RedlockJSON
 import RedlockSimulation
 
 /// `sweep` and `determinism`: run many worlds on all cores.
@@ -40,7 +40,7 @@ enum SweepCommand {
         let tally = await run(seeds, until: deadline, schedule)
         Console.endProgress()
         let report = SweepReport(
- tally, seeds.profile, jobs: seeds.jobs, elapsed: begin.duration(to: .now), failedRegressions: regressions)
+            tally, seeds.profile, jobs: seeds.jobs, elapsed: begin.duration(to: .now), failedRegressions: regressions)
         report.print()
         if let path = arguments.value("json") { try File.write(report.json.pretty, to: path) }
         if let path = arguments.value("junit") { try File.write(report.junit, to: path) }

@@ -1,5 +1,5 @@
-import CommandSupport
-internal import JSONText
+import RedlockCommandSupport
+internal import RedlockJSON
 import RedlockSimulation
 
 /// The result of a sweep, for people and for machines.
@@ -22,7 +22,7 @@ struct SweepReport {
         if let worst = violated.first?.violation { return worst.oracle.isLiveness ? .liveness : .safety }
         if !failedRegressions.isEmpty { return .safety }
         if !tally.nondeterministic.isEmpty { return .nondeterminism }
-        return tally.isVacuous  ? .inconclusive : .asExpected
+        return tally.isVacuous ? .inconclusive : .asExpected
     }
 
     private var violated: [Tally.Failure] { tally.violated.sorted { $0.schedule.seed < $1.schedule.seed } }

@@ -1,6 +1,6 @@
-import CommandSupport
-import Platform
+import RedlockCommandSupport
 import RedlockLive
+import RedlockPlatform
 
 do {
     // A live run starts this program for each client. The word is not a subcommand for people.

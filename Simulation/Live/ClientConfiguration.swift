@@ -1,5 +1,5 @@
-internal import JSONText
 internal import Redlock
+internal import RedlockJSON
 internal import RedlockSimulation
 
 /// The configuration of one client of a live run, in the form that is passed to a client process.

@@ -1,7 +1,7 @@
-internal import HostSystem
-internal import JSONText
-internal import Platform
 internal import Redlock
+internal import RedlockHost
+internal import RedlockJSON
+internal import RedlockPlatform
 internal import RedlockSimulation
 
 /// A client: a separate process that uses the library like any service. It reports the results of its workers, and
@@ -98,7 +98,7 @@ final class Output: Sendable {
         lock.withLock { _ in
             var rest = bytes[...]
             while !rest.isEmpty {
-                let count = unsafe rest.withUnsafeBytes { unsafe Platform.write(1, $0.baseAddress, $0.count) }
+                let count = unsafe rest.withUnsafeBytes { unsafe RedlockPlatform.write(1, $0.baseAddress, $0.count) }
                 // Nobody reads any more, so the process ends.
                 guard count > 0 else { exit(1) }
                 rest = rest.dropFirst(count)

@@ -1,5 +1,5 @@
-internal import CLivePage
-internal import Platform
+internal import CRedlockLivePage
+internal import RedlockPlatform
 
 /// Controls the wall clock and the disk of one process, as the preloaded shim presents them.
 ///

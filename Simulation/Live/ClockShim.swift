@@ -1,5 +1,5 @@
-internal import HostSystem
-internal import Platform
+internal import RedlockHost
+internal import RedlockPlatform
 internal import RedlockSimulation
 
 /// The preloaded library that changes the wall clock of servers and clients.
@@ -7,7 +7,7 @@ package enum ClockShim {
     /// The path of the library. It is built beside the program; `REDLOCK_CLOCK_SHIM` names another place.
     package static var path: String {
         if let value = unsafe getenv("REDLOCK_CLOCK_SHIM") { return unsafe String(cString: value) }
-        return "\(buildFolder)/libClockShim.so"
+        return "\(buildFolder)/libredlock-clock.so"
     }
 
     package static var isThere: Bool { unsafe access(path, R_OK) == 0 }

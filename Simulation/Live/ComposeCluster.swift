@@ -1,6 +1,6 @@
-internal import HostSystem
-internal import LocalCluster
-internal import Platform
+internal import RedlockHost
+internal import RedlockPlatform
+internal import RedlockServers
 package import RedlockSimulation
 
 /// The nodes of a compose file that is already up.

@@ -1,5 +1,5 @@
-internal import Platform
 internal import Redlock
+internal import RedlockPlatform
 internal import RedlockSimulation
 
 /// A worker of a client process. It locks, works, writes, extends, unlocks, thinks, and starts again; or it follows

@@ -1,5 +1,5 @@
-internal import LocalCluster
-internal import Platform
+internal import RedlockPlatform
+internal import RedlockServers
 internal import RedlockSimulation
 
 /// Reads the keys of one node periodically, outside the clients' network, and records every change.

@@ -1,7 +1,6 @@
-internal import LocalCluster
-internal import Platform
+internal import RedlockPlatform
+internal import RedlockServers
 internal import RedlockSimulation
-internal import TCPProxy
 
 /// A replica that sees the node's changes with a delay, because a slow proxy is between them.
 final class LaggingReplica {

@@ -1,6 +1,5 @@
+internal import RedlockServers
 internal import RedlockSimulation
-internal import SeededRandom
-internal import TCPProxy
 
 extension LinkProxy {
     /// What the proxy of one client saw on the wire.
@@ -31,7 +30,7 @@ extension LinkProxy {
                 }
             },
             late: { resource, node, time in seen(.late(resource: resource, node: node), time) })
-        try start(random: SplitMix64(seed: random.next()), tap: tap)
+        try start(seed: random.next(), tap: tap)
     }
 
     /// Ends all faults of all links.

@@ -1,8 +1,7 @@
-internal import HostSystem
-internal import LocalCluster
-internal import Platform
+internal import RedlockHost
+internal import RedlockPlatform
+internal import RedlockServers
 internal import RedlockSimulation
-internal import TCPProxy
 
 /// Manages one client process: starts it, gives it orders, pauses it, kills it, and starts it again.
 ///

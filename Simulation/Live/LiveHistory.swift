@@ -1,4 +1,4 @@
-internal import Platform
+internal import RedlockPlatform
 
 /// All records of a run, in the order of their arrival.
 final class LiveHistory: Sendable {

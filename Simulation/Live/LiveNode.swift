@@ -1,8 +1,8 @@
-internal import HostSystem
-internal import LocalCluster
-internal import Platform
 internal import RedlockCore
+internal import RedlockHost
+internal import RedlockPlatform
 internal import RedlockRedis
+internal import RedlockServers
 internal import RedlockSimulation
 
 /// A real server, and the faults that affect it. Faults may overlap, as in the simulated world: each kind is

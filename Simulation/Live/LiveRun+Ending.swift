@@ -1,6 +1,5 @@
-internal import LocalCluster
+internal import RedlockServers
 internal import RedlockSimulation
-internal import TCPProxy
 
 // The end of a run, after the last fault: all processes end in order, and no key is left.
 

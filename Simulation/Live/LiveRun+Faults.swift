@@ -1,8 +1,8 @@
 internal import Dispatch
-internal import Platform
 internal import RedlockCore
+internal import RedlockPlatform
+internal import RedlockServers
 internal import RedlockSimulation
-internal import TCPProxy
 
 // Faults as they are applied to real processes and connections.
 

@@ -1,8 +1,7 @@
-internal import HostSystem
-internal import LocalCluster
-internal import Platform
+internal import RedlockHost
+internal import RedlockPlatform
+internal import RedlockServers
 internal import RedlockSimulation
-internal import TCPProxy
 
 // The start of a run, before any fault: servers, networks, clients, and a check of the clocks.
 
@@ -32,7 +31,7 @@ extension LiveRun {
         let needsShim = schedule.needsClockShim
         if needsShim, !ClockShim.isThere {
             throw LiveError(
-                "the clock shim is not at \(ClockShim.path); build it with `swift build --product ClockShim`, or name it in "
+                "the clock shim is not at \(ClockShim.path); build it with `swift build --product redlock-clock`, or name it in "
                     + "REDLOCK_CLOCK_SHIM")
         }
         do {

@@ -1,8 +1,8 @@
 internal import Dispatch
-internal import HostSystem
-internal import LocalCluster
-internal import NodeLinks
-internal import Platform
+internal import RedlockHost
+internal import RedlockIO
+internal import RedlockPlatform
+internal import RedlockServers
 package import RedlockSimulation
 
 /// An operation that a live run cannot do, and a remedy if there is one.

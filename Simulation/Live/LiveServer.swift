@@ -1,4 +1,4 @@
-internal import LocalCluster
+internal import RedlockServers
 
 /// A server that can be killed, started, paused and resumed: a process of ours, or a container.
 ///

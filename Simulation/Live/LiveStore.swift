@@ -1,5 +1,5 @@
-internal import LocalCluster
-internal import NodeLinks
+internal import RedlockIO
+internal import RedlockServers
 package import RedlockSimulation
 
 /// A server of another store than Redis. Nobody reads its keys before the end of a run, so the judge goes by what clients were told.

@@ -1,4 +1,4 @@
-internal import Platform
+internal import RedlockPlatform
 internal import RedlockSimulation
 
 /// Counters of a live run in progress.

@@ -1,4 +1,4 @@
-internal import Platform
+internal import RedlockPlatform
 
 /// The clock that all processes of a live run share: CLOCK_BOOTTIME in nanoseconds, which the library's
 /// `ContinuousClock` reads too. There is one for the whole machine, so times of different processes can be compared.

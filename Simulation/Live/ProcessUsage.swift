@@ -1,5 +1,5 @@
-internal import HostSystem
-internal import Platform
+internal import RedlockHost
+internal import RedlockPlatform
 
 /// The machine's resources that a process uses.
 struct ProcessUsage: Sendable {

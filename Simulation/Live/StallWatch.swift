@@ -1,4 +1,4 @@
-internal import Platform
+internal import RedlockPlatform
 
 /// Measures stalls of this machine. It sleeps briefly, again and again, and records by how much it overslept.
 final class StallWatch: Sendable {

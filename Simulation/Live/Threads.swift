@@ -1,5 +1,5 @@
 internal import Dispatch
-internal import Platform
+internal import RedlockPlatform
 
 /// An event that happens once, and that any thread may wait for.
 final class Signal: Sendable {

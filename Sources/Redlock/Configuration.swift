@@ -1,5 +1,5 @@
-package import NodeLinks
 package import RedlockCore
+package import RedlockIO
 internal import RedlockRedis
 
 extension Redlock {
@@ -311,7 +311,7 @@ extension Nanoseconds {
 }
 
 extension Duration {
-    init(_ nanoseconds: Nanoseconds) {
+    package init(_ nanoseconds: Nanoseconds) {
         self = .nanoseconds(nanoseconds.count)
     }
 }

@@ -1,4 +1,4 @@
-internal import NodeLinks
+internal import RedlockIO
 
 extension Redlock.Configuration {
     /// What a client signs in with at one node; see ``credentials``.

@@ -1,4 +1,4 @@
-internal import Platform
+internal import RedlockPlatform
 
 extension Redlock {
     /// The events of an instance, for logs and metrics. The sequence ends after ``Redlock/shutdown()``. Iterate over it once.

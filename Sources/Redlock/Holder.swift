@@ -1,5 +1,5 @@
-package import NodeLinks
 internal import RedlockCore
+package import RedlockIO
 
 extension Redlock.Configuration {
     /// How a client names itself on the nodes; see ``holder``.

@@ -1,5 +1,5 @@
-internal import Platform
 internal import RedlockCore
+internal import RedlockPlatform
 
 /// The time in which this process leads: from the moment at which it got the lock until it loses or releases it.
 public struct Term: Sendable {
@@ -76,45 +76,6 @@ extension Redlock {
             await Pause(until: driver.clock.now() + Nanoseconds(delay)).wait(on: driver)
         }
     }
-
-    /// Asks the leader to step down, so that the next candidate leads. For a rolling update, or before a machine is stopped.
-    ///
-    /// A leader, in ``lead(_:ttl:pause:isolation:_:)`` or `redlock run --forever`, ends its work while its lock is renewed,
-    /// and releases it. The function returns when that holder is gone. Unlike ``breakLock(_:ownerID:ifHolder:)``, it never lets two work
-    /// at the same time. If no other candidate waits, the old leader leads again after its pause. It needs a Redis or Valkey node.
-    ///
-    /// - Parameters:
-    ///   - resource: What the leader does, as the name of a lock.
-    ///   - wait: How long the leader may take to end its work. Default 30 s.
-    /// - Throws: ``RedlockError`` with the code `heldByAnother` if the holder is still there after that time; only a leader steps
-    ///   down. With `unavailable` if too few nodes answer, or with `invalidArgument`; or `CancellationError`.
-    public func handOver(_ resource: some ResourceConvertible, waitingUpTo wait: Duration = .seconds(30))
-        async throws
-    {
-        let resource = resource.lockResource
-        let (key, deadline) = (try configuration.key(of: resource), self.wait(upTo: wait).deadline)
-        guard hasRedisNode else {
-            throw RedlockError(.invalidArgument, "a hand-over needs a Redis or Valkey node", resource: resource)
-        }
-        var leader: StoredValue?
-        while true {
-            let report = LockReport(await look(at: [key])[0].map { try? $0.get() }, lists: lists)
-            leader = leader ?? (report.state == .held ? report.value : nil)
-            guard report.state == .unclear || report.state == .held && report.value == leader else { return }
-            try Task.checkCancellation()
-            guard driver.clock.now() < deadline else {
-                throw report.state == .unclear
-                    ? RedlockError(.unavailable, "too few nodes answered", resource: resource)
-                    : RedlockError(.heldByAnother, "the holder has not stepped down", resource: resource)
-            }
-            // The request is repeated, because the leader may not have heard it.
-            if let token = leader?.owner?.token { _ = await send([Command(.requestHandOver, key: key, token: token)]) }
-            try? await Task.sleep(for: Self.handOverInterval)
-        }
-    }
-
-    private static let handOverInterval = Duration.milliseconds(100)
-
 }
 
 extension RedlockError {

@@ -1,5 +1,5 @@
-internal import Platform
 internal import RedlockCore
+internal import RedlockPlatform
 
 /// A lock that is held until it is released or its validity ends.
 ///
@@ -34,7 +34,9 @@ public class Lease: @unchecked Sendable {
     /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its token.
     public var id: String { Self.id(of: state.token) }
 
-    static func id(of token: Token) -> String { String(token.description.prefix(LockStatus.Owner.shownDigits)) }
+    package static let idDigits = 12
+
+    static func id(of token: Token) -> String { String(token.description.prefix(idDigits)) }
 
     deinit {
         if !state.releaseBegun { driver.post(.drop(lock), here: false) }

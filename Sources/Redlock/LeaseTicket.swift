@@ -1,5 +1,5 @@
-internal import PrintableText
 internal import RedlockCore
+internal import RedlockPlatform
 
 /// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
 ///

@@ -1,5 +1,5 @@
-internal import Platform
 internal import RedlockCore
+internal import RedlockPlatform
 
 /// The leases under which the current task runs, so that it does not wait for itself.
 ///

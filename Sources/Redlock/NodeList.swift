@@ -1,4 +1,4 @@
-internal import NodeLinks
+internal import RedlockIO
 
 extension Redlock {
     /// Splits a list of nodes, such as the value of an environment variable, at commas, newlines, carriage returns

@@ -1,5 +1,5 @@
-package import NodeLinks
 package import RedlockCore
+package import RedlockIO
 internal import RedlockRedis
 
 /// A lock over several independent Redis (or Valkey) nodes. A client holds it when more than half of the nodes granted
@@ -34,12 +34,12 @@ public final class Redlock: Sendable {
     package let databases: [String]
 
     /// See `Parameters.lists`.
-    let lists: [NodeSet]
+    package let lists: [NodeSet]
     /// What each node can do; nil if all can do everything.
     private let stores: [Capabilities]?
     /// Whether a password can change while the instance runs.
     private let hasChangingCredentials: Bool
-    var hasRedisNode: Bool { stores?.contains(.redis) ?? true }
+    package var hasRedisNode: Bool { stores?.contains(.redis) ?? true }
     /// What all requests begin with, so that they share its options.
     let plainRequest: AcquireRequest
     /// One for each partition.

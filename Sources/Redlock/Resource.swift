@@ -1,5 +1,5 @@
-internal import PrintableText
 internal import RedlockCore
+internal import RedlockPlatform
 
 /// The name of a locked resource: 1 to 1,024 bytes including the prefix. All byte values are allowed. Or 2 to 32 resources that are
 /// locked together.

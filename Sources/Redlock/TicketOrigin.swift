@@ -31,7 +31,8 @@ struct TicketOrigin: Hashable, Sendable {
 extension TicketOrigin {
     init(_ redlock: Redlock) {
         keyPrefix = redlock.configuration.keyPrefixBytes
-        lists = redlock.listsOfDatabases.map { Set($0.map(Self.digest)) }
+        let all = redlock.lists.isEmpty ? [NodeSet(first: redlock.nodes.count)] : redlock.lists
+        lists = all.map { Set($0.map { Self.digest(redlock.databases[$0]) }) }
     }
 
     /// The lists as text: `-` between two nodes, `_` between two lists.

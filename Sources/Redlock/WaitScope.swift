@@ -1,4 +1,4 @@
-internal import Platform
+internal import RedlockPlatform
 
 extension Redlock {
     /// Runs `operation`, and ends its waits for locks when `signal` returns. Bodies that run at that moment finish, with all locks that

@@ -1,6 +1,6 @@
-import CommandSupport
-import Platform
 import Redlock
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// The work of `redlock acquire`. It either prints a ticket and succeeds, or leaves no lock.
 @MainThread
@@ -69,7 +69,9 @@ final class Acquisition {
                 await MainThread.sleep(until: .now + Self.interval)
                 continue
             }
-            let count = unsafe rest.withUnsafeBytes { unsafe Platform.write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+            let count = unsafe rest.withUnsafeBytes {
+                unsafe RedlockPlatform.write(STDOUT_FILENO, $0.baseAddress, $0.count)
+            }
             guard count > 0 || errno == EAGAIN else { return unsafe String(cString: strerror(errno)) }
             rest = rest.dropFirst(max(count, 0))
         }

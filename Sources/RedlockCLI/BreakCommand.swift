@@ -1,6 +1,7 @@
-import CommandSupport
-import Platform
 import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// `redlock break`: takes a lock away from a holder that does not release it.
 enum BreakCommand {

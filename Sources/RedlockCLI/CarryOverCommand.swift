@@ -1,8 +1,8 @@
-import CommandSupport
-import NodeLinks
 import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
 import RedlockCore
-import RedlockDoctor
+import RedlockIO
 
 /// `redlock admin carry-over`: copies what outlives the longest ttl from the old list of nodes to the new one.
 enum CarryOverCommand {

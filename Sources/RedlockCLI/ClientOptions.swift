@@ -1,6 +1,6 @@
-import CommandSupport
-import PrintableText
 import Redlock
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// The options of all subcommands that hold locks, and the settings that they mean.
 enum ClientOptions {

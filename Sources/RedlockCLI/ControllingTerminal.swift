@@ -1,4 +1,4 @@
-import Platform
+import RedlockPlatform
 
 /// The terminal from which this program was started.
 ///

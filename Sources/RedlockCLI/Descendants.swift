@@ -1,6 +1,5 @@
-import HostSystem
-import Platform
-import PrintableText
+import RedlockHost
+import RedlockPlatform
 
 /// COMMAND and all processes that it has started.
 ///

@@ -1,7 +1,7 @@
-import CommandSupport
-import NodeLinks
+import RedlockAdmin
+import RedlockCommandSupport
 import RedlockCore
-import RedlockDoctor
+import RedlockIO
 import RedlockRedis
 
 // The diagnosis as JSON. Facts that a node does not report are left out.

@@ -1,7 +1,7 @@
-import CommandSupport
-import NodeLinks
+import RedlockAdmin
+import RedlockCommandSupport
 import RedlockCore
-import RedlockDoctor
+import RedlockIO
 import RedlockRedis
 
 // The diagnosis as text: a table, findings in sentences, and a line on the set.

@@ -1,8 +1,8 @@
-import CommandSupport
-import NodeLinks
 import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
 import RedlockCore
-import RedlockDoctor
+import RedlockIO
 import RedlockRedis
 
 /// The arguments of `redlock doctor`.

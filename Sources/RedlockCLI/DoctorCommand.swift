@@ -1,5 +1,5 @@
-import CommandSupport
-import RedlockDoctor
+import RedlockAdmin
+import RedlockCommandSupport
 
 /// `redlock doctor`: reports the state of the nodes, the risks, and what to change.
 enum DoctorCommand {

@@ -1,6 +1,6 @@
-import CProcess
-import CommandSupport
-import Platform
+import CRedlockProcess
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// The ways in which the program ends. Each of them prints the queued output first, if somebody reads it.
 enum Ending {

@@ -1,7 +1,6 @@
-import CommandSupport
-import Platform
-import PrintableText
 import Redlock
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// Events as lines on standard error, as text or as JSON.
 struct EventLog: Sendable {

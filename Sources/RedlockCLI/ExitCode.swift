@@ -1,4 +1,4 @@
-import CommandSupport
+import RedlockCommandSupport
 
 /// The exit codes. Codes from sysexits.h are used if it has a suitable one.
 package enum ExitCode {

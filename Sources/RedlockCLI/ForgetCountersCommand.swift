@@ -1,9 +1,9 @@
-import CommandSupport
-import NodeLinks
-import Platform
 import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
 import RedlockCore
-import RedlockDoctor
+import RedlockIO
+import RedlockPlatform
 import RedlockRedis
 
 #if Etcd

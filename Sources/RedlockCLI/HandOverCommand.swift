@@ -1,5 +1,6 @@
-import CommandSupport
 import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
 
 /// `redlock hand-over`: asks a leader to step down.
 enum HandOverCommand {

@@ -1,4 +1,4 @@
-import Platform
+import RedlockPlatform
 
 /// The locks that outer `redlock run` processes hold for this one. They pass them on in an environment variable. A
 /// program that waits for one of these locks waits for its own end.

@@ -1,6 +1,6 @@
-import CommandSupport
-import NodeLinks
+import RedlockCommandSupport
 import RedlockCore
+import RedlockIO
 import RedlockRedis
 
 #if PostgreSQL || MySQL

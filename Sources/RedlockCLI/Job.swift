@@ -1,6 +1,6 @@
-import CProcess
-import HostSystem
-import Platform
+import CRedlockProcess
+import RedlockHost
+import RedlockPlatform
 
 /// The command and its ``Descendants``. It is started once, gets signals, and is waited for.
 @MainThread

@@ -1,5 +1,5 @@
-import Platform
 import Redlock
+import RedlockPlatform
 
 /// The command as it runs once, or with `--forever` again and again: a ``Job`` for each run.
 @MainThread

@@ -1,6 +1,7 @@
-import CommandSupport
-import PrintableText
 import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
+import RedlockPlatform
 
 // The status of locks as text and as JSON.
 

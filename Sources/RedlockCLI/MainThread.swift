@@ -1,6 +1,6 @@
-import CProcess
-import CommandSupport
-import Platform
+import CRedlockProcess
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// The global actor of the command's main thread.
 ///

@@ -1,7 +1,7 @@
-package import CommandSupport
-import NodeLinks
-import Platform
 import Redlock
+package import RedlockCommandSupport
+import RedlockIO
+import RedlockPlatform
 import RedlockRedis
 
 /// The nodes of a subcommand, from options or from the environment.

@@ -1,6 +1,6 @@
-import CommandSupport
-import Platform
 import Redlock
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// The arguments of `redlock run` for a command that runs once for a run, on one of many machines.
 struct OnceOptions: Sendable {
@@ -57,7 +57,8 @@ struct OnceOptions: Sendable {
         if let zone = unsafe getenv("CRON_TZ"), unsafe zone.pointee != 0 { unsafe setenv("TZ", zone, 1) }
         defer { if let own { unsafe setenv("TZ", own, 1) } else { unsafe unsetenv("TZ") } }
         do { return try ScheduledRun.due(schedule: text) } catch {
-            throw UsageError("--schedule: \(error.message)" + (unsafe getenv("CRON_TZ") == nil ? "" : " (CRON_TZ replaces TZ)"))
+            throw UsageError(
+                "--schedule: \(error.message)" + (unsafe getenv("CRON_TZ") == nil ? "" : " (CRON_TZ replaces TZ)"))
         }
     }
 

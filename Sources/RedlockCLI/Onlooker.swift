@@ -1,8 +1,8 @@
-import CommandSupport
-import NodeLinks
 import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
 import RedlockCore
-import RedlockDoctor
+import RedlockIO
 import RedlockRedis
 
 /// The client of subcommands that look at locks and acquire none.

@@ -1,6 +1,6 @@
-import CProcess
-import HostSystem
-import Platform
+import CRedlockProcess
+import RedlockHost
+import RedlockPlatform
 
 /// The state that the process inherited, saved and repaired before anything else happens. The process may have been
 /// started with any signal ignored or blocked, and without standard input, output or error.

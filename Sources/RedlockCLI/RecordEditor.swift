@@ -1,7 +1,7 @@
-import CommandSupport
-import NodeLinks
 import Redlock
+import RedlockCommandSupport
 import RedlockCore
+import RedlockIO
 import RedlockRedis
 
 /// Reads and replaces the ``NodeRecord`` of one node of any store, for an operator. It blocks.

@@ -1,5 +1,5 @@
-import CommandSupport
-import Platform
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// The command `redlock`.
 package enum RedlockCommand {
@@ -10,7 +10,7 @@ package enum RedlockCommand {
             HandOverCommand.subcommand,
             DoctorCommand.subcommand, InitCommand.subcommand, TicketCommands.acquire, TicketCommands.extend,
             TicketCommands.release,
-            admin.asSubcommand("admin"), BenchLauncher.notLaunched,
+            admin.asSubcommand("admin"),
         ])
 
     private static let admin = Program(
@@ -20,19 +20,14 @@ package enum RedlockCommand {
     /// The inherited state of the process. It must be used before anything else.
     static let start = ProcessStart()
 
+    /// Takes the signals of the process, and ends it with the exit code of the subcommand.
     package static func main() -> Never {
-        if CommandLine.arguments.dropFirst().first == BenchLauncher.notLaunched.name { BenchLauncher.launch() }
-        main { try await program.run($0) }
-    }
-
-    /// Takes the signals of the process, and ends it with the exit code that `run` returns for the arguments.
-    package static func main(_ run: @escaping @MainThread @Sendable ([[UInt8]]) async throws -> Int32) -> Never {
         let start = start
         Console.letSignalsEndWrites(start.ending)
         let words = [[UInt8]](of: CommandLine.self).dropFirst()
         MainThread.start {
             do {
-                Ending.end(try await run(Array(words)))
+                Ending.end(try await program.run(Array(words)))
             } catch {
                 Console.complain("redlock: \(error)")
                 Ending.end(ExitCode.system)

@@ -1,7 +1,7 @@
-import CommandSupport
-import Platform
 import Redlock
+import RedlockCommandSupport
 import RedlockCore
+import RedlockPlatform
 
 /// `redlock run`: runs a command while the lock is held.
 enum RunCommand {

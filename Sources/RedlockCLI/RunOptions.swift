@@ -1,6 +1,6 @@
-import CommandSupport
-import Platform
 import Redlock
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// The arguments of `redlock run`.
 struct RunOptions: Sendable {

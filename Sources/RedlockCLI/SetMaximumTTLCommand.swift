@@ -1,7 +1,7 @@
-import CommandSupport
-import NodeLinks
 import Redlock
+import RedlockCommandSupport
 import RedlockCore
+import RedlockIO
 import RedlockRedis
 
 /// `redlock admin set-max-ttl`: changes the maximum TTL in the nodes' records. Clients raise it by themselves, and never lower it.

@@ -1,8 +1,8 @@
-import CommandSupport
-import NodeLinks
 import Redlock
+import RedlockAdmin
+import RedlockCommandSupport
 import RedlockCore
-import RedlockDoctor
+import RedlockIO
 
 /// `redlock status`: reports who holds locks, and for how long.
 enum StatusCommand {
@@ -97,8 +97,8 @@ enum StatusCommand {
         for index in names.indices where statuses[index].state == .free {
             let note = names[index].bytes.prefix { $0 != Command.runSeparator } + [Command.runSeparator]
             guard let run = try? await redlock.status(of: Resource(bytes: note)).owner, run.isForeign,
- (note + run.id.utf8).starts(with: names[index].bytes + [Command.runSeparator]),
- let status = try? await redlock.status(of: Resource(bytes: note + run.id.utf8))
+                (note + run.id.utf8).starts(with: names[index].bytes + [Command.runSeparator]),
+                let status = try? await redlock.status(of: Resource(bytes: note + run.id.utf8))
             else { continue }
             if status.state != .free { statuses[index] = status }
         }

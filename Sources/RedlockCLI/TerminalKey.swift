@@ -1,5 +1,5 @@
-import CProcess
-import Platform
+import CRedlockProcess
+import RedlockPlatform
 
 /// Ctrl-C or Ctrl-\. The key is meant to end everything that the terminal started, such as a script in a loop.
 struct TerminalKey: Sendable {

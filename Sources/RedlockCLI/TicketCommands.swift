@@ -1,7 +1,6 @@
-import CommandSupport
-import Platform
-import PrintableText
 import Redlock
+import RedlockCommandSupport
+import RedlockPlatform
 
 /// `redlock acquire`, `redlock extend` and `redlock release`: a lock for scripts whose steps are different processes. The lease
 /// passes from one to the next as a ticket.
@@ -143,7 +142,7 @@ enum StandardLine {
     static func read() -> String {
         var byte: UInt8 = 0
         var line: [UInt8] = []
-        while unsafe Platform.read(STDIN_FILENO, &byte, 1) == 1, byte != 0x0a { line.append(byte) }
+        while unsafe RedlockPlatform.read(STDIN_FILENO, &byte, 1) == 1, byte != 0x0a { line.append(byte) }
         return String(decoding: line, as: UTF8.self)
     }
 }

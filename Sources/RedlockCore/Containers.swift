@@ -236,7 +236,7 @@ package struct DeadlineQueue: Sendable {
 
 extension Array {
     /// The first element of the largest group with an equal part. For the answers of nodes, so that no single one decides.
-    func mostCommon(by part: (Element) -> some Equatable) -> Element? {
+    package func mostCommon(by part: (Element) -> some Equatable) -> Element? {
         let parts = map(part)
         return zip(self, parts.map { one in parts.count { $0 == one } }).max { $0.1 < $1.1 }?.0
     }

@@ -121,7 +121,7 @@ package struct Quorum: Hashable, Sendable {
     }
 
     /// Whether all nodes but these cannot make a quorum.
-    func isOutOfReach(without nodes: NodeSet) -> Bool {
+    package func isOutOfReach(without nodes: NodeSet) -> Bool {
         !isMet(by: share.nodes.union(other.nodes).subtracting(nodes))
     }
 

@@ -1,7 +1,7 @@
 #if Etcd
-internal import NodeLinks
-internal import Platform
-internal import PrintableText
+internal import RedlockIO
+internal import RedlockPlatform
+internal import RedlockPlatform
 
 /// The contents of the files of ``TLSSettings``. libcurl would read the files on the event loop.
 struct Certificates: Sendable {

@@ -1,6 +1,6 @@
-internal import JSONText
-internal import PrintableText
 internal import RedlockCore
+internal import RedlockJSON
+internal import RedlockPlatform
 
 /// Why a request to etcd was not carried out.
 struct EtcdFailure: Error, Hashable, Sendable {

@@ -1,5 +1,5 @@
-internal import JSONText
 internal import RedlockCore
+internal import RedlockJSON
 
 /// What a member says about its cluster.
 enum EtcdCluster {

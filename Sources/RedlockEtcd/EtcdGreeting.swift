@@ -1,5 +1,5 @@
-internal import JSONText
 internal import RedlockCore
+internal import RedlockJSON
 
 extension NodeFacts {
     /// What a cluster says in the answer to a transaction that has read ``EtcdKeys/record``.

@@ -1,7 +1,7 @@
 #if Etcd
-internal import JSONText
+internal import RedlockJSON
 internal import RedlockCore
-internal import NodeLinks
+internal import RedlockIO
 
 /// The link for commands to one etcd cluster. It makes the requests that its ``EtcdQueue`` asks for.
 ///

@@ -1,6 +1,6 @@
 #if Etcd
 package import RedlockCore
-package import NodeLinks
+package import RedlockIO
 
 /// The links to nodes that are etcd clusters.
 package final class EtcdLinks: NodeLinks {

@@ -1,7 +1,7 @@
 #if Etcd
-internal import JSONText
+internal import RedlockJSON
 internal import RedlockCore
-internal import NodeLinks
+internal import RedlockIO
 
 /// The link for subscriptions to one etcd cluster: one watch for the end of all locks. It hears of releases and of locks that have
 /// expired.

@@ -1,7 +1,7 @@
 #if Etcd
-internal import JSONText
-package import NodeLinks
-internal import Platform
+internal import RedlockJSON
+package import RedlockIO
+internal import RedlockPlatform
 package import RedlockCore
 
 /// Deletes old fencing numbers of an etcd cluster. It blocks.

@@ -1,5 +1,5 @@
-internal import JSONText
 internal import RedlockCore
+internal import RedlockJSON
 
 /// The commands of one link, from when they are given until they are answered. It decides which requests to make. Times are in nanoseconds.
 ///

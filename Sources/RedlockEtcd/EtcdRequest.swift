@@ -1,4 +1,4 @@
-internal import JSONText
+internal import RedlockJSON
 
 /// Parts of a transaction, as the JSON gateway of etcd takes them.
 enum EtcdRequest {

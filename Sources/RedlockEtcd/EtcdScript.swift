@@ -1,6 +1,6 @@
-internal import JSONText
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
+internal import RedlockJSON
 
 /// How etcd carries out one command: a transaction within that of many commands, and what its result means.
 struct EtcdScript: Sendable {

@@ -1,6 +1,6 @@
 #if Etcd
-internal import JSONText
-internal import NodeLinks
+internal import RedlockJSON
+internal import RedlockIO
 internal import RedlockCore
 
 /// Chooses the member of a cluster that a link uses. It asks all addresses of all hosts for the identity of the data, and takes the

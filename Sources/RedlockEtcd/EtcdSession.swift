@@ -1,8 +1,8 @@
 #if Etcd
-internal import JSONText
-internal import PrintableText
+internal import RedlockJSON
+internal import RedlockPlatform
 internal import RedlockCore
-internal import NodeLinks
+internal import RedlockIO
 
 /// Requests to one etcd, signed in if the address has a user.
 final class EtcdSession {

@@ -1,7 +1,7 @@
 #if Etcd
-internal import CCurl
-internal import NodeLinks
-internal import PrintableText
+internal import CRedlockCurl
+internal import RedlockIO
+internal import RedlockPlatform
 internal import RedlockCore
 
 /// POST requests by libcurl, in turns of the event loop. Connections are kept and used again. Redirects are not followed, and no proxy

@@ -1,6 +1,6 @@
 #if Etcd
-internal import CCurl
-internal import Platform
+internal import CRedlockCurl
+internal import RedlockPlatform
 
 /// libcurl, which is loaded at its first use.
 enum LibCurl {

@@ -1,6 +1,6 @@
-package import NodeLinks
-internal import Platform
 internal import RedlockCore
+package import RedlockIO
+internal import RedlockPlatform
 
 /// A connection to a node that blocks the calling thread, up to a deadline that covers all calls.
 ///
@@ -216,7 +216,7 @@ extension BlockingConnection {
         var rest = bytes[...]
         while !rest.isEmpty {
             let sent = unsafe rest.withUnsafeBytes {
-                unsafe Platform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+                unsafe RedlockPlatform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
             }
             if sent >= 0 {
                 rest = rest.dropFirst(sent)

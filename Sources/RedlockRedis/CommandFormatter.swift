@@ -1,4 +1,4 @@
-internal import CHiredis
+internal import CRedlockHiredis
 package import RedlockCore
 
 /// Formats commands for the wire. It reuses its buffers: each event loop has its own formatter.

@@ -1,4 +1,4 @@
-internal import NodeLinks
+internal import RedlockIO
 
 /// What one connection to a server leaves for the next: the DNS lookup that may still run, and the TLS session.
 final class Connector {

@@ -1,4 +1,4 @@
-internal import PrintableText
+internal import RedlockPlatform
 
 /// A reply to INFO: lines `name:value`, and headings without a colon.
 package struct InfoText {

@@ -1,6 +1,6 @@
-package import NodeLinks
-internal import PrintableText
 internal import RedlockCore
+package import RedlockIO
+internal import RedlockPlatform
 
 /// One connection to the server of a node: a handshake, and then commands and their answers. Each reconnect makes a new object.
 ///

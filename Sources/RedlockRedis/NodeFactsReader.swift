@@ -1,5 +1,5 @@
-internal import PrintableText
 package import RedlockCore
+internal import RedlockPlatform
 
 /// Reads ``NodeFacts`` from a server's replies to the questions of a handshake or a probe.
 ///

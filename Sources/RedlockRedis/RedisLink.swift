@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// One link for commands to a Redis node, which may be a single server, the primary of a set of Sentinels, or a cluster.
 ///

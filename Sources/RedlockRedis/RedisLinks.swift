@@ -1,5 +1,5 @@
-package import NodeLinks
 package import RedlockCore
+package import RedlockIO
 
 /// Links to Redis nodes over TCP, TLS or Unix sockets.
 package final class RedisLinks: NodeLinks {

@@ -1,6 +1,6 @@
-internal import NodeLinks
-internal import Platform
 internal import RedlockCore
+internal import RedlockIO
+internal import RedlockPlatform
 
 /// The bytes of one connection to a server, from the DNS lookup to the end: TCP or a Unix socket, TLS, and the parser of replies.
 ///
@@ -115,7 +115,7 @@ final class RedisSocket {
     private func send(_ bytes: inout [UInt8]) -> Int32? {
         guard !bytes.isEmpty else { return nil }
         let sent = unsafe bytes.withUnsafeBytes {
-            unsafe Platform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+            unsafe RedlockPlatform.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
         }
         if sent == bytes.count {
             // Release the buffer instead of clearing it: other nodes may share it, and the ``Outbox`` uses it again.
@@ -263,7 +263,7 @@ extension RedisSocket {
     private func shut() {
         if let watch { loop.unwatch(watch) }
         watch = nil
-        _ = Platform.close(descriptor)
+        _ = RedlockPlatform.close(descriptor)
         descriptor = -1
         waitsToWrite = false
         sealed = []

@@ -1,6 +1,6 @@
-internal import CHiredis
-internal import PrintableText
+internal import CRedlockHiredis
 internal import RedlockCore
+internal import RedlockPlatform
 
 /// Replies in the order of their commands.
 protocol ReplySource {

@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// Why a connection was not made, or ended.
 struct DialFailure: Error, Hashable {

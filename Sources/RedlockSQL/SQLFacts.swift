@@ -1,5 +1,5 @@
-internal import PrintableText
 internal import RedlockCore
+internal import RedlockPlatform
 
 extension Greeting {
     /// Reads what a SQL server and its table say about themselves. The columns of ``SQLStatement/facts`` are, in this order:

@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// The link to one SQL node, for commands or for subscriptions. What gathers while a transaction is under way is the next one.
 final class SQLLink {

@@ -1,5 +1,5 @@
-package import NodeLinks
 package import RedlockCore
+package import RedlockIO
 
 /// The links to nodes that are SQL servers.
 package final class SQLLinks: NodeLinks {

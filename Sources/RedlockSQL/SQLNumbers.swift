@@ -1,5 +1,5 @@
-package import NodeLinks
 package import RedlockCore
+package import RedlockIO
 
 /// Deletes old fencing numbers of a SQL node. It blocks.
 package enum SQLNumbers {

@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// Notices releases without a subscription: it reads the keys that this client waits for again and again, and passes
 /// on what other stores would have sent.

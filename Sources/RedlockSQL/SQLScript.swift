@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// How a SQL server carries out one command: statements of one transaction, and what their results mean.
 struct SQLScript: Sendable {

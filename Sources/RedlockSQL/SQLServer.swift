@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// A SQL server that is a node, and what differs between stores.
 struct SQLServer {

@@ -1,5 +1,5 @@
-package import NodeLinks
 internal import RedlockCore
+package import RedlockIO
 
 /// The table that holds the locks of a SQL node. A person makes it once, by `redlock init` or by hand.
 package enum SQLTable {

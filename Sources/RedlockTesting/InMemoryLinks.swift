@@ -1,8 +1,8 @@
-internal import NodeLinks
-internal import NodeModel
-internal import Platform
 public import Redlock
 internal import RedlockCore
+internal import RedlockIO
+internal import RedlockNodeModel
+internal import RedlockPlatform
 
 /// The links of one `Redlock` to nodes in memory. Used in turns of its loop, but for ``nodesChanged()``.
 final class InMemoryLinks: NodeLinks, @unchecked Sendable {

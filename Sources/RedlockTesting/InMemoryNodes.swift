@@ -1,8 +1,8 @@
-internal import NodeLinks
-internal import NodeModel
-internal import Platform
 public import Redlock
 internal import RedlockCore
+internal import RedlockIO
+internal import RedlockNodeModel
+internal import RedlockPlatform
 
 /// Nodes in this process, for tests of code that locks: no server, no socket.
 ///

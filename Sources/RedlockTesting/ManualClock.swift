@@ -1,4 +1,4 @@
-package import NodeLinks
+package import RedlockIO
 
 /// A clock that a test moves by hand, for ``InMemoryNodes`` and every `Redlock` on them.
 ///

@@ -1,12 +1,12 @@
-import CommandSupport
-import JSONText
-import NodeLinks
-import PrintableText
+import RedlockCommandSupport
+import RedlockIO
+import RedlockJSON
+import RedlockPlatform
 import RedlockRedis
 
 @testable import Redlock
+@testable import RedlockAdmin
 @testable import RedlockCore
-@testable import RedlockDoctor
 
 // The readers of everything that comes from outside, for libFuzzer: `make fuzz`. None may trap, and none may pass a control
 // character on to people.

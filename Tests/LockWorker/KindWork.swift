@@ -1,7 +1,7 @@
-import HostSystem
-import LocalCluster
-import Platform
 import Redlock
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
 
 /// Takes locks of all kinds at random, and checks them by files that the kernel locks.
 ///

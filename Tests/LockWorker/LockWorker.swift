@@ -1,6 +1,6 @@
-import HostSystem
-import Platform
 import Redlock
+import RedlockHost
+import RedlockPlatform
 import Synchronization
 
 /// A separate process that takes locks on command, for integration tests with several processes and with processes that
@@ -249,14 +249,14 @@ enum NumberFile {
         guard descriptor >= 0 else { return 0 }
         defer { close(descriptor) }
         var bytes = [UInt8](repeating: 0, count: 32)
-        let count = unsafe Platform.read(descriptor, &bytes, bytes.count)
+        let count = unsafe RedlockPlatform.read(descriptor, &bytes, bytes.count)
         return Int(String(decoding: bytes.prefix(max(0, count)), as: UTF8.self)) ?? 0
     }
 
     static func write(_ number: Int, to path: String) {
         let descriptor = unsafe open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         let bytes = [UInt8](String(number).utf8)
-        _ = unsafe bytes.withUnsafeBytes { unsafe Platform.write(descriptor, $0.baseAddress, $0.count) }
+        _ = unsafe bytes.withUnsafeBytes { unsafe RedlockPlatform.write(descriptor, $0.baseAddress, $0.count) }
         close(descriptor)
     }
 }
@@ -276,7 +276,7 @@ enum SelfReport {
         let descriptor = unsafe open("/proc/self/statm", O_RDONLY | O_CLOEXEC)
         defer { close(descriptor) }
         var bytes = [UInt8](repeating: 0, count: 128)
-        let count = unsafe Platform.read(descriptor, &bytes, bytes.count)
+        let count = unsafe RedlockPlatform.read(descriptor, &bytes, bytes.count)
         let pages = String(decoding: bytes.prefix(max(0, count)), as: UTF8.self).split(separator: " ")[1]
         return Int(pages)! * sysconf(Int32(_SC_PAGESIZE)) / 1_024
     }

@@ -1,4 +1,4 @@
-internal import Platform
+internal import RedlockPlatform
 
 /// Whether a sanitizer is built in. If it is, its growing bookkeeping makes resident memory meaningless.
 package enum Sanitizer {

@@ -1,4 +1,4 @@
-internal import Platform
+internal import RedlockPlatform
 package import Testing
 
 /// Whether this run is one of `make test-all`.

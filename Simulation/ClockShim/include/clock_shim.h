@@ -1,4 +1,4 @@
-// A library to be preloaded into a process whose wall clock is to be off: LD_PRELOAD=libClockShim.so and
+// A library to be preloaded into a process whose wall clock is to be off: LD_PRELOAD=libredlock-clock.so and
 // REDLOCK_LIVE_PAGE=FILE (live_page.h). Without the variable, or with a file that cannot be mapped, it changes nothing.
 #ifndef REDLOCK_CLOCK_SHIM_H
 #define REDLOCK_CLOCK_SHIM_H

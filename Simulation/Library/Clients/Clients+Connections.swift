@@ -1,5 +1,5 @@
-internal import NodeModel
 import RedlockCore
+internal import RedlockNodeModel
 
 // Connections to nodes: dialling, sending, and what arrives.
 

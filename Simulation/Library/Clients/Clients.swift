@@ -1,5 +1,5 @@
-internal import NodeModel
 import RedlockCore
+internal import RedlockNodeModel
 
 /// The client processes. Each has an engine of the library, a shell around it, and workers: tasks that lock and unlock.
 ///

@@ -1,5 +1,5 @@
-internal import NodeModel
 import RedlockCore
+internal import RedlockNodeModel
 
 // How a node executes a command, and whom it tells.
 

@@ -1,5 +1,5 @@
-internal import NodeModel
 import RedlockCore
+internal import RedlockNodeModel
 
 // What a node says about itself, true or not.
 

@@ -1,4 +1,4 @@
-internal import NodeModel
+internal import RedlockNodeModel
 
 // A node at its `maxmemory`: evictions and refusals.
 

@@ -1,5 +1,5 @@
-internal import NodeModel
 import RedlockCore
+internal import RedlockNodeModel
 
 // What can happen to a server: it stops and starts again, is replaced, loses keys, or its clock is set.
 

@@ -15,7 +15,7 @@ extension Cluster {
         var count = 0
         var rows: [Int] = []
         for next in network.connections[place].toNode.messages.waiting {
-            guard next.arrival <= now, case .command(let command, _, _) = next.message else { break }
+            guard next.arrival <= now, case .command(let command, _) = next.message else { break }
             count += 1
             if command.verb != nil { rows.append(SimulatedNode.resource(of: command)) }
         }

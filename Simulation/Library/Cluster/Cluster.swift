@@ -1,5 +1,5 @@
-internal import NodeModel
 import RedlockCore
+internal import RedlockNodeModel
 
 /// The nodes: servers that take commands from connections, and answer.
 ///
@@ -199,7 +199,7 @@ extension Cluster {
             network.links[link].blocksToNode == 0,
             let next = network.connections[place].toNode.messages.popFirst()
         {
-            if case .command(let command, let attempt, _) = next.message, command.operation != .ask(.identity) {
+            if case .command(let command, let attempt) = next.message, command.operation != .ask(.identity) {
                 _ = execute(command, attempt, place, &network, &timeline)
             }
             survivors -= 1

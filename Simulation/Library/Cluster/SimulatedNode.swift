@@ -1,5 +1,5 @@
-package import NodeModel
 package import RedlockCore
+package import RedlockNodeModel
 
 /// The state of one server: keys that expire by its own wall clock, and what is on its disk.
 package struct SimulatedNode: Sendable {

@@ -1,4 +1,4 @@
-package import JSONText
+package import RedlockJSON
 
 /// The results of an experiment, with a row for each point and a column for each series.
 package struct ExperimentResult: Sendable {

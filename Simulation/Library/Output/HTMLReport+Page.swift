@@ -1,4 +1,4 @@
-internal import JSONText
+internal import RedlockJSON
 
 // The style and the scripts of a report. This file knows about locks only how to draw them.
 

@@ -1,4 +1,4 @@
-internal import JSONText
+internal import RedlockJSON
 
 /// A run as a page: one file that needs no network, for reading by eye, by keyboard, or as a table.
 package enum HTMLReport {

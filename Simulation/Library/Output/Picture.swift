@@ -1,4 +1,4 @@
-internal import JSONText
+internal import RedlockJSON
 
 /// The content of a report: bars, spans and points, computed from a trace.
 struct Picture {

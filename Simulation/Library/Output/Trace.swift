@@ -1,4 +1,4 @@
-package import JSONText
+package import RedlockJSON
 
 /// One event of a run, for people and tools that need more than the verdict.
 package struct TraceRecord: Hashable, Sendable {

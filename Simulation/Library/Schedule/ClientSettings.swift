@@ -1,4 +1,4 @@
-internal import JSONText
+internal import RedlockJSON
 
 /// The configuration of one client, as far as it differs from the world's.
 ///

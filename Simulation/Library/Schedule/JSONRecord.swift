@@ -1,4 +1,4 @@
-internal import JSONText
+internal import RedlockJSON
 
 /// An error in a schedule.
 package struct ScheduleError: Error, Hashable, CustomStringConvertible {

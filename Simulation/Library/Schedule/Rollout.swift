@@ -1,5 +1,5 @@
-internal import JSONText
 import RedlockCore
+internal import RedlockJSON
 
 /// A change of the list of nodes while the clients run: from the old list to both, and from both to the new one.
 ///

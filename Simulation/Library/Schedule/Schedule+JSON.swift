@@ -1,4 +1,4 @@
-package import JSONText
+package import RedlockJSON
 
 // Schedules as JSON: whole microseconds, keys in a fixed order, and no unknown keys.
 

@@ -1,4 +1,4 @@
-package import JSONText
+package import RedlockJSON
 
 extension WorldOptions {
     package var json: JSON {

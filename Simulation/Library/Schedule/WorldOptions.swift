@@ -1,4 +1,4 @@
-internal import JSONText
+internal import RedlockJSON
 
 /// The parameters of a world: everything about a run except the faults and the random numbers.
 ///

@@ -1,5 +1,5 @@
-internal import NodeModel
 import RedlockCore
+internal import RedlockNodeModel
 
 /// The faults of a schedule: what each changes in the other parts of the world when it begins, and when it ends.
 ///

@@ -1,5 +1,3 @@
-internal import SeededRandom
-
 /// A stream of pseudo-random numbers: SplitMix64 (Steele, Lea, Flood 2014).
 ///
 /// Every entity has its own stream for every purpose, so that the draws of one do not change those of another. If a

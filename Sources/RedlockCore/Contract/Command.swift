@@ -106,7 +106,7 @@ extension Command {
     package static let markerPrefix = "redlock:done "
 
     /// Sets or deletes the marker that has this token in its value.
-    static func marker(_ token: Token, key: [UInt8], milliseconds: Int64) -> Command {
+    package static func marker(_ token: Token, key: [UInt8], milliseconds: Int64) -> Command {
         let verb = Verb.release(leaving: .marker(milliseconds: milliseconds))
         return Command(.verb(verb), key: key, token: token.reversed)
     }

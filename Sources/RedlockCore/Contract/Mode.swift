@@ -62,7 +62,7 @@ package enum Want: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// A mode whose release frees it.
-    var mode: Mode {
+    package var mode: Mode {
         switch self {
         case .whole: .exclusive
         case .share: .shared

@@ -11,7 +11,7 @@ package struct DueTimes: Hashable, Sendable {
         next = last + period
     }
 
-    init(last: Int64, next: Int64) {
+    package init(last: Int64, next: Int64) {
         self.last = last
         self.next = next
     }

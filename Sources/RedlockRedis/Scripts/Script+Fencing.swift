@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 extension Script {
     /// Defines the functions for fencing counters, which follow the key `KEYS[offset]`. The last key is the low-water mark, which stands

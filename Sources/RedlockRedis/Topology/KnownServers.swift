@@ -1,5 +1,5 @@
-package import NodeLinks
 internal import RedlockCore
+package import RedlockIO
 
 /// What the links of one client know about the servers behind one node. Use it only in turns of the event loop.
 package final class KnownServers {

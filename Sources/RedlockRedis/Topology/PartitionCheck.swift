@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// Keeps clients with different numbers of partitions off a cluster, because they would lock different keys for one name.
 ///
@@ -34,7 +34,8 @@ enum PartitionCheck {
         case .text(let text):
             let count = InfoText.printable(text)
             return .other(
-                reason: "the clients of this cluster have --partitions \(count), and this one has \(keys.partition.count); "
+                reason:
+                    "the clients of this cluster have --partitions \(count), and this one has \(keys.partition.count); "
                     + "give all the same number")
         default:
             let error = all.lazy.compactMap { if case .error(let text) = $0 { text } else { nil } }.first

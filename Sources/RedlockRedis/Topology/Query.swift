@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// Asks one server a few questions on a connection of its own. Its owner sets the time limit, by closing it.
 final class Query {
@@ -37,7 +37,9 @@ final class Query {
             }
         } onEnd: { [self] reason, kind in
             guard replies.count < count else { return }
-            let hint = socket.wasOpen && replies.isEmpty && address.tls == nil ? "; if it expects TLS, begin the URL with rediss" : ""
+            let hint =
+                socket.wasOpen && replies.isEmpty && address.tls == nil
+                ? "; if it expects TLS, begin the URL with rediss" : ""
             answer(.failure(LinkFailure("\(address.endpoint): \(reason)\(hint)", kind)))
         }
     }

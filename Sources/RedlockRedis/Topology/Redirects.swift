@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// Handles the replies by which a member of a cluster says that the keys are elsewhere.
 ///
@@ -26,7 +26,10 @@ final class Redirects: ReplySource {
     private var target: (socket: RedisSocket, endpoint: NodeAddress.Endpoint)?
     private var atTarget = Deque<Entry?>()
 
-    init(from source: RedisSocket, at owner: NodeAddress.Endpoint, by connectors: Connectors, addressOfMember: @escaping (NodeAddress.Endpoint) -> NodeAddress) {
+    init(
+        from source: RedisSocket, at owner: NodeAddress.Endpoint, by connectors: Connectors,
+        addressOfMember: @escaping (NodeAddress.Endpoint) -> NodeAddress
+    ) {
         (self.source, self.owner, self.connectors, self.addressOfMember) = (source, owner, connectors, addressOfMember)
     }
 
@@ -85,7 +88,9 @@ final class Redirects: ReplySource {
         }
         socket.write(command.bytes)
         atTarget.append(entry)
-        if isNew { socket.open(onReplies: readTarget, onEnd: { [self] reason, _ in failTarget("\(endpoint): \(reason)") }) }
+        if isNew {
+            socket.open(onReplies: readTarget, onEnd: { [self] reason, _ in failTarget("\(endpoint): \(reason)") })
+        }
     }
 
     private func readTarget(_ reader: ReplyReader) throws(ReplyReader.ProtocolError) {

@@ -1,6 +1,6 @@
-internal import NodeLinks
-internal import PrintableText
 internal import RedlockCore
+internal import RedlockIO
+internal import RedlockPlatform
 
 /// Asks the Sentinels for the primary.
 ///
@@ -16,9 +16,12 @@ final class SentinelLookup: Lookup {
     private var finish: Completion?
 
     /// - Parameter onSwitch: Called when a Sentinel announces a new primary, until the lookup is closed. Nil for no subscription.
-    init(of name: String, at address: NodeAddress, by connectors: Connectors, onSwitch: ((NodeAddress.Endpoint) -> Void)?) {
+    init(
+        of name: String, at address: NodeAddress, by connectors: Connectors, onSwitch: ((NodeAddress.Endpoint) -> Void)?
+    ) {
         (self.address, self.name, self.onSwitch) = (address, name, onSwitch)
-        let questions = [["SENTINEL", "GET-MASTER-ADDR-BY-NAME", name].words] + (onSwitch == nil ? [] : [Self.subscription])
+        let questions =
+            [["SENTINEL", "GET-MASTER-ADDR-BY-NAME", name].words] + (onSwitch == nil ? [] : [Self.subscription])
         queries = address.members.map { Query(questions, at: address.sentinel($0), by: connectors) }
     }
 
@@ -47,12 +50,15 @@ final class SentinelLookup: Lookup {
             finish.take()?(.success(Servers(primary: address.server(primary), informant: address.sentinel(sentinel))))
         } else if named.count + failures.count == queries.count {
             let reasons = failures.map(\.reason) + named.map { "one names \($0)" }
-            let reason = "\(needed) of its \(queries.count) Sentinels must name the primary (\(reasons.joined(separator: "; ")))"
+            let reason =
+                "\(needed) of its \(queries.count) Sentinels must name the primary (\(reasons.joined(separator: "; ")))"
             finish.take()?(.failure(LinkFailure(reason, failures.first?.kind ?? .notReady)))
         }
     }
 
-    private func primary(in reply: Reply, of sentinel: NodeAddress.Endpoint) -> Result<NodeAddress.Endpoint, LinkFailure> {
+    private func primary(in reply: Reply, of sentinel: NodeAddress.Endpoint) -> Result<
+        NodeAddress.Endpoint, LinkFailure
+    > {
         if case .list(let words) = reply, words.count == 2, case .text(let host) = words[0],
             case .text(let port) = words[1], let primary = NodeAddress.Endpoint(host: host, port: port, from: sentinel)
         {

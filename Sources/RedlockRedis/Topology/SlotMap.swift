@@ -1,5 +1,5 @@
-internal import NodeLinks
 internal import RedlockCore
+internal import RedlockIO
 
 /// The reply to `CLUSTER SLOTS`, which Redis, Valkey and the managed services all have.
 struct SlotMap {
@@ -34,7 +34,9 @@ struct SlotMap {
             all.formUnion(parts[2...].compactMap { Member($0, from: sender) })
         }
         // A server that is alone does not know its host, and it may be behind a port mapping.
-        if all.count == 1, case .list(let entry) = entries[0], case .list(let member) = entry.last, member.first == .text("") {
+        if all.count == 1, case .list(let entry) = entries[0], case .list(let member) = entry.last,
+            member.first == .text("")
+        {
             ranges = ranges.map { ($0.slots, Member(endpoint: sender, hostName: nil)) }
             return
         }

@@ -1,0 +1,85 @@
+import Redlock
+import RedlockCommandSupport
+import RedlockPlatform
+import RedlockServers
+
+/// The demo: two contenders, five nodes, and nodes that die and come back.
+@main
+struct Demo {
+    static let resource: Resource = "demo:invoice-42"
+    static let ttl = Duration.seconds(3)
+
+    private static let help = """
+        usage: redlock-demo
+        Starts five redis-servers on this machine, kills some of them while two
+        contenders want one lock, and shows what becomes of it. About twenty seconds.
+        """
+
+    static func main() async throws {
+        do {
+            let arguments = try Arguments([[UInt8]](of: CommandLine.self).dropFirst(), options: [.help])
+            _ = try arguments.words(atMost: 0)
+            if arguments.has("help") {
+                Console.say(help)
+                return
+            }
+        } catch {
+            Console.complain("redlock-demo: \(error)\n\(help)")
+            exit(Program.usageCode)
+        }
+        try await show()
+    }
+
+    private static func show() async throws {
+        let cluster: LocalCluster
+        do {
+            cluster = try LocalCluster(nodes: 5, persistence: .none)
+        } catch {
+            print("the demo cannot start its servers: \(error); `make demo` installs what is missing")
+            exit(1)
+        }
+        let timeline = Timeline(nodes: cluster.urls.count)
+        timeline.introduce(cluster, resource: resource, ttl: ttl)
+
+        let anna = try Contender("Anna", cluster, timeline)
+        let bert = try Contender("Bert", cluster, timeline)
+        try await play(cluster, timeline, anna, bert)
+        await anna.redlock.shutdown()
+        await bert.redlock.shutdown()
+        cluster.stop()
+        timeline.end()
+    }
+
+    private static func play(
+        _ cluster: LocalCluster, _ timeline: Timeline, _ anna: Contender, _ bert: Contender
+    ) async throws {
+        timeline.scene(
+            "The servers are new, and cannot know that nobody holds a lock. So Anna waits for their quarantine.")
+        let annasWork = Task { await anna.work(for: .seconds(60), waitingUpTo: .seconds(20)) }
+        await timeline.waitForHolder()
+        timeline.scene("Anna works. Bert requests the lock too, and has to wait.")
+        let bertsWork = Task { await bert.work(for: .milliseconds(1_500), waitingUpTo: .seconds(60)) }
+        try await Task.sleep(for: .milliseconds(1_200))
+
+        timeline.scene(
+            "kill -9 of all five nodes. They come back empty. Anna reclaims her lock and works on; Bert waits.")
+        for node in cluster.nodes { node.kill() }
+        for node in cluster.nodes { try node.start() }
+        try await Task.sleep(for: .seconds(5))
+
+        timeline.scene("kill -9 of nodes 1 and 2. Anna has three of five: a quorum. She keeps the lock and extends it.")
+        cluster.nodes[0].kill()
+        cluster.nodes[1].kill()
+        try await Task.sleep(for: .seconds(2))
+
+        timeline.scene(
+            "kill -9 of node 3. Two of five are not a quorum. Anna gets the loss before her lease expires, and stops.")
+        cluster.nodes[2].kill()
+        await annasWork.value
+
+        timeline.scene(
+            "Nobody can have the lock now. Then the nodes come back, and Bert gets it after their quarantine.")
+        for node in cluster.nodes[..<3] { try node.start() }
+        await bertsWork.value
+    }
+}

@@ -1,0 +1,197 @@
+import RedlockCore
+internal import RedlockNodeModel
+
+extension Mutant {
+    /// All mutants. Each call makes new counters, so that parallel runs do not disturb each other.
+    package static var all: [Mutant] {
+        rulesMutants + repairMutants + nodeMutants + clockMutants + fencingMutants + rolloutMutants + useMutants
+            + loadMutants
+    }
+
+    package static func named(_ name: String) -> Mutant? { known.first { $0.name == name } }
+
+    /// The names that a schedule may have.
+    static var names: [String] { known.map(\.name) }
+
+    private static var known: [Mutant] { all + variants + [canary] }
+
+    /// Fails in every run.
+    package static var canary: Mutant {
+        var mutant = Mutant("canary", "fails in every run, whatever happens", killedBy: [.canary])
+        mutant.isCanary = true
+        return mutant
+    }
+
+    /// A mutant whose engine lacks one of its safeguards. Its name is that of the defect.
+    static func without(
+        _ defect: Defect, _ summary: String, killedBy oracles: [Oracle],
+        hunt: @escaping @Sendable (inout Schedule) -> Void = { _ in }
+    ) -> Mutant {
+        var mutant = Mutant(defect.rawValue, summary, killedBy: oracles)
+        mutant.defect = defect
+        mutant.hunt = hunt
+        return mutant
+    }
+
+    private static var rulesMutants: [Mutant] {
+        [
+            without(
+                .majorityOfUnion, "while the list of nodes changes, more than half of all nodes count as a quorum",
+                killedBy: [.quorumMargin, .overlap], hunt: { $0.changeNodes() }),
+            without(
+                .quorumHalf, "half of the nodes count as a quorum", killedBy: [.quorumMargin, .overlap]),
+            without(
+                .validityIgnoresElapsed, "the duration of the acquire is not subtracted from the validity",
+                killedBy: [.quorumMargin, .overlap], hunt: { $0.slowReplies() }),
+            without(
+                .startAfterReplies, "the start time is read after three quarters of the replies",
+                killedBy: [.quorumMargin, .overlap], hunt: { $0.slowReplies() }),
+            without(
+                .startALittleLate, "the start time is read after an eighth of the time until the replies",
+                killedBy: [.quorumMargin, .overlap], hunt: { $0.slowReplies() }),
+            without(
+                .noDrift, "clock drift is ignored", killedBy: [.quorumMargin, .overlap],
+                hunt: { $0.spreadClocks() }),
+            without(
+                .oneToken, "one token for all attempts of a request", killedBy: [.tokenReuse]),
+            without(
+                .extensionWithoutQuorum, "one vote is enough for an extension", killedBy: [.quorumMargin, .overlap],
+                // The guard is off because it ends a lease whose key is gone from a needed node, even after such an
+                // extension.
+                hunt: {
+                    $0.cutHoldersOff()
+                    $0.options.guardsClocks = false
+                }),
+            without(
+                .noReleaseOnFailure, "a failed attempt sends no releases", killedBy: [.orphanKey, .liveness]),
+            without(
+                .releaseWhereGranted, "only nodes that granted get a release", killedBy: [.orphanKey]),
+            without(
+                .noJitter, "the pause between attempts is not random", killedBy: [.livelock],
+                hunt: {
+                    // A wait queue would break the tie.
+                    $0.options.stores = [.postgresql]
+                    $0.splitVotes()
+                }),
+            without(
+                .lapsedLeaseExtended, "an expired lease can be extended", killedBy: [.resurrection],
+                hunt: { $0.pauseHolders() }),
+            without(
+                .clockWatchOff, "clock jumps are not noticed", killedBy: [.clockGuard], hunt: { $0.jumpMajorities() }),
+            without(
+                .lostKeyIgnored, "a key that is missing too early does not count as a clock jump",
+                killedBy: [.clockGuard], hunt: { $0.strobeBetweenLooks() }),
+            without(
+                .jumpSparesVotes,
+                "the vote of a node still counts after its clock jump was detected during the attempt",
+                killedBy: [.clockGuard], hunt: { $0.jumpWhileAcquiring() }),
+            without(
+                .missingStillGuards, "a node that reported a missing key still counts as a guard",
+                killedBy: [.clockGuard],
+                hunt: { $0.strobeTheOnlyNodeInReach() }),
+        ] + waitingMutants + quarantineMutants
+    }
+
+    private static var waitingMutants: [Mutant] {
+        [
+            without(
+                .noCheckAfterSubscribing, "a release between the refusal and the subscription is missed",
+                killedBy: [.lostWakeUp, .liveness], hunt: { $0.waitInPeace() }),
+            without(
+                .noFallback, "a waiter without messages never tries again", killedBy: [.lostWakeUp, .liveness],
+                hunt: { $0.waitForForeigners() }),
+            without(
+                .fallbackPolls, "a waiter without messages tries every 5 ms", killedBy: [.polling],
+                hunt: { $0.waitInPeace() }),
+            without(
+                .lastComeFirstServed, "within a process, the newest request is served first", killedBy: [.order],
+                hunt: { $0.options.workersPerClient = 4 }),
+            without(
+                .overdueWaitersStay,
+                "a queued request that times out during another request's attempt gets no answer",
+                killedBy: [.answers], hunt: { $0.options.workersPerClient = 4 }),
+            without(
+                .splitCountsAsHeld, "split votes count as a holder", killedBy: [.winner],
+                hunt: {
+                    $0.splitVotes(); ($0.options.wait, $0.options.nodes) = (0, 3)
+                    ($0.options.clients, $0.options.twoSites, $0.options.jitter) = (4, false, $0.options.delay)
+                }),
+        ]
+    }
+
+    static func onNode(
+        _ name: String, _ summary: String, killedBy oracles: [Oracle],
+        hunt: @escaping @Sendable (inout Schedule) -> Void = { _ in }, _ change: (inout StoredKeys.Defects) -> Void
+    ) -> Mutant {
+        var mutant = Mutant(name, summary, killedBy: oracles)
+        mutant.hunt = hunt
+        change(&mutant.defects)
+        return mutant
+    }
+
+    private static var nodeMutants: [Mutant] {
+        [
+            onNode(
+                "delete-without-check", "a release deletes the key whatever its token is", killedBy: [.ownership],
+                { $0.deletesWithoutCheck = true }),
+            onNode(
+                "set-without-nx", "an acquire overwrites another client's key", killedBy: [.ownership, .overlap],
+                { $0.setsOverOthers = true }),
+            onNode(
+                "extend-without-check", "an extension raises the expiry whatever the token is",
+                killedBy: [.ownership], { $0.raisesWithoutCheck = true }),
+            onNode(
+                "extend-sets-missing", "an extension sets a missing key", killedBy: [.ownership],
+                { $0.setsOnExtension = true }),
+            onNode(
+                "release-tells-nobody", "a release deletes the key and publishes nothing", killedBy: [.lostWakeUp],
+                hunt: { $0.waitInPeace() }, { $0.tellsNobody = true }),
+        ]
+    }
+
+    private static var rolloutMutants: [Mutant] {
+        let mistakes: [(name: String, mistake: Rollout.Mistake, summary: String)] = [
+            ("list-switched-at-once", .leavesOutBoth, "clients go from the old list of nodes to the new one at once"),
+            (
+                "list-step-too-short", .leavesOneBehind,
+                "clients get the new list of nodes alone while one still has the old one"
+            ),
+        ]
+        return mistakes.map { name, mistake, summary in
+            var mutant = Mutant(name, summary, killedBy: [.quorumMargin, .overlap])
+            mutant.rollout = mistake
+            mutant.hunt = { $0.changeNodes() }
+            return mutant
+        }
+    }
+
+    private static var clockMutants: [Mutant] {
+        var wall = Mutant(
+            "elapsed-from-wall-clock", "time is read from a clock that can be set",
+            killedBy: [.quorumMargin, .overlap, .resurrection, .answers, .liveness])
+        wall.clock = .wall
+        wall.hunt = { $0.setClientClocks() }
+        var blind = Mutant(
+            "suspend-blind-clock", "the clock stops while the machine is suspended",
+            killedBy: [.quorumMargin, .overlap])
+        blind.clock = .blindToSuspend
+        blind.hunt = { $0.pauseHolders(.clientSuspend) }
+        var withoutWall = Mutant(
+            "client-gain-ignored", "a gain of the wall clock on the boot clock is ignored",
+            killedBy: [.clockGuard])
+        withoutWall.clock = .withoutWall
+        withoutWall.hunt = { $0.stopHolders() }
+        var endless = Mutant(
+            "maximum-hold-ignored", "a self-extending lease ignores its maximum hold", killedBy: [.limits])
+        endless.dropsMaximumHold = true
+        endless.hunt = {
+            $0.options.maximumHolds = 1_000
+            $0.options.selfExtending = 1_000
+        }
+        var stubborn = Mutant(
+            "maximum-attempts-ignored", "a request ignores its maximum of attempts", killedBy: [.limits])
+        stubborn.dropsMaximumAttempts = true
+        stubborn.hunt = { $0.options.maximumAttempts = 1_000 }
+        return [wall, blind, withoutWall, endless, stubborn]
+    }
+}

@@ -1,0 +1,179 @@
+import RedlockCore
+internal import RedlockNodeModel
+
+// Defects of locks that are more than one holder at a time.
+
+extension Mutant {
+    static var useMutants: [Mutant] {
+        [
+            without(
+                .minimumHoldIgnored, "a release deletes the keys though the minimum hold is not over",
+                killedBy: [.minimumHold], hunt: { $0.use(as: .kept) }),
+            without(
+                .markerWithoutQuorum, "one node that remembers the work is enough", killedBy: [.once],
+                hunt: {
+                    $0.use(as: .kept)
+                    $0.cutHoldersOff()
+                }),
+            without(
+                .markerLivesForTTL, "nodes remember the work for a ttl only", killedBy: [.once],
+                hunt: { $0.use(as: .kept) }),
+            without(
+                .minimumHoldWithoutWork, "a holder that is stopped with its grant leaves the minimum hold",
+                killedBy: [.work],
+                hunt: { $0.use(as: .kept) }),
+            without(
+                .interruptedIsDone, "work that stops half-way, because it is asked to, counts as done",
+                killedBy: [.work],
+                hunt: {
+                    $0.use(as: .kept)
+                    $0.cutHoldersOff()
+                }),
+            without(
+                .markerSentOnce, "a marker is given up if the nodes restart at the end of the work", killedBy: [.work],
+                hunt: { $0.restartAllDuringJobs() }),
+            without(
+                .nearestSlot, "a late start takes the next slot", killedBy: [.work], hunt: { $0.use(as: .kept) }),
+            onNode(
+                "marks-over-others", "a node marks work as done for a client that has lost the lock", killedBy: [.once],
+                hunt: {
+                    $0.use(as: .kept)
+                    $0.pauseHolders()
+                }, { $0.marksOverOthers = true }),
+            onNode(
+                "readers-ignore-writers", "a node lets a reader in beside a writer", killedBy: [.overlap],
+                hunt: { $0.use(as: .shared) }, { $0.readersIgnoreWriters = true }),
+            onNode(
+                "writers-ignore-readers", "a node lets a writer in beside readers", killedBy: [.overlap],
+                hunt: { $0.use(as: .shared) }, { $0.writersIgnoreReaders = true }),
+            onNode(
+                "waiting-writers-are-passed", "a node lets new readers in while a writer waits", killedBy: [.passing],
+                hunt: { $0.readAllTheTime() }, { $0.readersPassWriters = true }),
+            without(
+                .orderOfLatestAttempt, "a request is ordered by its latest attempt, not by its arrival",
+                killedBy: [.overtaking],
+                hunt: { $0.waitInQueue(for: .plain) }),
+            without(
+                .entryOutlivesRequest, "a request that is cancelled keeps its entries in the queues", killedBy: [.idle],
+                hunt: {
+                    $0.waitInQueue(for: .plain)
+                    $0.options.cancelled = 500
+                }),
+            onNode(
+                "no-queue", "a node keeps no wait queue", killedBy: [.overtaking],
+                hunt: { $0.waitInQueue(for: .plain) },
+                { $0.keepsNoQueue = true }),
+            onNode(
+                "nothing-is-reserved",
+                "a node leaves a free name to new clients, although a request for several is first",
+                killedBy: [.overtaking], hunt: { $0.waitInQueue(for: .several) }, { $0.reservesNothing = true }),
+            onNode(
+                "next-reader-is-not-notified", "a node that lets a reader in does not notify the reader behind it",
+                killedBy: [.idle], hunt: { $0.waitInQueue(for: .shared) }, { $0.notifiesNoReader = true }),
+            onNode(
+                "permits-are-counted", "a node counts the holders of permits, and a quorum of any nodes will do",
+                killedBy: [.permits], hunt: { $0.use(as: .permits) }, { $0.countsPermits = true }),
+            onNode(
+                "permits-are-random-keys", "each permit is a key of its own, which is always free",
+                killedBy: [.permits],
+                hunt: { $0.use(as: .permits) }, { $0.permitsAreUnlimited = true }),
+            onNode(
+                "rows-share-one-expiry", "an extension keeps the rows of dead holders alive",
+                killedBy: [.liveness, .livelock], hunt: { $0.abandonPermits() }, { $0.rowsShareExpiry = true }),
+            onNode(
+                "first-name-is-checked", "a node that is asked for several names looks only whether the first is free",
+                killedBy: [.overlap], hunt: { $0.lockTogether() }, { $0.checksFirstName = true }),
+            onNode(
+                "first-name-is-set", "a node that grants several names sets only the first",
+                killedBy: [.overlap, .allOrNone],
+                hunt: { $0.lockTogether() }, { $0.setsFirstName = true }),
+            onNode(
+                "first-name-is-extended", "an extension of several names raises only the expiry of the first",
+                killedBy: [.overlap],
+                hunt: {
+                    $0.lockTogether()
+                    $0.options.selfExtending = 1_000
+                    $0.options.hold = $0.options.ttl * 3
+                }, { $0.extendsFirstName = true }),
+            onNode(
+                "first-name-is-numbered", "a node compares and keeps the fencing number of the first name only",
+                killedBy: [.fencingOrder],
+                hunt: {
+                    $0.fence()
+                    $0.lockTogether()
+                }, { $0.numbersFirstName = true }),
+            onNode(
+                "free-names-are-kept", "a node that refuses several names sets those that are free",
+                killedBy: [.allOrNone], hunt: { $0.lockTogether() }, { $0.keepsFreeNames = true }),
+        ]
+    }
+}
+
+extension Schedule {
+    /// Restarts all nodes at once for a part of a ttl, again and again.
+    mutating func restartAllDuringJobs() {
+        use(as: .kept)
+        faults = stride(from: options.ttl / 4, to: healAt, by: Int(options.ttl * 3)).map { time in
+            Fault(
+                .nodeKill, at: time / 1_000 * 1_000, nodes: Array(0..<options.nodes), for: options.ttl / 4_000 * 1_000)
+        }
+        endAt = max(endAt, lastFaultEnd + options.livenessBound)
+    }
+
+    /// Lets many readers come and go without a pause, and few writers.
+    mutating func readAllTheTime() {
+        use(as: .shared)
+        faults = []
+        options.clients = 5
+        options.workersPerClient = 2
+        // With a client that does not join the queues, most seeds show a reader that passes a writer.
+        options.foreignClients = 1
+        options.think = 1_000
+        options.fallbackDelay = min(options.fallbackDelay, WorldOptions.milliseconds(1_000))
+        options.wait = max(options.wait, options.livenessBound * 8)
+        healAt = options.livenessBound * 8
+        endAt = healAt
+    }
+
+    /// Lets several processes wait for long, without faults. A waiter that is passed over costs a second.
+    mutating func waitInQueue(for use: ResourceUse) {
+        if use == .several { lockTogether() } else { self.use(as: use) }
+        faults = []
+        (options.clients, options.workersPerClient, options.foreignClients, options.maximumAttempts) = (6, 1, 0, 0)
+        (options.delay, options.jitter) = (WorldOptions.milliseconds(1), 0)
+        (options.ttl, options.nodeTimeout) = (WorldOptions.milliseconds(5_000), WorldOptions.milliseconds(1_000))
+        (options.retryDelay, options.retryJitter) = (WorldOptions.milliseconds(20), WorldOptions.milliseconds(20))
+        (options.selfExtending, options.maximumHolds, options.lossMargin) = (1_000, 0, -1_000)
+        (options.hold, options.wait) = (WorldOptions.milliseconds(2_000), WorldOptions.milliseconds(60_000))
+        (options.fallbackDelay, options.think) = (WorldOptions.milliseconds(3_000), WorldOptions.milliseconds(2_000))
+        healAt = WorldOptions.milliseconds(60_000)
+        endAt = healAt
+    }
+
+    /// Kills holders of permits, while another holder extends its own all the time.
+    mutating func abandonPermits() {
+        use(as: .permits)
+        options.selfExtending = 1_000
+        options.hold = options.livenessBound * 4
+        options.wait = options.livenessBound * 4
+        faults = [Fault(.clientCrash, at: options.ttl * 2 / 1_000 * 1_000, clients: [0])]
+        healAt = options.livenessBound * 4
+        endAt = healAt
+    }
+
+    /// Lets clients lock one to three names together.
+    mutating func lockTogether() {
+        use(as: .several)
+        options.resources = 3
+        options.uses = [.several, .several, .several]
+    }
+
+    /// Uses all resources in one way.
+    mutating func use(as use: ResourceUse) {
+        options.resources = 1
+        options.uses = [use]
+        options.clients = max(options.clients, 3)
+        options.think = min(options.think, WorldOptions.milliseconds(20))
+        options.hold = min(options.hold, options.ttl / 2)
+    }
+}

@@ -1,0 +1,125 @@
+internal import RedlockHost
+internal import RedlockPlatform
+
+/// A server of another store than Redis, on a free port of the loopback interface, with its data in a temporary folder. It
+/// runs as a user without rights, and ends with this process.
+package final class ServerProcess: Sendable {
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+
+        package init(description: String) {
+            self.description = description
+        }
+    }
+
+    /// Words before a command that make it run as another user if this process is root's, which the servers refuse.
+    package static let launcher =
+        getuid() == 0 ? ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] : []
+    /// How long a server may take to answer.
+    private static let startLimit = Duration.seconds(90)
+
+    package let port: UInt16
+    package let folder: String
+    private let undertaker: Undertaker
+    private let process = Locked<ChildProcess?>(nil)
+    private let wrapper = Locked<[String]>([])
+
+    package init() throws {
+        port = try FreePorts.next()
+        guard let folder = Folder.makeTemporary("redlock-store") else { throw Failure(description: "no folder") }
+        self.folder = folder
+        undertaker = try Undertaker(folder: folder)
+        try Self.handOver(folder)
+    }
+
+    deinit {
+        end(by: SIGKILL)
+        undertaker.dismiss()
+    }
+
+    /// Gives a folder and its files to the user of the servers.
+    package static func handOver(_ folder: String) throws {
+        if getuid() == 0 { try run(["chown", "-R", "nobody:nogroup", folder], as: []) }
+    }
+
+    /// Runs a program to its end. Returns what it printed.
+    @discardableResult
+    package static func run(_ words: [String], as launcher: [String] = launcher) throws -> String {
+        let outcome = try ChildProcess.run(launcher + words)
+        guard outcome.status == .exited(0) else {
+            throw Failure(description: "\(words[0]): \(outcome.status) \(outcome.text)")
+        }
+        return outcome.text
+    }
+
+    /// Puts these words before the command of the server from its next start on.
+    package func wrap(in words: [String]) { wrapper.withLock { $0 = words } }
+
+    /// Starts the server, and waits until it answers. Blocks.
+    package func start(_ command: [String], answers: () -> Bool) throws {
+        let log = unsafe open("\(folder)/log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o666)
+        defer { close(log) }
+        let deadline = ContinuousClock.now + Self.startLimit
+        while ContinuousClock.now < deadline {
+            // After a crash, a server may refuse to start until all processes of the last one are gone.
+            let isRunning = process.withLock { $0?.poll() == nil && $0 != nil }
+            if isRunning {
+                // Asking starts a client program, which would take the processor from the server.
+                if (try? BlockingClient(port: port)) != nil, answers() { return }
+            } else {
+                let child = try ChildProcess(
+                    Self.launcher + wrapper.withLock { $0 } + command, output: log, errors: log)
+                undertaker.started(child)
+                let last = process.withLock { process in
+                    defer { process = child }
+                    return process
+                }
+                if let last { undertaker.ended(last) }
+            }
+            usleep(10_000)
+        }
+        throw Failure(description: "\(command[0]) does not answer: \(Folder.text(of: "\(folder)/log") ?? "no log")")
+    }
+
+    package var hasEnded: Bool { process.withLock { $0?.poll() != nil } }
+
+    /// Sends a signal to the server and all its children.
+    package func signalAll(_ number: Int32) {
+        process.withLock { child in
+            guard let child else { return }
+            for id in Self.children(of: child.id) { kill(id, number) }
+            child.signal(number)
+        }
+    }
+
+    private static func children(of id: pid_t) -> [pid_t] {
+        (Folder.text(of: "/proc/\(id)/task/\(id)/children") ?? "").split(separator: " ").compactMap { pid_t($0) }
+    }
+
+    /// Stops the server and all its children by SIGSTOP. Until the signal has reached each of their threads, they may answer, so
+    /// this waits for that, for at most a second.
+    package func pause() {
+        signalAll(SIGSTOP)
+        guard let server = process.withLock({ $0?.id }) else { return }
+        let threads = ([server] + Self.children(of: server)).flatMap { id in
+            (Folder.names(in: "/proc/\(id)/task") ?? []).map { "/proc/\(id)/task/\($0)/stat" }
+        }
+        // The state follows the name, which may contain spaces and parentheses. A thread without a state has ended.
+        func isStopped(_ thread: String) -> Bool {
+            Folder.text(of: thread)?.split(separator: ")").last?.hasPrefix(" T") ?? true
+        }
+        var triesLeft = 1_000
+        while triesLeft > 0, !threads.allSatisfy(isStopped) {
+            triesLeft -= 1
+            usleep(1_000)
+        }
+    }
+
+    /// Ends the server and all its children.
+    package func end(by signal: Int32) {
+        signalAll(signal)
+        guard let child = process.withLock({ $0.take() }) else { return }
+        child.wait()
+        undertaker.ended(child)
+    }
+}

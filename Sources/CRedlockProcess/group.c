@@ -1,0 +1,42 @@
+#define _GNU_SOURCE
+#include "CRedlockProcess.h"
+
+#ifdef __linux__
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+void cprocess_adopt_orphans(void) {
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+}
+
+// When one end of a pipe is closed, the kernel signals the owner of the other end. It closes both when this process
+// ends, in either order.
+struct cprocess_tether cprocess_tether(pid_t group) {
+    struct cprocess_tether tether = {{-1, -1}};
+    if (pipe2(tether.ends, O_CLOEXEC) != 0) return tether;
+    for (int end = 0; end < 2; end++) {
+        fcntl(tether.ends[end], F_SETOWN, -group);
+        fcntl(tether.ends[end], F_SETSIG, SIGKILL);
+        fcntl(tether.ends[end], F_SETFL, O_ASYNC);
+    }
+    return tether;
+}
+
+void cprocess_untether(struct cprocess_tether tether) {
+    if (tether.ends[0] < 0) return;
+    for (int end = 0; end < 2; end++) fcntl(tether.ends[end], F_SETFL, 0);
+    for (int end = 0; end < 2; end++) close(tether.ends[end]);
+}
+#else
+void cprocess_adopt_orphans(void) {}
+
+struct cprocess_tether cprocess_tether(pid_t group) {
+    (void)group;
+    return (struct cprocess_tether){{-1, -1}};
+}
+
+void cprocess_untether(struct cprocess_tether tether) {
+    (void)tether;
+}
+#endif

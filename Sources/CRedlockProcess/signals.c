@@ -1,0 +1,56 @@
+#define _GNU_SOURCE
+#include "CRedlockProcess.h"
+
+#include <pthread.h>
+#include <stddef.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults) {
+    pthread_sigmask(SIG_SETMASK, NULL, blocked);
+    sigemptyset(ignored);
+    sigemptyset(defaults);
+    for (int number = 1; number < NSIG; number++) {
+        struct sigaction action;
+        // sigaction fails for the signal numbers that glibc reserves.
+        if (sigaction(number, NULL, &action) != 0) continue;
+        sigaddset(action.sa_handler == SIG_IGN ? ignored : defaults, number);
+    }
+}
+
+void cprocess_die_of(int number) {
+    // SIGQUIT asks for a core dump of the command, not of this program.
+    setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+    signal(number, SIG_DFL);
+    raise(number);
+    sigset_t one;
+    sigemptyset(&one);
+    sigaddset(&one, number);
+    pthread_sigmask(SIG_UNBLOCK, &one, NULL);
+    // Process 1 of a container does not die of signals.
+    _exit(128 + number);
+}
+
+static void end(int number, siginfo_t *signal, void *context) {
+    (void)context;
+    if (cprocess_is_from_kernel(signal)) cprocess_die_of(number);
+    _exit(128 + number);
+}
+
+void cprocess_end_on(int number) {
+    struct sigaction action = {.sa_sigaction = end, .sa_flags = SA_SIGINFO};
+    sigfillset(&action.sa_mask);
+    sigaction(number, &action, NULL);
+}
+
+int cprocess_is_from_kernel(const siginfo_t *signal) {
+#if defined(__linux__) && !defined(PORTABLE)
+    return signal->si_code == SI_KERNEL;
+#else
+    return signal->si_pid == 0 && signal->si_code != SI_USER && signal->si_code != SI_QUEUE;
+#endif
+}
+
+pid_t cprocess_child(const siginfo_t *report) {
+    return report->si_pid;
+}

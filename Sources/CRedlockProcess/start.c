@@ -1,0 +1,109 @@
+#define _GNU_SOURCE
+#include "CRedlockProcess.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#ifdef __linux__
+#include <sys/prctl.h>
+#endif
+
+#if defined(__linux__) && !defined(PORTABLE)
+// Forks with a pipe that is closed on exec. If it fails, the ends that it did not open are unchanged.
+static pid_t fork_with_pipe(int ends[2]) {
+    return pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
+}
+
+static void execute(char *const *arguments, char *const *environment) {
+    (void)execvpe(arguments[0], arguments, environment);
+}
+#else
+extern char **environ;
+
+static pid_t fork_with_pipe(int ends[2]) {
+    // A child that another thread forks before the flags are set would keep the pipe open for all of its life.
+    static pthread_mutex_t forking = PTHREAD_MUTEX_INITIALIZER;
+    pthread_mutex_lock(&forking);
+    pid_t child = -1;
+    if (pipe(ends) == 0) {
+        for (int end = 0; end < 2; end++) fcntl(ends[end], F_SETFD, FD_CLOEXEC);
+        child = fork();
+    }
+    if (child != 0) pthread_mutex_unlock(&forking);
+    return child;
+}
+
+static void execute(char *const *arguments, char *const *environment) {
+    environ = (char **)environment;
+    (void)execvp(arguments[0], arguments);
+}
+#endif
+
+// Turns the child of fork into the program. It makes only calls that are safe after fork, because other threads may
+// have held any lock.
+static int become(const struct cprocess_start *how, pid_t parent) {
+    if (how->own_session ? setsid() < 0 : setpgid(0, 0) < 0) return errno;
+#ifdef __linux__
+    if (how->death_signal != 0) {
+        if (prctl(PR_SET_PDEATHSIG, how->death_signal) < 0) return errno;
+        // The parent may have ended before the prctl call.
+        if (getppid() != parent) return ESRCH;
+    }
+#endif
+    for (int number = 0; number < 3; number++) {
+        int source = how->descriptors[number];
+        if (source == cprocess_unchanged) continue;
+        if (source == cprocess_nothing) source = open("/dev/null", O_RDWR);
+        // If both numbers are equal, dup2 makes no copy and keeps close-on-exec. So clear that flag instead.
+        if (source < 0 || (source == number ? fcntl(number, F_SETFD, 0) : dup2(source, number)) < 0) return errno;
+    }
+    struct sigaction action = {.sa_handler = SIG_DFL};
+    for (int number = 1; number < NSIG; number++) {
+        if (sigismember(&how->defaults, number) == 1) {
+            action.sa_handler = SIG_DFL;
+        } else if (sigismember(&how->ignored, number) == 1) {
+            action.sa_handler = SIG_IGN;
+        } else {
+            continue;
+        }
+        (void)sigaction(number, &action, NULL);
+    }
+    if (sigprocmask(SIG_SETMASK, &how->mask, NULL) < 0) return errno;
+    execute(how->arguments, how->environment);
+    return errno;
+}
+
+int cprocess_start(const struct cprocess_start *how, pid_t *id) {
+    // The child reports through this pipe why it could not become the program. The program's start closes the pipe.
+    int report[2] = {-1, -1};
+    // Block all signals, because no handler of this process may run in the child.
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t parent = getpid();
+    pid_t child = fork_with_pipe(report);
+    if (child == 0) {
+        int problem = become(how, parent);
+        while (write(report[1], &problem, sizeof problem) < 0 && errno == EINTR) {}
+        _exit(127);
+    }
+    int problem = child < 0 ? errno : 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (report[0] < 0) return problem;
+    close(report[1]);
+    if (child > 0) {
+        ssize_t count;
+        while ((count = read(report[0], &problem, sizeof problem)) < 0 && errno == EINTR) {}
+        if (count == sizeof problem) {
+            while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {}
+        } else {
+            problem = 0;
+        }
+    }
+    close(report[0]);
+    if (problem == 0) *id = child;
+    return problem;
+}

@@ -1,0 +1,478 @@
+internal import Dispatch
+internal import RedlockCore
+internal import RedlockIO
+internal import RedlockPlatform
+
+/// The production shell: it passes inputs to the engine and carries out the engine's directives.
+///
+/// Everything except ``post(_:here:)``, ``callerContinues()``, ``clock`` and ``candidates`` runs in turns of the event loop. That makes the
+/// class `Sendable`.
+final class Driver: @unchecked Sendable {
+    /// A request from another thread.
+    enum Message: Sendable {
+        case acquire(LockRequest, Resource, AcquireRequest)
+        case cancel(LockRequest)
+        indirect case adopt(LockRequest, Resource, AcquireRequest, Adoption)
+        case detach(LockID, Answering<Bool>)
+        case extend(LockID, Resource, Nanoseconds, Answering<Result<Instant, RedlockError>>)
+        case release(LockID)
+        /// The last reference to a lease is gone.
+        case drop(LockID)
+        case survey(Survey, Answering<[Survey.Answers]>)
+        case health(Answering<Health>)
+        case pause(Pause)
+        case cancelPause(Pause)
+        /// The first observer was added, or the last one removed.
+        case observersChanged
+        case beginWork(LockID)
+        /// Releases. If the work is done, the nodes remember that for this time.
+        case finish(LockID, WorkEnd, Nanoseconds)
+        /// Resumes the caller after all earlier messages are handled.
+        case afterEarlier(Suspension)
+        case shutdown(Suspension?)
+
+        var isAcquire: Bool { if case .acquire = self { true } else { false } }
+        var isRelease: Bool { if case .release = self { true } else { false } }
+
+        var needsNodes: Bool {
+            switch self {
+            case .acquire, .adopt, .survey, .health: true
+            default: false
+            }
+        }
+
+        /// Whether the message reads or changes the engine by itself, so that the engine must first handle the inputs
+        /// of all earlier messages.
+        var needsEngineUpToDate: Bool {
+            switch self {
+            case .health, .observersChanged, .afterEarlier: true
+            default: false
+            }
+        }
+    }
+
+    private struct Extension {
+        let resource: Resource
+        let caller: Answering<Result<Instant, RedlockError>>
+    }
+
+    /// If more broadcasts than this are open, the loop is busy, and new requests gather before they are sent.
+    private static let broadcastsAtOnce = 3
+
+    let clock: MonotonicClock
+
+    let loop: EventLoop
+    let observers: Observers
+    /// The number of calls of `lead` that have not returned.
+    let candidates = Locked(0)
+    let isShuttingDown = Locked(false)
+    private let inbox = Locked(Inbox())
+    /// The nodes' names in messages.
+    let nodes: [String]
+    private let links: any NodeLinks
+    private let confirmations: (any NodeLinks)?
+    private var core: DriverCore
+    private(set) var clients = Clients()
+    /// The callers of acquires and releases that the current batch has answered. They are resumed at its end.
+    private var answered: [Suspension] = []
+    private var extensions: [ExtensionID: Extension] = [:]
+    private var extensionCount: UInt64 = 0
+    private var surveys: [SurveyID: Answering<[Survey.Answers]>] = [:]
+    private var surveyCount: UInt64 = 0
+    private var detaching: [LockID: Answering<Bool>] = [:]
+    /// The votes that are still open. A broadcast enters the group once for each node that it is sent to. Each node
+    /// leaves the group with its answer, its failure or its time-out. Decisions never wait for the group;
+    /// ``Redlock/shutdown()`` does.
+    private let broadcasts = DispatchGroup()
+    /// The number of entries in `broadcasts` that have not left.
+    private var openVotes = 0
+    private var isStarted = false
+    private var hasRequests = false
+    private var isClosed = false
+    private var pauses = Pauses()
+    private var progress = ProgressWatch()
+    /// When the timer input of this turn began; nil if the turn has none.
+    private var timerTime: Instant?
+    /// The number of timer inputs so far.
+    private(set) var timers = 0
+    private var shutdownWaiters: [Suspension] = []
+
+    /// - Parameter nodes: The nodes' names in messages, in the order of the links.
+    init(
+        _ links: ClientLinks, nodes: [String], loop: EventLoop, _ parameters: Parameters, defect: Defect?,
+        observers: Observers
+    ) {
+        (self.links, confirmations) = links
+        self.nodes = nodes
+        self.loop = loop
+        clock = MonotonicClock(loop.time)
+        self.observers = observers
+        core = DriverCore(parameters, defect: defect, time: loop.time)
+    }
+
+    /// Starts the loop and dials the nodes. The loop keeps the driver alive until it is shut down.
+    ///
+    /// - Parameter connectingOnDemand: Whether to dial only when a message needs the nodes.
+    func start(connectingOnDemand: Bool = false) throws(EventLoop.SystemError) {
+        try loop.start(
+            onTimer: { self.timerFired(heardUntil: Instant(nanoseconds: self.loop.servedAt)) },
+            onTurn: { self.takeTurn() })
+        observers.attach(self)
+        loop.perform {
+            self.core.engine.reports = self.observers.areWanted
+            if !connectingOnDemand { self.connect() }
+        }
+    }
+
+    private func connect() {
+        if !exchange(&isStarted, with: true) { handle(.start) }
+    }
+
+    /// Posts a message, from any thread. Messages that gather while another thread works are handled in one turn,
+    /// with one write for each node.
+    ///
+    /// - Parameter here: Whether this thread may handle the message before the function returns. Pass false from a
+    ///   `deinit` or a cancellation handler: its caller may hold a lock, and a turn calls the observers, which may
+    ///   take the same lock.
+    func post(_ message: Message, here: Bool = true) {
+        let needsTurn = inbox.withLock { inbox in
+            // Nobody would take the message.
+            (here || !inbox.isClosed) && inbox.add(message)
+        }
+        guard needsTurn else { return }
+        if here {
+            loop.requestTurn { takeTurn() }
+        } else {
+            loop.requestTurnOnAnotherThread()
+        }
+    }
+
+    /// Call it when the caller of an acquire or a release has its answer; see ``Inbox``.
+    func callerContinues() {
+        if inbox.withLock({ $0.countCaller() }) { loop.requestTurnOnAnotherThread() }
+    }
+}
+
+// MARK: - Turns
+
+extension Driver {
+    private func takeTurn() {
+        let (first, last) = inbox.withLock { $0.take(at: clock.now()) }
+        add(first)
+        add(last)
+        handleAdded()
+        endTurn()
+    }
+
+    private func add(_ messages: [Message]) {
+        for message in messages {
+            if !isStarted, message.needsNodes { connect() }
+            if message.needsEngineUpToDate { handleAdded() }
+            if let input = input(for: message) { core.add(input) }
+        }
+    }
+
+    /// Returns the engine's input for a message; nil if it has none.
+    private func input(for message: Message) -> Input? {
+        switch message {
+        case .acquire(let request, let resource, let details):
+            return begin(request, of: resource).map { .acquire($0, details) }
+        case .adopt(let request, let resource, let details, let adoption):
+            return begin(request, of: resource).map { .adopt($0, details, adoption) }
+        case .detach(let lock, let caller):
+            guard detaching[lock] == nil else {
+                caller.answer(false)
+                return nil
+            }
+            detaching[lock] = caller
+            return .detach(lock)
+        case .cancel(let request):
+            return request.lock.map { .cancel($0) }
+        case .extend(let lock, let resource, let ttl, let caller):
+            extensionCount += 1
+            let id = ExtensionID(number: extensionCount)
+            extensions[id] = Extension(resource: resource, caller: caller)
+            return .extend(lock, id, ttl: ttl)
+        case .release(let lock):
+            return .release(lock)
+        case .drop(let lock):
+            if let event = event(.dropped, about: lock) { observe(event) }
+            return .drop(lock)
+        case .survey(let survey, let caller):
+            surveyCount += 1
+            let id = SurveyID(number: surveyCount)
+            surveys[id] = caller
+            return .survey(id, survey)
+        case .health(let caller):
+            caller.answer(health())
+            return nil
+        case .pause(let pause):
+            pauses.add(pause)
+            return nil
+        case .cancelPause(let pause):
+            pauses.remove(pause)
+            return nil
+        case .observersChanged:
+            core.engine.reports = observers.areWanted
+            return nil
+        case .beginWork(let lock):
+            return .beginWork(lock)
+        case .finish(let lock, let end, let memory):
+            return .finish(lock, end, remembered: memory)
+        case .afterEarlier(let caller):
+            caller.resume()
+            return nil
+        case .shutdown(let waiter):
+            return shutDown(waiter)
+        }
+    }
+
+    private func health() -> RedlockCore.Health {
+        var health = core.engine.health(at: clock.now())
+        // Between a term, its pause and the next request, a call of `lead` is none of them. It must not look idle then.
+        health.waiting = max(health.waiting, candidates.withLock { $0 } - health.leases)
+        return health
+    }
+
+    /// Returns the request's name in the engine; nil if it is refused at once.
+    private func begin(_ request: LockRequest, of resource: Resource) -> LockID? {
+        if !exchange(&hasRequests, with: true) {
+            observers.stopKeepingEarlyEvents()
+            core.engine.reports = observers.areWanted
+        }
+        let failure: RedlockError
+        switch request.begin(as: { core.engine.newLock() }) {
+        case .begun(let lock):
+            clients.insert(request, of: resource, as: lock)
+            return lock
+        case .cancelled:
+            failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), resource)
+        case .tooMany:
+            let message = "\(Limits.locks) locks are held or waited for already"
+            failure = RedlockError(.unavailable, message, resource: resource)
+        }
+        request.finish(.failure(failure))?.resume()
+        return nil
+    }
+
+    private func timerFired(heardUntil: Instant) {
+        timers += 1
+        timerTime = heardUntil
+        pauses.finish(dueAt: clock.now())
+        links.timer()
+        handle(.timer(heardUntil: heardUntil))
+    }
+
+    private func handle(_ input: Input) {
+        core.add(input)
+        handleAdded()
+    }
+
+    /// Passes the inputs that arrived together to the engine, and then the inputs that follow from them.
+    ///
+    /// The engine handles all inputs before the first directive is carried out. This is faster than one input at a
+    /// time: each of the two halves fits into the processor's instruction cache.
+    ///
+    /// Carrying out a directive can cause another input at once (a connection that is refused immediately). That
+    /// input waits until the directives before it are done.
+    private func handleAdded() {
+        loop.preconditionInTurn()
+        var directives: [Directive] = []
+        guard core.begin(clock, into: &directives) else { return }
+        repeat {
+            for index in directives.indices { carryOut(directives[index]) }
+        } while core.goOn(clock, into: &directives)
+        if !answered.isEmpty { resumeAnswered() }
+    }
+
+    private func resumeAnswered() {
+        // The time for gathering would never end by itself.
+        if !clock.isManual { inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) } }
+        for caller in answered { caller.resume() }
+        answered.empty()
+    }
+
+    /// Sends the gathered bytes, and sets the timer.
+    private func endTurn() {
+        guard !isClosed else { return }
+        links.flush()
+        core.wrote(clock, mayHaveSent: openVotes > 0 || timerTime != nil)
+        let deadline = core.engine.nextDeadline
+        if let time = timerTime.take(), progress.countTimer(at: time, nextDeadline: deadline) {
+            observe(noProgress(core.engine.dueParts(at: time)))
+        }
+        if deadline < .distantFuture { loop.wake(at: progress.wakeTime(for: deadline).nanoseconds) }
+        if let deadline = links.deadline { loop.wake(at: deadline) }
+        if let end = pauses.nextEnd { loop.wake(at: end.nanoseconds) }
+        if let deadline = inbox.withLock({ $0.deadline }) { loop.wake(at: deadline.nanoseconds) }
+        loop.setBusy(openVotes > nodes.count * Self.broadcastsAtOnce)
+    }
+}
+
+// MARK: - Directives
+
+extension Driver {
+    private func carryOut(_ directive: Directive) {
+        switch directive {
+        case .connect(let node, let connection):
+            links.connect(node, handler(node, connection))
+        case .disconnect(let node, _, let discardUnsent):
+            if !discardUnsent { links.flush() }
+            links.disconnect(node, discardUnsent: discardUnsent)
+        case .broadcast(let command, let targets, _, let awaiting):
+            for _ in awaiting { broadcasts.enter() }
+            openVotes += awaiting.count
+            links.send(command, to: targets)
+        case .send(let command, let node):
+            links.send(command, to: NodeSet(node))
+        case .beginConfirmation(let node, let connection):
+            confirmations?.connect(node, handler(node, connection))
+        case .endConfirmation(let node):
+            // An orderly end, because servers log a reset.
+            confirmations?.disconnect(node, discardUnsent: false)
+        case .listen(let node, let connection):
+            links.listen(node, handler(node, connection))
+        case .stopListening(let node, _):
+            links.stopListening(node)
+        case .subscribe(let key, let node):
+            links.subscribe(true, to: key, at: node)
+        case .unsubscribe(let key, let node):
+            links.subscribe(false, to: key, at: node)
+        case .endParts(let parts):
+            for _ in parts { broadcasts.leave() }
+            openVotes -= parts.count
+        case .answer(let answer):
+            self.answer(answer)
+        case .report(let report):
+            if let event = event(for: report) { observe(event) }
+        case .closed:
+            close()
+        }
+    }
+
+    private func handler(_ node: Int, _ id: ConnectionID) -> (LinkEvent) -> Void {
+        { [self] event in
+            switch event {
+            case .connected(let greeting): handle(.connected(node: node, id, greeting))
+            case .complained(let text): handle(.complained(node: node, id, text))
+            case .answers(let answers): handle(.answers(node: node, id, answers))
+            case .pushes(let pushes):
+                for push in pushes { core.add(.pushed(node: node, id, push)) }
+                handleAdded()
+            case .closed(let reason, let kind): handle(.disconnected(node: node, id, reason: reason, kind: kind))
+            }
+        }
+    }
+}
+
+// MARK: - Answers
+
+extension Driver {
+    private func answer(_ answer: CallerAnswer) {
+        switch answer {
+        case .granted(let lock, let grant):
+            guard let token = core.token(of: lock) else { return }
+            let state = LeaseState(token, validUntil: grant.validUntil)
+            let request = clients.replaceRequest(of: lock, by: state)
+            if let caller = request?.finish(.success(Granted(lock, grant, state))) { answered.append(caller) }
+        case .refused(let lock, let refusal):
+            guard let client = clients.remove(lock) else { return }
+            if let caller = client.request?.finish(.failure(error(refusal, client.resource))) {
+                answered.append(caller)
+            }
+        case .extended(let lock, let validUntil, let callers):
+            clients.lease(of: lock)?.extended(until: validUntil)
+            for caller in callers {
+                extensions.removeValue(forKey: caller)?.caller.answer(.success(validUntil))
+            }
+        case .notExtended(_, let refusal, let callers):
+            for caller in callers {
+                guard let call = extensions.removeValue(forKey: caller) else { continue }
+                let error = RedlockError(
+                    refusal.reason.code, refusal.message, resource: call.resource,
+                    votes: votes(refusal.votes, after: refusal.pause))
+                call.caller.answer(.failure(error))
+            }
+        case .doubted(let lock, let validUntil):
+            clients.lease(of: lock)?.doubted(until: validUntil, at: clock.now())
+        case .atRisk(let lock, _):
+            clients.lease(of: lock)?.risk(true)
+        case .recovered(let lock, _):
+            clients.lease(of: lock)?.risk(false)
+        case .lost(let lock, let loss), .foundGone(let lock, let loss):
+            guard let client = clients[lock] else { return }
+            client.lease?.lost(
+                RedlockError(
+                    .lost, loss.message, resource: client.resource, votes: votes(loss.votes, after: loss.pause)))
+        case .stepsDown(let lock):
+            guard let client = clients[lock] else { return }
+            client.lease?.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: client.resource))
+        case .remembered(let lock, let nodes, let isQuorum):
+            clients.lease(of: lock)?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
+        case .released(let lock):
+            if let caller = clients.remove(lock)?.lease?.released() { answered.append(caller) }
+        case .detached(let lock, let isForgotten):
+            if isForgotten { clients.remove(lock)?.lease?.released()?.resume() }
+            detaching.removeValue(forKey: lock)?.answer(isForgotten)
+        case .surveyed(let id, let answers):
+            surveys.removeValue(forKey: id)?.answer(answers)
+        }
+    }
+
+    private func error(_ refusal: Refusal, _ resource: Resource) -> RedlockError {
+        RedlockError(
+            refusal.reason.code, refusal.message(on: resource), resource: resource, votes: votes(of: refusal))
+    }
+
+    func votes(of refusal: Refusal) -> [NodeVote] {
+        guard refusal.ahead != nil else { return votes(refusal.votes, after: refusal.pause) }
+        return zip(refusal.votes, nodes.indices).map { nodeVote($0, of: $1, detail: refusal.detail(of: $0)) }
+    }
+
+    /// - Parameter pause: How long this process did not run; nil if that did not matter.
+    func votes(_ votes: [Vote], after pause: Nanoseconds? = nil) -> [NodeVote] {
+        zip(votes, nodes.indices).map { vote, node in
+            nodeVote(vote, of: node, detail: pause != nil && vote == .pending ? "no answer since" : "")
+        }
+    }
+
+    /// - Parameter detail: The detail for a vote that has none of its own.
+    func nodeVote(_ vote: Vote, of node: Int, detail: String = "") -> NodeVote {
+        NodeVote(vote, node: nodes[node], detail: detail) { nodes[$0] }
+    }
+}
+
+// MARK: - Shutdown
+
+extension Driver {
+    private func shutDown(_ waiter: Suspension?) -> Input? {
+        isShuttingDown.withLock { $0 = true }
+        pauses.shutDown()
+        if let waiter {
+            guard !isClosed else {
+                waiter.resume()
+                return nil
+            }
+            shutdownWaiters.append(waiter)
+        }
+        return .shutdown
+    }
+
+    /// Stops the loop. By the end of the turn, every node has left the broadcasts: closing a connection answers all
+    /// its open commands.
+    private func close() {
+        loop.perform {
+            let isOver = self.broadcasts.wait(timeout: .now()) == .success
+            assert(isOver, "a broadcast is open after the nodes were closed")
+            self.isClosed = true
+            self.inbox.withLock { $0.close() }
+            self.observers.detach(self)
+            self.loop.stop()
+            // Its handlers hold this driver.
+            self.links.close()
+            self.confirmations?.close()
+            for waiter in self.shutdownWaiters { waiter.resume() }
+            self.shutdownWaiters = []
+        }
+    }
+}

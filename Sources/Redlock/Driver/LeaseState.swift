@@ -1,0 +1,214 @@
+internal import RedlockCore
+internal import RedlockPlatform
+
+/// The state of a lease that the lease and the coordinator share. The coordinator keeps it while the lock exists,
+/// even after the last reference to the lease is gone. Copies share one state.
+struct LeaseState: Sendable {
+    struct Values {
+        var validUntil: Instant
+        fileprivate var audience: Audience?
+        fileprivate let token: Token
+        var isAtRisk = false
+        /// The lease may be over, and is being checked. It is not valid until it is extended.
+        var isDoubted = false
+        var isReleased = false
+        var releaseBegun = false
+        /// How many nodes are known to keep what the release left; nil if it was to leave nothing.
+        var remembered: (count: UInt8, isQuorum: Bool)?
+        var hasMinimumHold = false
+
+        fileprivate var storedWatchers: Watchers? {
+            if case .watchers(let watchers) = audience { watchers } else { nil }
+        }
+        var loss: RedlockError? { storedWatchers?.loss }
+
+        fileprivate mutating func watchers() -> Watchers {
+            if let storedWatchers { return storedWatchers }
+            let watchers = Watchers()
+            if case .releasing(let caller) = audience { watchers.releasing = [caller] }
+            audience = .watchers(watchers)
+            return watchers
+        }
+
+        /// Takes the callers that wait for the end of the release.
+        fileprivate mutating func takeReleasing() -> (first: Suspension?, others: [Suspension]) {
+            switch audience {
+            case nil:
+                return (nil, [])
+            case .releasing(let caller):
+                audience = nil
+                return (caller, [])
+            case .watchers(let watchers):
+                defer { watchers.releasing = [] }
+                return (watchers.releasing.first, Array(watchers.releasing.dropFirst()))
+            }
+        }
+
+        fileprivate mutating func endDoubt() -> [Suspension] {
+            isDoubted = false
+            defer { storedWatchers?.doubting = [] }
+            return storedWatchers?.doubting ?? []
+        }
+
+        fileprivate mutating func takeLossHandlers() -> [LossHandler] {
+            guard let watchers = storedWatchers else { return [] }
+            defer { watchers.lossHandlers = [:] }
+            return watchers.lossHandlers.sorted { $0.key < $1.key }.map(\.value)
+        }
+    }
+
+    /// The callers and handlers that wait on a lease. The enum takes one word, because there can be very many leases.
+    fileprivate enum Audience {
+        /// Only the caller of the release, as with most leases.
+        indirect case releasing(Suspension)
+        case watchers(Watchers)
+    }
+
+    /// The loss of a lease, and the tasks and handlers that wait on it. Created at first use, because many leases have none.
+    fileprivate final class Watchers {
+        var loss: RedlockError?
+        var releasing: [Suspension] = []
+        /// Callers that are resumed when the lease is no longer in doubt.
+        var doubting: [Suspension] = []
+        /// By their numbers, because very many may be removed one by one.
+        var lossHandlers: [UInt64: LossHandler] = [:]
+        var lossHandlerCount: UInt64 = 0
+        /// Set by a holder that steps down by itself.
+        var stepDownRequests: AsyncStream<Void>.Continuation?
+    }
+
+    typealias LossHandler = @Sendable (RedlockError?) -> Void
+
+    private let values: Locked<Values>
+
+    init(_ token: Token, validUntil: Instant) {
+        values = Locked(Values(validUntil: validUntil, token: token))
+    }
+
+    var token: Token { withLock { $0.token } }
+    var validUntil: Instant { withLock { $0.validUntil } }
+    var releaseBegun: Bool { withLock { $0.releaseBegun } }
+
+    func withLock<Result>(_ body: (inout Values) -> Result) -> Result {
+        values.withLock(body)
+    }
+}
+
+// MARK: - Losses
+
+extension LeaseState {
+    /// Calls a handler once: with the loss, or with nil at the release. If either has already happened, it is called
+    /// at once. It may run in a turn, so it must run no code of the user: see ``Lease/cancelAtLoss(_:)``.
+    @discardableResult
+    func onLoss(_ handler: @escaping LossHandler) -> UInt64 {
+        let (id, outcome): (UInt64, RedlockError??) = withLock { state in
+            if state.loss != nil || state.releaseBegun { return (0, .some(state.loss)) }
+            let watchers = state.watchers()
+            watchers.lossHandlerCount += 1
+            watchers.lossHandlers[watchers.lossHandlerCount] = handler
+            return (watchers.lossHandlerCount, nil)
+        }
+        if let outcome { handler(outcome) }
+        return id
+    }
+
+    /// Requests for a hand-over, which do not count as a loss from now on.
+    func requestsToStepDown() -> AsyncStream<Void> {
+        let (stream, continuation) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+        withLock { $0.watchers().stepDownRequests = continuation }
+        return stream
+    }
+
+    func removeLossHandler(_ id: UInt64) {
+        withLock { $0.storedWatchers?.lossHandlers[id] = nil }
+    }
+}
+
+extension LeaseState {
+    /// Resumes the caller when the lease is no longer in doubt. Returns false, and does not resume the caller, if it
+    /// is not in doubt now.
+    func awaitCheck(_ caller: Suspension) -> Bool {
+        withLock { state in
+            if state.isDoubted { state.watchers().doubting.append(caller) }
+            return state.isDoubted
+        }
+    }
+}
+
+// MARK: - Release
+
+extension LeaseState {
+    enum Release {
+        /// The release must be posted to the coordinator.
+        case begun
+        case underWay
+        case over
+    }
+
+    /// Begins the release. The caller is resumed at the end of the release, unless the release is already over.
+    func beginRelease(of caller: Suspension) -> Release {
+        let (release, handlers): (Release, [LossHandler]) = withLock { state in
+            if state.isReleased { return (.over, []) }
+            if state.audience == nil {
+                state.audience = .releasing(caller)
+            } else {
+                state.watchers().releasing.append(caller)
+            }
+            if state.releaseBegun { return (.underWay, []) }
+            state.releaseBegun = true
+            return (.begun, state.takeLossHandlers())
+        }
+        for handler in handlers { handler(nil) }
+        return release
+    }
+}
+
+// MARK: - From the coordinator
+
+extension LeaseState {
+    func extended(until validUntil: Instant) {
+        let callers = withLock { state in
+            state.validUntil = max(state.validUntil, validUntil)
+            return state.endDoubt()
+        }
+        for caller in callers { caller.resume() }
+    }
+
+    func doubted(until validUntil: Instant, at now: Instant) {
+        withLock { state in
+            if validUntil <= now { state.isDoubted = true } else { state.validUntil = validUntil }
+        }
+    }
+
+    func risk(_ isAtRisk: Bool) {
+        withLock { $0.isAtRisk = isAtRisk }
+    }
+
+    /// Passes on a request for a hand-over. Unless the holder listens for that, its body is cancelled as for a loss.
+    func stepDown(_ reason: RedlockError) {
+        let (requests, isLost) = withLock { ($0.storedWatchers?.stepDownRequests, $0.loss != nil) }
+        if let requests { requests.yield() } else if !isLost { lost(reason) }
+    }
+
+    func lost(_ loss: RedlockError) {
+        let (handlers, callers) = withLock { state in
+            state.watchers().loss = loss
+            return (state.takeLossHandlers(), state.endDoubt())
+        }
+        for caller in callers { caller.resume() }
+        for handler in handlers { handler(loss) }
+    }
+
+    /// Returns the first caller that waits for the release, and resumes the others.
+    func released() -> Suspension? {
+        let (first, others, handlers) = withLock { state in
+            state.isReleased = true
+            state.releaseBegun = true
+            let (first, others) = state.takeReleasing()
+            return (first, others + state.endDoubt(), state.takeLossHandlers())
+        }
+        for caller in others { caller.resume() }
+        for handler in handlers { handler(nil) }
+        return first
+    }
+}

@@ -1,0 +1,88 @@
+internal import RedlockCore
+internal import RedlockPlatform
+
+/// What the caller of `acquire` needs to make its lease.
+struct Granted: Sendable {
+    let state: LeaseState
+    /// Zero for none.
+    let fencingToken: Int64
+    let lock: LockID
+    let attempts: UInt32
+    let mode: Mode
+
+    init(_ lock: LockID, _ grant: Grant, _ state: LeaseState) {
+        (self.lock, self.state) = (lock, state)
+        (fencingToken, attempts, mode) = (grant.fencingToken ?? 0, UInt32(grant.attempts), grant.mode)
+    }
+}
+
+/// One call of `acquire`: it goes from the caller's task to a turn of the coordinator's loop and back. Copies share one state.
+///
+/// It is small, because very many may wait. State that only the engine needs is not kept here.
+struct LockRequest: Sendable {
+    typealias Outcome = Result<Granted, RedlockError>
+
+    private struct State {
+        /// Under the mutex, for the reason that ``Answering`` gives.
+        var outcome = AnswerState<Outcome>.empty
+        var lock: LockID?
+        var isCancelled = false
+    }
+
+    private let state = Locked(State())
+
+    var lock: LockID? { state.withLock { $0.lock } }
+}
+
+// MARK: - From the caller's task
+
+extension LockRequest {
+    /// Resumes the caller when the request is finished. Call it once.
+    func suspend(_ caller: Suspension) {
+        let suspends = state.withLock { $0.outcome.suspend(caller) }
+        if !suspends { caller.resumeHere() }
+    }
+
+    /// Cancels the request. The task may be cancelled before it is suspended, and before the engine knows the
+    /// request.
+    func cancel(at driver: Driver) {
+        state.withLock { $0.isCancelled = true }
+        driver.post(.cancel(self), here: false)
+    }
+
+    /// Returns the lease of a finished request, and the number of attempts that it took. Call it exactly once, because only a
+    /// lease releases its lock.
+    func takeLease<Held: Lease>(
+        _ type: Held.Type, of resource: Resource, ttl: Nanoseconds, from redlock: Redlock, _ driver: Driver
+    ) throws(RedlockError) -> (lease: Held, attempts: Int) {
+        driver.callerContinues()
+        let granted = try state.withLock { $0.outcome.take() }.get()
+        return (Held(granted, of: resource, ttl: ttl, from: redlock, driver), Int(granted.attempts))
+    }
+}
+
+// MARK: - From the coordinator
+
+extension LockRequest {
+    enum Beginning {
+        case begun(LockID)
+        /// The task was cancelled before the coordinator knew the request.
+        case cancelled
+        /// All lock IDs are in use.
+        case tooMany
+    }
+
+    /// Begins the request under a lock ID that `makeName` makes.
+    func begin(as makeName: () -> LockID?) -> Beginning {
+        state.withLock { state in
+            guard !state.isCancelled else { return .cancelled }
+            state.lock = makeName()
+            return state.lock.map { .begun($0) } ?? .tooMany
+        }
+    }
+
+    /// Returns the caller to resume, if it is suspended already.
+    func finish(_ outcome: Outcome) -> Suspension? {
+        state.withLock { $0.outcome.fill(outcome) }
+    }
+}

@@ -1,0 +1,86 @@
+internal import RedlockPlatform
+
+/// Runs jobs that may block, so that they do not block the coordinator.
+///
+/// Below the limit, one thread is outside of a job while a job waits. So there is a thread for each job that blocks, and
+/// quick jobs share a few. A thread ends when no job waits. The pool of tasks would not do: it has as many threads as
+/// processors.
+final class SideThreads: Sendable {
+    typealias Job = @Sendable () -> Void
+    typealias Start = @Sendable (@escaping Job) throws(ThreadError) -> Void
+
+    /// The most threads at a time. Further jobs wait, in order.
+    static let maximumThreads = 16
+
+    static let shared = SideThreads { job throws(ThreadError) in try startThread("redlock-cancel", job) }
+
+    private struct State {
+        /// The queue is two stacks, so that a job leaves it whole. Freeing a job may run a `deinit` of the user.
+        var added: [Job] = []
+        var next: [Job] = []
+        var threads = 0
+        /// Threads that are starting, or are between two jobs.
+        var free = 0
+
+        /// Returns whether the caller must start a thread, and counts that thread.
+        mutating func addsThread() -> Bool {
+            guard !added.isEmpty || !next.isEmpty, free == 0, threads < maximumThreads else { return false }
+            threads += 1
+            free = 1
+            return true
+        }
+
+        /// Returns the oldest job for a free thread; nil if that thread must end.
+        mutating func take() -> Job? {
+            if next.isEmpty {
+                swap(&added, &next)
+                next.reverse()
+            }
+            free -= 1
+            if next.isEmpty { threads -= 1 }
+            return next.popLast()
+        }
+    }
+
+    private let state = Locked(State())
+    private let start: Start
+
+    init(start: @escaping Start) {
+        self.start = start
+    }
+
+    /// If the system refuses a thread, the job waits for one that runs. If none runs, it runs on the calling thread.
+    func run(_ job: @escaping Job) {
+        let addsThread = state.withLock { state in
+            state.added.append(job)
+            return state.addsThread()
+        }
+        if addsThread { addThread() }
+    }
+
+    private func addThread() {
+        do {
+            try start { self.work() }
+        } catch {
+            let isOnlyThread = state.withLock { state in
+                guard state.threads > 1 else { return true }
+                state.threads -= 1
+                state.free -= 1
+                return false
+            }
+            if isOnlyThread { work() }
+        }
+    }
+
+    private func work() {
+        while runNext() { state.withLock { $0.free += 1 } }
+    }
+
+    /// Runs a job, and frees it before this thread counts as free. Returns false if no job waits.
+    private func runNext() -> Bool {
+        let (job, addsThread) = state.withLock { ($0.take(), $0.addsThread()) }
+        if addsThread { addThread() }
+        job?()
+        return job != nil
+    }
+}

@@ -1,0 +1,61 @@
+package import RedlockCore
+
+// What the module RedlockAdmin needs of an instance: to read keys, and to send commands that belong to no lock request.
+
+extension Redlock {
+    /// What each node says about each key, or why it says nothing. It also waits for connections that are being made.
+    package func look(at keys: [[UInt8]]) async -> [[Result<KeyReport, Vote.Failure>]] {
+        let groups = Dictionary(grouping: keys.indices) { partition(of: keys[$0]) }
+        // All partitions are asked before the first answer is awaited.
+        let surveys = groups.map { partition, indices in
+            let answering = Answering<[Survey.Answers]>()
+            drivers[partition].post(.survey(.look(indices.map { keys[$0] }), answering))
+            return (indices, answering)
+        }
+        var reports: [[Result<KeyReport, Vote.Failure>]] = keys.map { _ in [] }
+        for (indices, answering) in surveys {
+            let answers = await answering.wait {}
+            let now = driver.clock.now()
+            for (position, index) in indices.enumerated() {
+                reports[index] = answers.map { $0.report(onKey: position, at: now) }
+            }
+        }
+        return reports
+    }
+
+    /// Sends commands for one name each to all nodes. Returns the nodes that granted one.
+    package func send(_ commands: [Command]) async -> NodeSet {
+        var granting = NodeSet()
+        for (partition, commands) in Dictionary(grouping: commands, by: { partition(of: $0.key) }) {
+            for (node, answers) in await drivers[partition].survey(.send(commands)).enumerated()
+            where answers.all.contains(where: { $0.vote == .granted }) { granting.insert(node) }
+        }
+        return granting
+    }
+
+    package func vote(_ failure: Vote.Failure, of node: Int) -> NodeVote { driver.nodeVote(.failed(failure), of: node) }
+
+    /// Whether the time of a wait is over.
+    package func isOver(_ wait: Wait) -> Bool { driver.clock.now() >= wait.deadline }
+}
+
+extension Driver {
+    func survey(_ survey: Survey) async -> [Survey.Answers] {
+        let answering = Answering<[Survey.Answers]>()
+        return await answering.wait { post(.survey(survey, answering)) }
+    }
+}
+
+extension Survey.Answers {
+    /// What the node says about one of the keys that it was asked for. Time has passed since it said it.
+    fileprivate func report(onKey index: Int, at now: Instant) -> Result<KeyReport, Vote.Failure> {
+        if let failure { return .failure(failure) }
+        switch all[index] {
+        case .key(var report):
+            if report.remaining < .forever { report.remaining = max(report.remaining - (now - at), .zero) }
+            return .success(report)
+        case .failed(let error): return .failure(error.failure)
+        default: return .failure(.protocolViolation("no report on the key"))
+        }
+    }
+}

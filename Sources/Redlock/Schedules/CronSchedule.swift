@@ -1,0 +1,122 @@
+package import RedlockCore
+
+/// The five fields of a crontab line. The syntax is that of crontab(5), and changes of the clock are treated as in cron(8),
+/// both as Debian has them.
+package struct CronSchedule: Hashable, Sendable {
+    package struct ParseError: Error, Hashable {
+        package let message: String
+    }
+
+    /// A time zone: how many minutes its clock is ahead of UTC, at a minute since 1970.
+    package typealias Zone = (Int64) -> Int64
+
+    private static let minutesPerDay: Int64 = 1_440
+    /// The longest time between two runs, in days: 29 February falls on each weekday within 40 years.
+    private static let longestGap: Int64 = 41 * 366
+    private static let nicknames = [
+        "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@weekly": "0 0 * * 0",
+        "@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *",
+    ]
+
+    private let minutes: Field
+    private let hours: Field
+    private let days: Field
+    private let months: Field
+    private let weekdays: Field
+
+    package init(_ text: String) throws(ParseError) {
+        let words = (Self.nicknames[text] ?? text).lowercased().split(whereSeparator: \.isWhitespace)
+        guard words.count == 5 else {
+            throw ParseError(
+                message: "a schedule has five fields, not \(words.count): minute, hour, day, month and weekday, "
+                    + "as in '0 3 * * *'")
+        }
+        minutes = try Field(words[0], "minute", 0...59)
+        hours = try Field(words[1], "hour", 0...23)
+        days = try Field(words[2], "day", 1...31)
+        months = try Field(words[3], "month", 1...12, names: "jan feb mar apr may jun jul aug sep oct nov dec")
+        weekdays = try Field(words[4], "weekday", 0...7, names: "sun mon tue wed thu fri sat")
+    }
+
+    /// The due times around a time in milliseconds since 1970; nil if the job is never due, as on 30 February.
+    package func times(at now: Int64, in zone: Zone) -> DueTimes? {
+        let minute = now / 60_000
+        guard let last = search(from: minute, by: -1, zone), let next = search(from: minute + 1, by: 1, zone) else {
+            return nil
+        }
+        return DueTimes(last: last * 60_000, next: next * 60_000)
+    }
+
+    private func search(from start: Int64, by step: Int64, _ zone: Zone) -> Int64? {
+        var minute = start
+        while minute >= 0, abs(minute - start) <= Self.longestGap * Self.minutesPerDay {
+            if isDue(at: minute, zone) { return minute }
+            // No zone is a day away from UTC, so no due time is passed over.
+            let isNear = (-2...2).contains { matches(day: minute / Self.minutesPerDay + $0) }
+            minute += isNear ? step : step * Self.minutesPerDay
+        }
+        return nil
+    }
+
+    /// A job at a fixed time of day is due once when the clock changes: right after a change that skips its time, and only the
+    /// first time in an hour that is repeated. Other jobs are due whenever the clock shows their time.
+    private func isDue(at minute: Int64, _ zone: Zone) -> Bool {
+        let offset = zone(minute)
+        guard !minutes.isStar, !hours.isStar else { return matches(minute + offset) }
+        let skipped = max(offset - zone(minute - 1), 0)
+        guard (0...skipped).contains(where: { matches(minute + offset - $0) }) else { return false }
+        let setBack = zone(minute - Self.minutesPerDay) - offset
+        return setBack <= 0 || zone(minute - setBack) == offset
+    }
+
+    private func matches(_ local: Int64) -> Bool {
+        minutes.contains(local % 60) && hours.contains(local / 60 % 24) && matches(day: local / Self.minutesPerDay)
+    }
+
+    /// If both the day and the weekday are restricted, one of them is enough.
+    private func matches(day: Int64) -> Bool {
+        let date = CivilDate(days: day)
+        let isDay = days.contains(date.day)
+        let isWeekday = weekdays.contains(date.weekday) || weekdays.contains(date.weekday + 7)
+        return months.contains(date.month) && (days.isStar || weekdays.isStar ? isDay && isWeekday : isDay || isWeekday)
+    }
+}
+
+extension CronSchedule {
+    /// A list of `*`, `5` or `1-5`. A star or a range may have a step: `*/15`.
+    private struct Field: Hashable, Sendable {
+        private var bits: UInt64 = 0
+        let isStar: Bool
+
+        init(_ text: Substring, _ name: String, _ limits: ClosedRange<Int>, names: String = "") throws(ParseError) {
+            isStar = text.first == "*"
+            for item in text.split(separator: ",", omittingEmptySubsequences: false) {
+                guard let values = Self.values(item, limits, names.split(separator: " ")) else {
+                    throw ParseError(
+                        message:
+                            "the \(name) of the schedule must be from \(limits.lowerBound) to \(limits.upperBound), "
+                            + "written as *, 5, 1-5, 1,3 or */2"
+                            + (names.isEmpty ? "" : ", or by the names \(names); a range goes upwards"))
+                }
+                for value in values { bits |= 1 << value }
+            }
+        }
+
+        func contains(_ value: Int64) -> Bool { bits >> value & 1 == 1 }
+
+        private static func values(_ item: Substring, _ limits: ClosedRange<Int>, _ names: [Substring])
+            -> StrideThrough<Int>?
+        {
+            let parts = item.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+            guard let step = parts.count == 2 ? Int(parts[1]) : 1, step > 0 else { return nil }
+            guard parts[0] != "*" else { return stride(from: limits.lowerBound, through: limits.upperBound, by: step) }
+            let words = parts[0].split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
+            let ends = words.compactMap { word in names.firstIndex(of: word).map { $0 + limits.lowerBound } ?? Int(word)
+            }
+            guard ends.count == words.count, ends.count >= parts.count, ends.allSatisfy(limits.contains),
+                let first = ends.first, let last = ends.last, first <= last
+            else { return nil }
+            return stride(from: first, through: last, by: step)
+        }
+    }
+}

@@ -1,0 +1,50 @@
+package import RedlockCore
+
+/// The commands that take a lock away from one holder, made from the nodes' reports.
+package struct Break: Sendable {
+    package struct AmbiguousToken: Error {}
+
+    /// The holder's name on most nodes.
+    package let label: String
+    /// The commands for all nodes. Each changes only a key with its token.
+    package private(set) var commands: [Command] = []
+
+    /// Nil if no node has a token that begins with the digits.
+    ///
+    /// - Parameter keys: What each node says; nil for a node that did not answer.
+    package init?(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], digits: String) throws(AmbiguousToken) {
+        func tokens(_ values: [StoredValue]) -> Set<Token> {
+            Set(values.compactMap { $0.owner?.token }.filter { $0.description.utf8.starts(with: digits.utf8) })
+        }
+        let values = keys.compactMap { $0?.value }
+        let held = tokens(LockReport(keys, lists: lists).holders)
+        let found = held.isEmpty ? tokens(values.flatMap(\.holders)) : held
+        guard found.count <= 1 else { throw AmbiguousToken() }
+        // Of very many readers, the nodes list only some. A whole token needs no list.
+        let isListCut = keys.contains { $0?.rowCount ?? 0 > Limits.reportedRows }
+        guard let token = found.first ?? (isListCut ? Token(digits.utf8) : nil) else { return nil }
+
+        let entries = values.compactMap { value in value.holders.first { $0.owner?.token == token } }
+        let entry = entries.mostCommon { $0 }
+        label = entry?.owner?.label ?? ""
+        // Copies of the slot's marker have other tokens. An old marker that one node has kept stands only for itself.
+        let isSlot = entry?.isMarker == true && !held.isEmpty
+        for value in values {
+            switch value {
+            case .done(let marker, _) where isSlot || marker == token:
+                add(.marker(marker, key: key, milliseconds: 0))
+            case .lock(token, _):
+                add(Command(.verb(.release()), key: key, token: token))
+            case .rows(let want, _):
+                add(Command(.verb(.release()), key: key, token: token, mode: want.mode))
+            case .done, .lock, .reserved, .other: break
+            }
+        }
+    }
+
+    private mutating func add(_ command: Command) {
+        var command = command
+        command.isForeign = true
+        if !commands.contains(command) { commands.append(command) }
+    }
+}

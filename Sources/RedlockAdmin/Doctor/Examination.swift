@@ -1,0 +1,120 @@
+package import RedlockCore
+package import RedlockIO
+internal import RedlockPlatform
+package import RedlockRedis
+
+/// Examines all nodes at the same time, each on a thread of its own. It can be run repeatedly.
+package final class Examination: Sendable {
+    private typealias Outcome = Result<ServerReport, ProbeFailure>
+
+    /// The time beyond the deadline that late threads get.
+    private static let slackMilliseconds: Int64 = 100
+
+    private let addresses: [NodeAddress]
+    /// See ``Parameters/lists``.
+    package let lists: [NodeSet]
+    private let key: [UInt8]
+    private let keySpaces: [KeySpace]
+    private let resources: [[UInt8]]
+    private let timeout: Nanoseconds
+    private let makeLinks: LinkMaker
+    /// The nodes that are being asked. A name lookup cannot be aborted. While one is running, no second one is
+    /// started.
+    private let busy = Locked<Set<Int>>([])
+
+    /// - Parameters:
+    ///   - tls: Settings for `rediss://` nodes, where their URLs have none.
+    ///   - key: A key that no client uses, for the trials of the rights.
+    ///   - resources: Keys of locks that are read, with their fencing numbers.
+    ///   - makeLinks: Makes the links to nodes of other stores than Redis.
+    ///   - timeout: How long each node may take for all of its answers. All nodes are asked at the same time.
+    package init(
+        _ urls: [String], tls: TLSSettings = TLSSettings(), key: [UInt8], keySpaces: [KeySpace] = [KeySpace()],
+        resources: [[UInt8]] = [],
+        timeout: Nanoseconds, makeLinks: @escaping LinkMaker
+    ) throws(NodeAddress.ParseError) {
+        let nodes = try NodeLists(urls, tls: tls)
+        (addresses, lists) = (nodes.addresses, nodes.lists)
+        self.key = key
+        self.keySpaces = keySpaces
+        self.resources = resources
+        self.timeout = timeout
+        self.makeLinks = makeLinks
+    }
+
+    /// The system refuses this process a thread or a descriptor, so the nodes cannot be examined.
+    package struct Scarcity: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    /// Examines each node, and returns the reports in the order of the nodes.
+    package func run(_ expected: Expectations) async throws(Scarcity) -> [NodeReport] {
+        var parameters = Parameters(nodes: addresses.count)
+        parameters.quarantines = expected.quarantines
+        parameters.maximumTTL = expected.maximumTTL
+        let outcomes: Result<[Outcome], ThreadError> = await withCheckedContinuation { continuation in
+            do throws(ThreadError) {
+                try startThread { [self, parameters] in continuation.resume(returning: runBlocking(parameters)) }
+            } catch {
+                continuation.resume(returning: .failure(error))
+            }
+        }
+        let found: [Outcome]
+        do throws(ThreadError) {
+            found = try outcomes.get()
+        } catch {
+            throw Scarcity(description: error.description)
+        }
+        for case .failure(.connection(.noDescriptor(let text))) in found {
+            throw Scarcity(description: "the system refuses another descriptor: \(text)")
+        }
+        return zip(addresses, found).map { address, outcome in
+            NodeReport(
+                node: address.description, host: address.host, outcome: outcome)
+        }
+    }
+
+    private func ask(_ address: NodeAddress, _ parameters: Parameters, until deadline: Int64) -> Outcome {
+        do throws(ProbeFailure) {
+            guard address.store == .redis else {
+                return .success(ServerReport(try Probe.ask(address, by: makeLinks, until: deadline), parameters))
+            }
+            return .success(
+                try Probe.ask(node: address, key: key, keySpaces, resources: resources, parameters, until: deadline))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    private func runBlocking(_ parameters: Parameters) -> Result<[Outcome], ThreadError> {
+        let answers = Monitor([Int: Outcome]())
+        let deadline = BootClock.nanoseconds + timeout.count
+        let asked = addresses.indices.filter { index in busy.withLock { $0.insert(index).inserted } }
+        for index in asked {
+            do throws(ThreadError) {
+                try startThread { [self, address = addresses[index]] in
+                    let outcome = ask(address, parameters, until: deadline)
+                    busy.withLock { _ = $0.remove(index) }
+                    answers.update { $0[index] = outcome }
+                }
+            } catch {
+                busy.withLock { _ = $0.remove(index) }
+                return .failure(error)
+            }
+        }
+        let limit = timeout.count + Self.slackMilliseconds * 1_000_000
+        _ = answers.wait(atMost: limit) { $0.count == asked.count ? () : nil }
+        return .success(
+            answers.update { answers in addresses.indices.map { answers[$0] ?? .failure(.lookUpTimedOut) } })
+    }
+}
+
+extension NodeAddress {
+    /// The host of the node, by its name. All names of this machine count as one.
+    fileprivate var host: String {
+        guard case .tcp(let host, _) = endpoint, host != "localhost", host != "::1", !host.hasPrefix("127.") else {
+            return NodeReport.thisMachine
+        }
+        return host
+    }
+}

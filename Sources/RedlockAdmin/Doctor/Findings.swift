@@ -1,0 +1,25 @@
+import RedlockCore
+import RedlockIO
+
+/// The findings about one node. Each topic is a function of the report, and topics do not depend on each other.
+package enum NodeFindings {
+    package static func all(_ report: NodeReport, _ expected: Expectations) -> [Finding] {
+        var findings: [Finding]
+        switch report.outcome {
+        case .failure(let failure):
+            findings = [unreachable(failure, expected)]
+        case .success(let server) where server.store != .redis:
+            findings = store(server, expected)
+        case .success(let server):
+            findings =
+                role(server, expected) + topology(server, expected) + version(server) + readiness(server)
+                + persistence(server, expected)
+                + quarantine(server, expected) + memory(server) + writing(server) + speed(server, expected)
+                + clock(server)
+                + rights(server, expected) + access(server, host: report.host) + certificates(server)
+                + plainPort(server)
+        }
+        for index in findings.indices { findings[index].nodes = [report.node] }
+        return findings
+    }
+}

@@ -1,0 +1,131 @@
+package import RedlockCore
+package import RedlockIO
+package import RedlockPlatform
+package import RedlockRedis
+
+/// Finds the names of locks on all nodes at the same time, by `SCAN`. It changes nothing.
+package struct KeySearch: Sendable {
+    /// The approximate number of keys that a node reads in one step. It keeps the node busy for about a millisecond.
+    private static let keysPerStep = 1_000
+
+    private let keySpaces: [KeySpace]
+    private let keyPrefix: [UInt8]
+    private let prefix: [UInt8]
+    private let limit: Int
+    private let stepTimeout: Nanoseconds
+    private let timeLimit: Nanoseconds
+    /// Whether keys that are named like fencing numbers are left out, so that they do not use up the limit.
+    package var skipsNumbers = true
+
+    /// - Parameters:
+    ///   - keySpaces: One for each partition.
+    ///   - prefix: How the names begin.
+    ///   - limit: The most names to return.
+    ///   - stepTimeout: How long a node may take to answer.
+    ///   - timeLimit: How long the whole search may take.
+    package init(_ keySpaces: [KeySpace], prefix: [UInt8], limit: Int, stepTimeout: Nanoseconds, timeLimit: Nanoseconds)
+    {
+        (self.keySpaces, keyPrefix) = (keySpaces, keySpaces[0].prefix)
+        self.prefix = keyPrefix + prefix
+        self.limit = limit
+        self.stepTimeout = stepTimeout
+        self.timeLimit = timeLimit
+    }
+
+    package struct Report: Sendable {
+        /// Sorted, each name once.
+        package var names: [[UInt8]] = []
+        /// Whether there are more names than the limit.
+        package var isCut = false
+        /// The nodes whose keys were all read.
+        package var searched = NodeSet()
+        /// A line for each of the other nodes, with the reason.
+        package var failures: [String] = []
+    }
+
+    private struct NodeResult: Sendable {
+        var names: Set<[UInt8]> = []
+        var failure: String?
+    }
+
+    /// Searches the nodes, each on a thread of its own.
+    package func run(on addresses: [NodeAddress]) async throws(ThreadError) -> Report {
+        let deadline = BootClock.nanoseconds + timeLimit.count
+        let (results, finished) = AsyncStream<(Int, NodeResult)>.makeStream()
+        for (node, address) in addresses.enumerated() {
+            try startThread { finished.yield((node, search(address, until: deadline))) }
+        }
+        var report = Report()
+        var counts: [[UInt8]: Int] = [:]
+        for await (node, result) in results.prefix(addresses.count) {
+            for name in result.names { counts[name, default: 0] += 1 }
+            if let failure = result.failure {
+                report.failures.append("\(addresses[node]): \(failure)")
+            } else {
+                report.searched.insert(node)
+            }
+        }
+        // Names that only one node has are cut first, so that no node can hide the locks of the others.
+        let names = Self.sorted(counts.keys)
+        report.names = Self.sorted((names.filter { counts[$0] != 1 } + names.filter { counts[$0] == 1 }).prefix(limit))
+        report.isCut = names.count > limit
+        report.failures.sort()
+        return report
+    }
+
+    private static func sorted(_ names: some Sequence<[UInt8]>) -> [[UInt8]] {
+        names.sorted { $0.lexicographicallyPrecedes($1) }
+    }
+
+    private func search(_ address: NodeAddress, until deadline: Int64) -> NodeResult {
+        guard address.store == .redis else { return NodeResult(failure: "only Redis nodes can be searched") }
+        var result = NodeResult()
+        var stepDeadline: Int64 { BootClock.nanoseconds + stepTimeout.count }
+        do throws(ProbeFailure) {
+            let (locations, missing) = try Location.all(of: address, keySpaces, until: stepDeadline)
+            if !missing.isEmpty { result.failure = "the partitions \(missing) have no primary that answers" }
+            for location in locations {
+                var connection = try Probe.connect(location.server, stepDeadline, expecting: .keys)
+                try Probe.signIn(location.server, &connection)
+                let tag = location.keys.tag
+                var scan = KeyScan(prefix: tag + prefix, keysPerStep: Self.keysPerStep)
+                while scan.cursor != nil, BootClock.nanoseconds < deadline {
+                    connection.deadline = stepDeadline
+                    switch scan.read(try Probe.ask([scan.question], &connection)[0]) {
+                    case .success(let keys): add(keys, after: tag, to: &result)
+                    case .failure(let failure): result.failure = failure.reason
+                    }
+                }
+                if scan.cursor != nil { result.failure = "its keys were not all read within \(timeLimit.text)" }
+                // A key that does not exist is redirected while its slot is being moved.
+                let absent = ["GET"].words + [location.keys.record + ":absent".utf8]
+                if location.keys.isOnCluster, try Probe.ask([absent], &connection)[0].showsCluster {
+                    result.failure = "its hash slot is being moved"
+                }
+            }
+        } catch {
+            var expected = Expectations()
+            expected.timeout = stepTimeout
+            result.failure = NodeFindings.unreachable(error, expected).seen
+        }
+        return result
+    }
+
+    private func add(_ keys: [[UInt8]], after tag: [UInt8], to result: inout NodeResult) {
+        for key in keys where isLock(key, after: tag) {
+            result.names.insert([UInt8](key.dropFirst(tag.count + keyPrefix.count)))
+        }
+        // All nodes keep the same first names, in whichever order they are found. One more shows the cut.
+        if result.names.count > 2 * limit { result.names = Set(Self.sorted(result.names).prefix(limit + 1)) }
+    }
+
+    private func isLock(_ key: [UInt8], after tag: [UInt8]) -> Bool {
+        func ends(with suffix: String) -> Bool { key.reversed().starts(with: suffix.utf8.reversed()) }
+        let isNumber =
+            ends(with: Command.numberSuffix) && key.contains(UInt8(ascii: "}")) || ends(with: Command.floorKey)
+        let others = [NodeRecord.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
+        let length = key.count - tag.count
+        return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes
+            && !(isNumber && skipsNumbers) && !others.contains(where: ends)
+    }
+}

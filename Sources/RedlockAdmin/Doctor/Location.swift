@@ -1,0 +1,96 @@
+package import RedlockCore
+package import RedlockIO
+package import RedlockRedis
+
+/// The server that has the keys of one partition of a Redis node.
+package struct Location: Sendable {
+    package let server: NodeAddress
+    package let keys: KeySpace
+    /// Nil for a single server.
+    package let servers: Servers?
+
+    /// Finds each partition as a client does. Only a cluster has more than one location. It blocks.
+    ///
+    /// - Parameter deadline: A time on ``BootClock``.
+    /// - Returns: At least one location, and the numbers of the partitions that have none.
+    static func all(of node: NodeAddress, _ keySpaces: [KeySpace], until deadline: Int64) throws(ProbeFailure)
+        -> (found: [Location], missing: [Int])
+    {
+        var (found, missing, failure): ([Location], [Int], ProbeFailure?) = ([], [], nil)
+        for keys in keySpaces where found.first?.keys.isOnCluster != false {
+            // A shard that hangs must leave time for the others.
+            let end = keySpaces.count == 1 ? deadline : (BootClock.nanoseconds + deadline) / 2
+            do {
+                found.append(try Location(of: node, keys, until: end))
+            } catch {
+                missing.append(keys.partition.index)
+                failure = failure ?? error
+            }
+        }
+        if found.isEmpty, let failure { throw failure }
+        return (found, missing)
+    }
+
+    private init(of node: NodeAddress, _ keys: KeySpace, until deadline: Int64) throws(ProbeFailure) {
+        let link: BlockingLink
+        do {
+            link = try BlockingLink { RedisLinks(to: [node], [KnownServers(loop: $0)], keys: keys, for: .reading) }
+        } catch {
+            throw .connection(.noDescriptor(error.description))
+        }
+        defer { link.end() }
+        while let event = link.next(until: deadline) {
+            if case .closed(let reason, _) = event { throw .noPrimary(reason) }
+            guard case .connected = event else { continue }
+            let found = link.inspect { ($0 as? RedisLinks)?.location(of: 0) }
+            (server, self.keys, servers) = (found?.servers.primary ?? node, found?.keys ?? keys, found?.servers)
+            return
+        }
+        throw node.topology == .single
+            ? .connection(.answerTimedOut) : .noPrimary("too few of \(node) answer, or the primary hangs")
+    }
+}
+
+/// The servers behind a node that is a set of Sentinels or a cluster.
+package struct TopologyReport: Sendable {
+    /// Each partition's primary, and the hash tag that the client puts before its keys.
+    package var primaries: [(server: String, tag: String)] = []
+    /// Nil for Sentinels.
+    package var shards: Int?
+    /// How long the primary must be silent before a failover begins; nil if the user may not ask.
+    package var detectionTime: Nanoseconds?
+    /// The partitions without a primary that answers.
+    package var missing: [Int] = []
+    /// How many of the URL's Sentinels the others cannot reach.
+    package var silentSentinels = 0
+
+    package init() {}
+
+    /// Nil for a single server. It blocks.
+    init?(of node: NodeAddress, _ locations: [Location], until deadline: Int64) {
+        guard let servers = locations[0].servers else { return nil }
+        primaries = locations.map { ($0.server.description, String(decoding: $0.keys.tag, as: UTF8.self)) }
+        shards = servers.shards
+        var (setting, questions) = ("cluster-node-timeout", [["CONFIG", "GET", "cluster-node-timeout"]])
+        if case .sentinel(let name, _) = node.topology {
+            (setting, questions) = (
+                "down-after-milliseconds", [["SENTINEL", "MASTER", name], ["SENTINEL", "CKQUORUM", name]]
+            )
+        }
+        guard var connection = try? Probe.connect(servers.informant, deadline, expecting: .keys) else { return }
+        // A Sentinel may need no password.
+        try? Probe.signIn(servers.informant, &connection)
+        guard let replies = try? Probe.ask(questions.map(\.words), &connection), case .list(let words) = replies[0]
+        else { return }
+        detectionTime = NodeFactsReader.setting(setting, words).flatMap { Int64($0) }.map {
+            Nanoseconds(clampingMilliseconds: $0)
+        }
+        // The reply is `OK 2 usable Sentinels…`, or `NOQUORUM 1 usable Sentinels…`.
+        switch replies.last {
+        case .status(let text), .error(let text):
+            let usable = text.split(separator: " ").dropFirst().first.flatMap { UInt8($0) }
+            silentSentinels = usable.map { max(node.members.count - Int($0), 0) } ?? 0
+        default: break
+        }
+    }
+}

@@ -1,0 +1,115 @@
+package import RedlockCore
+package import RedlockIO
+package import RedlockRedis
+
+/// Deletes old fencing numbers on one node, step by step, for `redlock admin forget-counters`.
+///
+/// Each step is one script, which raises the node's floor before it deletes anything. So the removal may stop after
+/// any step. It may be repeated, and run while locks are in use.
+package struct NumberRemoval: Sendable {
+    /// The approximate number of keys in one step. It keeps the node busy for no longer than one or two milliseconds.
+    package static let keysPerStep = 500
+    /// How long one step may take.
+    package static let stepTimeout = Nanoseconds.seconds(10)
+
+    /// The highest number that is deleted, in microseconds since 1970.
+    package var cutoff: Int64
+    /// The least distance between the cutoff and the node's own clock.
+    package var age: Nanoseconds
+    /// One for each partition. Only numbers of keys with their prefix are deleted.
+    package var keySpaces = [KeySpace()]
+    /// Whether the run changes nothing and only counts.
+    package var isDry = false
+    /// The largest number of keys that are checked per second.
+    package var rate = 20_000
+
+    package init(cutoff: Int64, age: Nanoseconds) {
+        self.cutoff = cutoff
+        self.age = age
+    }
+
+    /// The result of the removal on one node.
+    package struct Report: Hashable, Sendable {
+        /// The node's floor; in a dry run, the floor that it would get.
+        package var floor: Int64 = 0
+        package var numbers: Int64 = 0
+        package var deleted: Int64 = 0
+        /// The number of numbers that no clock can have proposed. They are kept.
+        package var implausible: Int64 = 0
+        /// The number of keys that end like the key of a fencing number, but hold no number or cannot be read by the
+        /// user. They are kept.
+        package var others: Int64 = 0
+        /// Why the removal stopped early; nil if all keys were checked.
+        package var failure: String?
+
+        package init() {}
+    }
+
+    /// Removes numbers from one node. It blocks.
+    ///
+    /// - Parameters:
+    ///   - pause: Waits for this time; returns false to stop the removal.
+    ///   - progress: Called after each step.
+    package func run(
+        on address: NodeAddress, pause: (Nanoseconds) -> Bool, progress: (Report) -> Void
+    ) -> Report {
+        var report = Report()
+        do throws(ProbeFailure) {
+            let (locations, missing) = try Location.all(of: address, keySpaces, until: deadline)
+            if !missing.isEmpty { report.failure = "the partitions \(missing) have no primary that answers" }
+            for location in locations where report.failure == nil {
+                var connection = try Probe.connect(location.server, deadline, expecting: .keys)
+                try Probe.signIn(location.server, &connection)
+                var scan = KeyScan(prefix: [], suffix: Command.numberSuffix, keysPerStep: Self.keysPerStep)
+                while scan.cursor != nil, report.failure == nil {
+                    connection.deadline = deadline
+                    switch scan.read(try Probe.ask([scan.question], &connection)[0]) {
+                    case .success(let page): try forget(page, of: location.keys, &connection, &report)
+                    case .failure(let failure): report.failure = failure.reason
+                    }
+                    progress(report)
+                    if scan.cursor != nil, !pause(.seconds(1) * Int64(Self.keysPerStep) / Int64(rate)) {
+                        report.failure = "interrupted"
+                    }
+                }
+            }
+        } catch {
+            report.failure = NodeFindings.unreachable(error, Expectations()).seen
+        }
+        return report
+    }
+
+    private var deadline: Int64 { BootClock.nanoseconds + Self.stepTimeout.count }
+
+    /// Whether the key is the counter of a lock with the prefix: see ``Command/numberKey(of:)``.
+    private static func isCounter(_ key: [UInt8], of keys: KeySpace) -> Bool {
+        guard !keys.isOnCluster else { return key.starts(with: keys.tag + keys.prefix) }
+        return key.starts(with: keys.prefix)
+            || key.starts(with: "{".utf8 + keys.prefix)
+                && key.dropLast(Command.numberSuffix.count).last == UInt8(ascii: "}")
+    }
+
+    private func forget(
+        _ page: [[UInt8]], of keys: KeySpace, _ connection: inout BlockingConnection, _ report: inout Report
+    ) throws(ProbeFailure) {
+        let names = [keys.lowWaterMark] + page.filter { Self.isCounter($0, of: keys) }
+        let arguments = [String(cutoff), String(age.count / 1_000), isDry ? "1" : "0"]
+        let reply = try Probe.ask(
+            [["EVAL", Script.forgetNumbers.source, String(names.count)].words + names + arguments.words], &connection)[
+                0]
+        guard case .list(let elements) = reply, elements.count == 5, case .text(let text) = elements[0],
+            let floor = Int64(text)
+        else {
+            report.failure = if case .error(let text) = reply { text } else { "no answer to the command" }
+            return
+        }
+        let counts = elements[1...].map {
+            if case .integer(let count) = $0 { Int64(UInt16(clamping: count)) } else { Int64(0) }
+        }
+        report.floor = floor
+        report.numbers += counts[0]
+        report.deleted += counts[1]
+        report.implausible += counts[2]
+        report.others += counts[3]
+    }
+}

@@ -1,0 +1,168 @@
+import RedlockCore
+import RedlockIO
+import RedlockPlatform
+import RedlockRedis
+
+/// Asks one node all questions. It blocks, and judges nothing.
+enum Probe {
+    /// The number of clock readings. The one with the shortest round trip counts.
+    static let clockSamples = 7
+    /// How long a server may take to show whether it speaks TLS, in nanoseconds.
+    private static let detectionLimit: Int64 = 1_000_000_000
+
+    /// Asks the primary of a node. Of several partitions, it returns the answers of one in quarantine, or else of the first.
+    static func ask(
+        node: NodeAddress, key: [UInt8], _ keySpaces: [KeySpace], resources: [[UInt8]], _ parameters: Parameters,
+        until deadline: Int64
+    ) throws(ProbeFailure) -> ServerReport {
+        if node.topology == .single {
+            let answers = try ask(node, key: key, keys: keySpaces[0], resources: resources, until: deadline)
+            guard answers.facts.contains(where: \.showsCluster) else { return ServerReport(answers, parameters) }
+        }
+        let (locations, missing) = try Location.all(of: node, keySpaces, until: deadline)
+        var reports: [ServerReport] = []
+        for location in locations {
+            let tag = location.keys.tag
+            let answers = try ask(
+                location.server, key: tag + key, keys: location.keys, resources: resources.map { tag + $0 },
+                until: deadline)
+            reports.append(ServerReport(answers, parameters))
+        }
+        var report = reports.first { $0.quarantine != nil } ?? reports[0]
+        report.topology = TopologyReport(of: node, locations, until: deadline)
+        report.topology?.missing = missing
+        return report
+    }
+
+    /// - Parameters:
+    ///   - key: A key that no client uses, for the trials of the rights.
+    ///   - resources: Keys of locks that are read, with their fencing numbers.
+    ///   - deadline: A time on ``BootClock``. It limits everything except the name lookup.
+    private static func ask(
+        _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]] = [], until deadline: Int64
+    ) throws(ProbeFailure) -> NodeAnswers {
+        // A plain Redis server never answers a TLS handshake. So keep some time to try a plain connection.
+        let reserve = address.tls == nil ? 0 : min(detectionLimit, (deadline - BootClock.nanoseconds) / 5)
+        do throws(ProbeFailure) {
+            return try askAll(address, key: key, keys: keys, resources: resources, until: deadline - reserve)
+        } catch {
+            if isUnexpectedEnd(error), speaksTLS(address, deadline) { throw .speaksTLS }
+            if error == .connection(.answerTimedOut), address.tls != nil, address.speaksPlainRedis(until: deadline) {
+                throw .connection(.tls(TLSFailure(.plainServer, "the server does not speak TLS")))
+            }
+            throw error
+        }
+    }
+
+    /// Whether a server of TLS may have ended a plain connection like this. Redis closes it; others send an alert first.
+    private static func isUnexpectedEnd(_ failure: ProbeFailure) -> Bool {
+        switch failure {
+        case .connection(.ended), .connection(.notRedis): true
+        default: false
+        }
+    }
+
+    private static func speaksTLS(_ address: NodeAddress, _ deadline: Int64) -> Bool {
+        address.tls == nil && address.speaksTLS(until: min(deadline, BootClock.nanoseconds + detectionLimit))
+    }
+
+    private static func askAll(
+        _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]], until deadline: Int64
+    ) throws(ProbeFailure) -> NodeAnswers {
+        var connection = try connect(address, deadline)
+        try signIn(address, &connection)
+        let facts: [Reply]
+        do {
+            facts = try ask(NodeFactsReader.handshake(recordKey: keys.record), &connection)
+        } catch {
+            if case .connection(.ended) = error { throw .limitedProxy }
+            throw error
+        }
+        let info = try ask(NodeAnswers.questions, &connection)
+        let answeredAt = now
+        var samples: [NodeAnswers.ClockSample] = []
+        for _ in 0..<clockSamples {
+            let wall = WallClock.microseconds
+            let sentAt = now
+            let reply = try ask([["TIME"]], &connection)[0]
+            samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
+        }
+        let counters = resources.map { Command.numberKey(of: $0) } + [keys.lowWaterMark]
+        let numbers = resources.isEmpty ? [] : try ask(counters.map { ["GET"].words + [$0] }, &connection)
+        let questions = resources.flatMap(CommandFormatter.questions)
+        let locks = questions.isEmpty ? [] : try ask(questions, &connection)
+        let rights = try ask(Right.all.map { $0.trial(on: key) }, &connection)
+        var answers = NodeAnswers(
+            answeredAt: answeredAt, facts: facts, info: info, rights: rights, clock: samples,
+            hasPassword: address.password != nil,
+            stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
+        answers.numbers = numbers
+        answers.locks = locks
+        answers.tls = connection.tls
+        if answers.tls != nil { answers.plainPort = try ask([NodeAnswers.plainPortQuestion], &connection)[0] }
+        return answers
+    }
+
+    /// Returns the node's answer to a client that has not signed in. It tries DEL, because a user may exist only for
+    /// PING.
+    private static func askAsStranger(_ address: NodeAddress, key: [UInt8], until deadline: Int64) -> Reply? {
+        do throws(ProbeFailure) {
+            var connection = try connect(address, deadline)
+            let pong = try ask([["PING"]], &connection)[0]
+            if case .error = pong { return pong }
+            return try ask([[[UInt8]("DEL".utf8), key]], &connection)[0]
+        } catch {
+            return nil
+        }
+    }
+
+    static func connect(_ address: NodeAddress, _ deadline: Int64, expecting content: ReplyReader.Content = .answers)
+        throws(ProbeFailure) -> BlockingConnection
+    {
+        do throws(BlockingConnection.Failure) {
+            return try BlockingConnection(to: address, until: deadline, expecting: content)
+        } catch {
+            throw .connection(error)
+        }
+    }
+
+    private static func ask(
+        _ commands: [[String]], _ connection: inout BlockingConnection
+    ) throws(ProbeFailure) -> [Reply] {
+        try ask(commands.map { words in words.map { [UInt8]($0.utf8) } }, &connection)
+    }
+
+    static func ask(
+        _ commands: [[[UInt8]]], _ connection: inout BlockingConnection
+    ) throws(ProbeFailure) -> [Reply] {
+        do throws(BlockingConnection.Failure) {
+            return try connection.ask(commands)
+        } catch {
+            throw .connection(error)
+        }
+    }
+
+    static func signIn(
+        _ address: NodeAddress, _ connection: inout BlockingConnection
+    ) throws(ProbeFailure) {
+        if let password = address.password, let words = address.signIn {
+            if case .error(let text) = try ask([words], &connection)[0] {
+                // Leave out the server's text, because it may quote the AUTH command.
+                throw Reply.error(text).turnsAway
+                    ? .turnedAway(text)
+                    : .signIn(
+                        text.contains(password) || text.contains(password.printable) ? "refused" : text)
+            }
+        }
+        if address.database != 0 {
+            let reply = try ask([["SELECT", String(address.database)]], &connection)[0]
+            if case .error(let text) = reply { throw Reply.error(text).turnsAway ? .turnedAway(text) : .database(text) }
+        }
+        if case .error(let text) = try ask([["PING"]], &connection)[0] {
+            if Reply.error(text).turnsAway { throw .turnedAway(text) }
+            if text.hasPrefix("NOAUTH") { throw .signIn(text) }
+        }
+    }
+
+    static var now: Instant { Instant(nanoseconds: BootClock.nanoseconds) }
+}

@@ -1,0 +1,74 @@
+import RedlockCore
+import RedlockPlatform
+
+// Findings about the named resources: keys that keep clients from the lock, and when to take a lock away.
+
+extension SetFindings {
+    /// - Parameter lists: See ``Parameters/lists``.
+    static func locks(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet]) -> [Finding] {
+        expected.resources.enumerated().compactMap { index, resource in
+            let keys = reports.map { report -> KeyReport? in
+                guard let locks = report.server?.locks, locks.indices.contains(index) else { return nil }
+                return locks[index]
+            }
+            let report = LockReport(keys, lists: lists)
+            return finding(resource, report, on: report.nodes.map { reports[$0].node })
+        }
+    }
+
+    private static func finding(_ key: [UInt8], _ report: LockReport, on nodes: [String]) -> Finding? {
+        guard report.state != .reserved else {
+            return Finding(
+                .note, .lockHeld,
+                seen:
+                    "nobody holds '\(key.printable)'; it is reserved for \(report.waiters.first?.label.printable ?? "a waiter")",
+                risk: "Others get it after that client, which may be waiting for another name too.", change: "Wait.")
+        }
+        guard let value = report.value else { return nil }
+        let (resource, holder, ending) = (key.printable, holder(value, report), ending(value, key))
+        guard report.remaining < .forever else {
+            return Finding(
+                .problem, .lockNeverEnds, seen: "the key of '\(resource)' has no expiry; it is of \(holder)",
+                risk: "{The node never grants|These nodes never grant} this lock to anybody else.",
+                change: "If that client does not use it any more, \(ending)", nodes: nodes)
+        }
+        let time = report.remaining.secondsText
+        switch report.state {
+        case .held where value.isMarker:
+            return Finding(
+                .note, .lockHeld,
+                seen: "the work of '\(resource)' is done, by \(holder); it is remembered for another \(time)",
+                risk: "Nobody does it again before that.", change: "Only if it has to be done again, \(ending)")
+        case .held:
+            return Finding(
+                .note, .lockHeld, seen: "'\(resource)' is held by \(holder), for another \(time) unless it is extended",
+                risk: "Others wait until it is released, or until its holder dies and this time is over.",
+                change: "Only if the holder hangs, and nobody can stop it, \(ending)")
+        case .split:
+            return Finding(
+                .warning, .lockSplit,
+                seen:
+                    "nobody holds '\(resource)', and nobody can acquire it for \(time): several attempts share the nodes",
+                risk: "Clients wait although the lock is free.",
+                change: "Wait. If it is urgent, and the client of an attempt has died, as perhaps \(holder), \(ending)"
+            )
+        case .free, .leftover, .reserved, .unclear: return nil
+        }
+    }
+
+    /// The holder in words.
+    private static func holder(_ value: StoredValue, _ report: LockReport) -> String {
+        guard let (token, label) = value.owner else { return "a client of another kind" }
+        let name = label.isEmpty ? "a client without a name (token \(token.description.prefix(12)))" : label.printable
+        guard case .rows(let want, _) = report.key, report.holderCount > 1 else { return name }
+        return "\(want.holders(report.holderCount)), among them \(name)"
+    }
+
+    /// How to take the lock away. The command has a line of its own.
+    private static func ending(_ value: StoredValue, _ key: [UInt8]) -> String {
+        guard let token = value.owner?.token else { return "run on each of its nodes:\nredis-cli DEL \(key.shellWord)" }
+        let name = (key.first == UInt8(ascii: "-") ? "-- " : "") + key.shellWord
+        return
+            "read in docs/holders.md what this breaks, and run:\nredlock break --owner \(token.description.prefix(12)) \(name)"
+    }
+}

@@ -1,0 +1,100 @@
+import RedlockCore
+import RedlockPlatform
+
+// Findings about the fencing numbers of the named resources. Whether a number is plausible depends on the numbers of
+// the other nodes.
+//
+// The advice names no number to set. What the doctor has read may be incomplete, and is old when the operator acts; a number that
+// is too low repeats a token. Only a grant of the lock gives one that is safe.
+
+extension SetFindings {
+    static func numbers(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet]) -> [Finding] {
+        expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) }
+            + floors(reports, expected, lists)
+    }
+
+    private static let procedure = "Do not delete it. Follow “Correcting a number” in docs/fencing.md."
+
+    private static func numbers(
+        of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]
+    ) -> [Finding] {
+        let key = Command.numberKey(of: expected.resources[index])
+        let plausible = highestPlausible(among: reports, lists) { $0.height(index) }
+        return reports.compactMap { report in
+            guard let stored = report.server?.number(index) else { return nil }
+            if case .refused(let text) = stored { return refused(key.printable, text, report.node) }
+            guard let fault = stored.fault(above: plausible) else { return nil }
+            return Finding(
+                .problem, .badNumber, seen: "the fencing number of '\(expected.resources[index].printable)' \(fault)",
+                risk: "With fencing, {its vote for this lock fails|their votes for this lock fail}.",
+                change:
+                    "\(procedure) Its key is:\n\(key.shellWord)",
+                nodes: [report.node])
+        }
+    }
+
+    private static func floors(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]) -> [Finding] {
+        let amongFloors = highestPlausible(among: reports, lists) { $0.floor?.value }
+        return reports.compactMap { report in
+            guard let stored = report.server?.floor else { return nil }
+            if case .refused(let text) = stored { return refused(Command.floorKey, text, report.node) }
+            // Where the floor stands for a number, clients compare it with the numbers of the other nodes.
+            let plausible = expected.resources.indices.filter { report.server?.number($0) == .missing }
+                .map { index in highestPlausible(among: reports, lists) { $0.height(index) } }
+                .reduce(amongFloors, min)
+            guard let fault = stored.fault(above: plausible) else { return nil }
+            return Finding(
+                .problem, .badFloor, seen: "the floor of the fencing numbers \(fault)",
+                risk: "With fencing, {its|their} votes for locks without a number fail.",
+                change: "\(procedure)", nodes: [report.node])
+        }
+    }
+
+    /// The highest number that clients believe. As for them, only numbers that nodes store are witnesses, and only in one list.
+    ///
+    /// - Parameter number: Nil if the server has shown none.
+    private static func highestPlausible(
+        among reports: [NodeReport], _ lists: [NodeSet], number: (ServerReport) -> Int64?
+    ) -> Int64 {
+        lists.reduce(0) { highest, list in
+            let stored = list.compactMap { reports[$0].server.flatMap(number) }.filter { $0 < Limits.fencingNumber }
+            // The numbers of other stores are not read, and may confirm any.
+            let unread = list.count { reports[$0].server?.numbers.isEmpty == true }
+            let spare = max(list.count - Rules().quorum(of: list.count) - unread, 0)
+            return max(highest, Rules().highestPlausible(among: stored, spare: spare))
+        }
+    }
+
+    private static func refused(_ key: String, _ text: String, _ node: String) -> Finding {
+        Finding(
+            .warning, .numberDenied, seen: "'\(key)' cannot be read: \(text)",
+            risk: "With fencing, votes that need it fail.",
+            change: text.hasPrefix("NOPERM")
+                ? "Grant the key ~\(key) to {its user|their users}. docs/operations.md has the whole rule."
+                : "Run the doctor again when {it serves|they serve} commands.",
+            nodes: [node])
+    }
+}
+
+extension StoredNumber {
+    fileprivate var value: Int64? { if case .number(let number) = self { number } else { nil } }
+
+    /// What is wrong with it; nil if nothing is.
+    fileprivate func fault(above plausible: Int64) -> String? {
+        switch self {
+        case .number(let number) where number >= Limits.fencingNumber: "is \(number), which leaves no higher number"
+        case .number(let number) where number > plausible:
+            "is \(number), which is beyond all clocks, and too few nodes confirm it"
+        case .malformed(let what): "is not a number that nodes store: \(what)"
+        case .number, .missing, .refused: nil
+        }
+    }
+}
+
+extension ServerReport {
+    /// Nil if the node was not asked.
+    fileprivate func number(_ index: Int) -> StoredNumber? { numbers.indices.contains(index) ? numbers[index] : nil }
+
+    /// What a proposal must exceed, if that is a number.
+    fileprivate func height(_ index: Int) -> Int64? { (number(index) == .missing ? floor : number(index))?.value }
+}

@@ -1,0 +1,109 @@
+import RedlockCore
+import RedlockIO
+
+/// The findings about the nodes as a set.
+enum SetFindings {
+    /// Finds nodes that are the same server. They count as one node, whatever their names. Two databases of one
+    /// server would both grant, and fail together.
+    static func sameServer(_ reports: [NodeReport]) -> [Finding] {
+        groups(reports) { $0.server?.runID }.map { runID, nodes in
+            let isRedis = reports.contains { $0.server?.runID == runID && $0.server?.store == .redis }
+            let seen =
+                isRedis ? "the same server (run_id \(runID.prefix(8))…)" : "one server, or members of one cluster"
+            return Finding(
+                .problem, .sameServer, seen: "they are \(seen)",
+                risk:
+                    "Its failure costs \(nodes.count) votes at once. In one database, only one of them can grant a lock.",
+                change: "Use a separate server for each node, each on its own machine.", nodes: nodes)
+        }
+    }
+
+    /// Finds nodes on a common host whose failure would cost the quorum.
+    static func sameHost(_ reports: [NodeReport], _ quorum: Quorum) -> [Finding] {
+        func isNeeded(_ host: String) -> Bool {
+            let others = reports.indices.filter { reports[$0].host != host }
+            return !quorum.isMet(by: others.reduce(into: NodeSet()) { $0.insert($1) })
+        }
+        return groups(reports, by: \.host).filter { isNeeded($0.key) }.map { host, nodes in
+            let all = nodes.count == reports.count ? "all" : "\(nodes.count) of \(reports.count)"
+            return Finding(
+                .note, .sameHost, seen: "\(all) nodes are on one host (\(host))",
+                risk: "If the host fails, nobody can acquire a lock.",
+                change: "Fine for a trial. In production, use machines that do not fail together.")
+        }
+    }
+
+    static func evenNumber(_ count: Int) -> [Finding] {
+        guard count.isMultiple(of: 2) else { return [] }
+        return [
+            Finding(
+                .note, .evenNumber, seen: "the number of nodes is even (\(count))",
+                risk: "\(count) nodes tolerate no more failures than \(count - 1).",
+                change: "Remove one or add one: docs/operations.md, 'Changing the list of nodes'.")
+        ]
+    }
+
+    /// Whether there are enough votes, and spare ones.
+    ///
+    /// - Parameter list: Which list it is, in words that follow "nodes"; empty if there is only one.
+    static func quorum(nodes: Int, voting: Int, quorum: Int, of list: String = "") -> [Finding] {
+        if voting < quorum {
+            return [
+                Finding(
+                    .problem, .noQuorum,
+                    seen: nodes == 1
+                        ? "the vote of the only node\(list) does not count"
+                        : "\(voting == 0 ? "none" : "only \(voting)") of \(nodes) nodes\(list) can vote; a quorum is \(quorum)",
+                    risk: "Nobody can acquire a lock. Unless a quarantine is the only cause, holders lose theirs.",
+                    change: nodes == 1 ? "Fix the problem above." : "Fix the nodes above whose votes do not count.")
+            ]
+        }
+        guard voting == quorum else { return [] }
+        let lacks = voting < nodes
+        return [
+            Finding(
+                nodes == 1 ? .note : .warning, .noSpare,
+                seen: nodes == 1
+                    ? "there is only one node\(list)" : "every vote\(list) is needed: there is no spare node",
+                risk: "If \(nodes == 1 ? "it" : "one more") fails, nobody can acquire a lock, and holders lose theirs.",
+                change: lacks
+                    ? "Fix the nodes above whose votes do not count soon."
+                    : "For more availability, use three or five nodes.")
+        ]
+    }
+
+    /// Finds an error of this machine's clock. It is wrong if most nodes agree that it is.
+    static func ownClock(_ reports: [NodeReport], majority: Int) -> Finding? {
+        let offsets = reports.compactMap { $0.server?.clock }
+        let off = offsets.filter { $0.atLeast > Expectations.clockOffset }
+        guard reports.count > 1, off.count >= majority else { return nil }
+        let sorted = off.map(\.offset).sorted()
+        let median = sorted[sorted.count / 2]
+        let agree = off.filter {
+            Nanoseconds(abs(($0.offset - median).count)) - $0.uncertainty <= Expectations.clockOffset
+        }
+        guard agree.count >= majority else { return nil }
+        return Finding(
+            .warning, .ownClockOff,
+            seen: "this machine's clock is \(Nanoseconds(abs(median.count)).text) "
+                + "\(median < .zero ? "ahead of" : "behind") the clocks of \(agree.count) nodes",
+            risk: "Locks do not depend on it, but fencing numbers start from it, and logs cannot be compared.",
+            change: "Synchronize it with NTP.")
+    }
+
+    /// Groups of several nodes that share a property, in the order of their list.
+    private static func groups(
+        _ reports: [NodeReport], by key: (NodeReport) -> String?
+    ) -> [(key: String, nodes: [String])] {
+        var groups: [(key: String, nodes: [String])] = []
+        for report in reports {
+            guard let value = key(report) else { continue }
+            if let index = groups.firstIndex(where: { $0.key == value }) {
+                groups[index].nodes.append(report.node)
+            } else {
+                groups.append((value, [report.node]))
+            }
+        }
+        return groups.filter { $0.nodes.count > 1 }
+    }
+}

@@ -1,0 +1,98 @@
+internal import RedlockCore
+package import RedlockIO
+import RedlockPlatform
+internal import RedlockRedis
+
+/// Makes the links to the nodes of any store.
+package typealias LinkMaker = @Sendable ([NodeAddress], EventLoop) -> any NodeLinks
+
+/// What a node of another store than Redis says, over the same links as every client uses.
+struct StoreAnswers: Sendable {
+    var store: Store
+    var greeting: Greeting
+    /// When its greeting had arrived.
+    var answeredAt: Instant
+    var clock: [NodeAnswers.ClockSample]
+}
+
+extension Probe {
+    /// Asks a node of another store than Redis. It blocks, and judges nothing.
+    static func ask(
+        _ address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64
+    ) throws(ProbeFailure) -> StoreAnswers {
+        let link: BlockingLink
+        do throws(EventLoop.SystemError) {
+            link = try BlockingLink { makeLinks([address], $0) }
+        } catch {
+            throw .connection(.noDescriptor(error.description))
+        }
+        defer { link.end() }
+        var answers = StoreAnswers(
+            store: address.store, greeting: .unfit(""), answeredAt: now, clock: [])
+        while true {
+            guard let event = link.next(until: deadline) else { throw .connection(.connectTimedOut) }
+            if case .connected(let greeting) = event {
+                answers.greeting = greeting
+                break
+            }
+            try check(event)
+        }
+        answers.answeredAt = now
+        for _ in 0..<clockSamples {
+            let (wall, sentAt) = (WallClock.microseconds, now)
+            link.send([Command(asking: .clock)])
+            guard let event = link.next(until: deadline) else { throw .connection(.answerTimedOut) }
+            try check(event)
+            guard case .answers(let all) = event, let answer = all.first else { continue }
+            answers.clock.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: answer))
+        }
+        return answers
+    }
+
+    /// Throws if the link has ended.
+    private static func check(_ event: LinkEvent) throws(ProbeFailure) {
+        guard case .closed(let reason, let kind) = event else { return }
+        switch kind {
+        case .refused: throw .connection(.refused)
+        case .unreachable: throw .connection(.unreachable(reason))
+        case .turnedAway, .denied, .notReady: throw .givesNoLocks(reason)
+        }
+    }
+}
+
+extension ServerReport {
+    /// - Parameter parameters: The parameters of the lock's clients.
+    init(_ answers: StoreAnswers, _ parameters: Parameters) {
+        self.init()
+        store = answers.store
+        version = Version(product: answers.store.name)
+        roundTrip = RoundTrip(answers.clock)
+        clock = ClockOffset(answers.clock)
+        guard case .server(let facts) = answers.greeting else { return }
+        judge(facts, at: answers.answeredAt, parameters)
+        runID = facts.name?.excerpt()
+        remarks = facts.remarks
+        isReplica = facts.isReplica
+    }
+}
+
+extension NodeFindings {
+    /// The findings about a node of another store than Redis.
+    static func store(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+        var findings: [Finding] = []
+        if server.isReplica == true {
+            findings.append(
+                Finding(
+                    .problem, .replica, seen: "{it is a replica|they are replicas}",
+                    risk: "{It takes no writes, so its vote does|They take no writes, so their votes do} not count.",
+                    change: "Give the {address of the primary|addresses of the primaries}.",
+                    costsVote: true))
+        }
+        findings += server.remarks.map {
+            Finding(
+                $0.costsVote ? .problem : .warning, .storeRemark, seen: "\($0.seen)", risk: "\($0.risk)",
+                change: "\($0.change)", costsVote: $0.costsVote)
+        }
+        return findings + quarantine(server, expected) + speed(server, expected) + clock(server)
+    }
+}

@@ -1,0 +1,26 @@
+internal import RedlockPlatform
+
+/// Checks whether a path can be written. Work may take hours, so the check comes before it.
+enum OutputPath {
+    /// The problem with writing or replacing a file at the path; nil if there is none.
+    static func problem(withFile path: String) -> String? {
+        guard !path.isEmpty else { return "its name is empty" }
+        if isFolder(path) { return "\(path.printable) is a folder" }
+        let name = path.split(separator: "/", omittingEmptySubsequences: false).last ?? ""
+        let parent = String(path.dropLast(name.count))
+        return problem(withFolder: parent.isEmpty ? "." : parent)
+    }
+
+    static func problem(withFolder path: String) -> String? {
+        guard isFolder(path) else { return "there is no folder \(path.printable)" }
+        guard unsafe access(path, W_OK | X_OK) == 0 else {
+            return "\(path.printable): \(unsafe String(cString: strerror(errno)))"
+        }
+        return nil
+    }
+
+    private static func isFolder(_ path: String) -> Bool {
+        var status = stat()
+        return unsafe stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
+    }
+}

@@ -1,0 +1,42 @@
+internal import RedlockPlatform
+
+/// Functions for the content of folders and files.
+package enum Folder {
+    /// The sorted names in a folder; nil if it cannot be read.
+    package static func names(in path: String) -> [String]? {
+        guard let directory = unsafe opendir(path) else { return nil }
+        defer { unsafe closedir(directory) }
+        var names: [String] = []
+        while let entry = unsafe readdir(directory) {
+            let name = unsafe withUnsafeBytes(of: entry.pointee.d_name) {
+                unsafe String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+            }
+            if name != ".", name != ".." { names.append(name) }
+        }
+        return names.sorted()
+    }
+
+    /// The parent of temporary folders: TMPDIR, or /tmp if that is not set.
+    package static var temporary: String {
+        unsafe getenv("TMPDIR").map { unsafe String(cString: $0) } ?? "/tmp"
+    }
+
+    /// Creates a new folder and returns its path. Returns nil if that fails, with the reason in `errno`.
+    ///
+    /// - Parameter prefix: The beginning of the folder's name.
+    package static func makeTemporary(_ prefix: String, in parent: String = temporary) -> String? {
+        var template = Array("\(parent)/\(prefix)-XXXXXX".utf8CString)
+        return unsafe mkdtemp(&template).map { unsafe String(cString: $0) }
+    }
+
+    /// The whole content of a file; nil if it cannot be read.
+    package static func text(of path: String) -> String? {
+        // Open with close-on-exec, because another thread may be starting a program.
+        guard let file = unsafe fopen(path, "re") else { return nil }
+        defer { unsafe fclose(file) }
+        var bytes: [UInt8] = []
+        var chunk = [UInt8](repeating: 0, count: 65_536)
+        while case let count = unsafe fread(&chunk, 1, chunk.count, file), count > 0 { bytes += chunk[..<count] }
+        return unsafe ferror(file) == 0 ? String(decoding: bytes, as: UTF8.self) : nil
+    }
+}

@@ -1,0 +1,24 @@
+package import CRedlockProcess
+internal import RedlockPlatform
+
+/// The signals that a process blocks and ignores. A program that changes its own signal state starts others with the
+/// state that it inherited.
+package struct SignalState: Sendable {
+    package private(set) var blocked = sigset_t()
+    package private(set) var ignored = sigset_t()
+    /// All other signals: they have the default action or a handler.
+    package private(set) var defaults = sigset_t()
+
+    /// The current state of this thread and process.
+    package static var current: SignalState {
+        var state = SignalState()
+        unsafe cprocess_signals(&state.blocked, &state.ignored, &state.defaults)
+        return state
+    }
+
+    /// Whether a program with this state would notice the signal.
+    package func takes(_ number: Int32) -> Bool {
+        var (blocked, ignored) = (blocked, ignored)
+        return unsafe sigismember(&blocked, number) != 1 && sigismember(&ignored, number) != 1
+    }
+}

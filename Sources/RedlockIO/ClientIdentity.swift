@@ -1,0 +1,71 @@
+internal import RedlockCore
+internal import RedlockPlatform
+
+/// How a client names itself on the nodes, for people who look at them. No decision depends on it.
+package struct ClientIdentity: Hashable, Sendable {
+    /// Follows the token in the value of each key. Printable ASCII, at most ``Limits/labelBytes``; empty for none.
+    package let label: String
+    /// The name of its connections (`CLIENT SETNAME`), without spaces; nil for none.
+    package let connectionName: String?
+
+    package static let anonymous = ClientIdentity(label: "", connectionName: nil)
+
+    private init(label: String, connectionName: String?) {
+        self.label = label
+        self.connectionName = connectionName
+    }
+
+    /// Names this process: `web-3 pid=4711 start=2026-02-03T04:05:06Z`.
+    ///
+    /// - Parameter text: Follows that. Printable ASCII, at most ``Limits/holderBytes``.
+    package static func process(adding text: String = "") -> ClientIdentity {
+        let start = startOfProcess.map { " start=\(utc($0))" } ?? ""
+        let rest = " pid=\(getpid())\(start)" + (text.isEmpty ? "" : " \(text)")
+        // Only the host's name can be too long.
+        let host = String(host.prefix(Limits.labelBytes - rest.utf8.count))
+        return ClientIdentity(label: host + rest, connectionName: "redlock:\(host):\(getpid())")
+    }
+
+    /// The machine's name. A byte that is no printable ASCII becomes a question mark.
+    private static var host: String {
+        var name = [CChar](repeating: 0, count: 256)
+        guard unsafe gethostname(&name, name.count - 1) == 0 else { return "?" }
+        let bytes = name.prefix { $0 != 0 }.map { (0x21...0x7e).contains($0) ? UInt8($0) : 0x3f }
+        return bytes.isEmpty ? "?" : String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// When this process was started, in seconds since 1970; nil if /proc does not say it.
+    ///
+    /// A process ID is used again. Together with the start, it names one process.
+    private static var startOfProcess: Int? {
+        // The name of the program may contain spaces and parentheses. Field 22 is the 20th after its last parenthesis.
+        guard let fields = text(of: "/proc/self/stat")?.split(separator: ")").last?.split(separator: " "),
+            fields.count > 19, let ticks = Int(fields[19]),
+            let boot = text(of: "/proc/stat")?.split(separator: "\n").first(where: { $0.hasPrefix("btime ") }),
+            let bootedAt = Int(boot.dropFirst(6))
+        else { return nil }
+        return bootedAt + ticks / max(sysconf(Int32(_SC_CLK_TCK)), 1)
+    }
+
+    private static func text(of path: String) -> String? {
+        let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { return nil }
+        defer { close(descriptor) }
+        var bytes: [UInt8] = []
+        var part = [UInt8](repeating: 0, count: 4_096)
+        while true {
+            let count = unsafe read(descriptor, &part, part.count)
+            guard count > 0 else { return String(decoding: bytes, as: UTF8.self) }
+            bytes += part[..<count]
+        }
+    }
+
+    private static func utc(_ seconds: Int) -> String {
+        var seconds = seconds
+        var parts = unsafe tm()
+        unsafe gmtime_r(&seconds, &parts)
+        var text = [CChar](repeating: 0, count: 32)
+        let count = unsafe strftime(&text, text.count, "%Y-%m-%dT%H:%M:%SZ", &parts)
+        return String(decoding: text[..<count].map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    }
+}

@@ -1,0 +1,134 @@
+package import RedlockCore
+internal import RedlockPlatform
+
+/// Links whose credentials change. It fetches them with each new connection, and regularly for connections that stay.
+///
+/// Only the first connection waits for that. Later ones try the last credentials, so that a source that hangs costs no lock.
+package final class RenewingLinks: NodeLinks {
+    package enum Source: Sendable {
+        case file(String, user: String?)
+        case closure(@Sendable () async throws -> Secret)
+    }
+
+    /// The time between two fetches for one node, and the longest time for one fetch.
+    package static let interval = Nanoseconds.seconds(60)
+
+    private struct Node {
+        let source: Source?
+        /// Counts the fetches, so that the result of one that took too long is dropped.
+        var fetches = 0
+        var isFetching = false
+        var task: Task<Void, Never>?
+        /// When to fetch again, in nanoseconds of the loop's time source; nil before the first dial.
+        var due: Int64?
+        var last: Secret?
+        /// Reads the file.
+        let reader: BlockingWork<Outcome>
+        /// The handler of the dial that waits for credentials.
+        var waiting: ((LinkEvent) -> Void)?
+    }
+
+    private let links: any NodeLinks
+    /// More links to the same nodes. They sign in with the last credentials, and cause no fetch.
+    private let followers: (any NodeLinks)?
+    private let loop: EventLoop
+    private let interval: Nanoseconds
+    private var nodes: [Node]
+
+    /// - Parameter sources: For each node; nil if its credentials never change.
+    package init(
+        _ links: any NodeLinks, followers: (any NodeLinks)? = nil, sources: [Source?], loop: EventLoop,
+        interval: Nanoseconds = interval
+    ) {
+        self.links = links
+        self.followers = followers
+        self.loop = loop
+        self.interval = interval
+        nodes = sources.map { Node(source: $0, reader: BlockingWork(loop: loop, threads: 1)) }
+    }
+
+    package func connect(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+        guard nodes[node].source != nil else { return links.connect(node, handler) }
+        if nodes[node].last != nil {
+            links.connect(node, handler)
+        } else {
+            nodes[node].waiting = handler
+            if nodes[node].isFetching { handler(.complained("its credentials have not come yet")) }
+        }
+        if !nodes[node].isFetching { fetch(node) }
+    }
+
+    package func disconnect(_ node: Int, discardUnsent: Bool) {
+        if nodes[node].waiting.take() == nil { links.disconnect(node, discardUnsent: discardUnsent) }
+    }
+
+    /// Nothing waits for this link. So it does not wait for a closure either: if it is refused, the next dial has the result.
+    package func listen(_ node: Int, _ handler: @escaping (LinkEvent) -> Void) {
+        if nodes[node].source != nil, !nodes[node].isFetching { fetch(node) }
+        links.listen(node, handler)
+    }
+
+    package var deadline: Int64? { (nodes.compactMap(\.due) + [links.deadline].compactMap { $0 }).min() }
+
+    package func timer() {
+        for node in nodes.indices where nodes[node].due ?? .max <= loop.time.nanoseconds { fetch(node) }
+        links.timer()
+    }
+
+    package func close() {
+        for node in nodes { node.task?.cancel() }
+        nodes = nodes.map { Node(source: nil, reader: $0.reader) }
+        links.close()
+    }
+
+    package func use(_ credentials: Secret, at node: Int) { links.use(credentials, at: node) }
+    package func stopListening(_ node: Int) { links.stopListening(node) }
+    package func send(_ command: Command, to nodes: NodeSet) { links.send(command, to: nodes) }
+    package func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int) {
+        links.subscribe(isWanted, to: key, at: node)
+    }
+    package func flush() { links.flush() }
+}
+
+// MARK: - Fetching
+
+extension RenewingLinks {
+    private typealias Outcome = Result<Secret, any Error>
+
+    private func fetch(_ node: Int) {
+        nodes[node].task.take()?.cancel()
+        nodes[node].fetches += 1
+        (nodes[node].isFetching, nodes[node].due) = (true, loop.time.nanoseconds + interval.count)
+        let number = nodes[node].fetches
+        switch nodes[node].source {
+        case .file(let path, let user):
+            nodes[node].reader.run(
+                { Outcome { try Secret(user: user, file: path) } },
+                or: { .failure(NodeAddress.ParseError(description: $0)) },
+                answer: { [weak self] in self?.finish($0, of: node, number) })
+        case .closure(let closure):
+            let links = Passage(self)
+            nodes[node].task = Task.detached { [loop] in
+                let outcome: Outcome
+                do { outcome = .success(try await closure()) } catch { outcome = .failure(error) }
+                loop.perform { links.content.finish(outcome, of: node, number) }
+            }
+        case nil: break
+        }
+    }
+
+    /// An open connection outlives a fetch that fails.
+    private func finish(_ outcome: Outcome, of node: Int, _ number: Int) {
+        guard nodes[node].fetches == number else { return }
+        (nodes[node].isFetching, nodes[node].task) = (false, nil)
+        switch outcome {
+        case .success(let credentials):
+            guard exchange(&nodes[node].last, with: credentials) != credentials else { return }
+            links.use(credentials, at: node)
+            followers?.use(credentials, at: node)
+            if let handler = nodes[node].waiting.take() { links.connect(node, handler) }
+        case .failure(let error):
+            nodes[node].waiting.take()?(.closed(reason: "no credentials: \("\(error)".excerpt())", kind: .turnedAway))
+        }
+    }
+}

@@ -1,0 +1,74 @@
+internal import RedlockPlatform
+
+/// What a client signs in with.
+package struct Secret: Hashable, Sendable {
+    /// The largest file with a password, in bytes. Tokens of cloud services have up to 4,000.
+    package static let fileBytes = 16_384
+
+    package var user: String?
+    package var password: String?
+
+    package init(user: String?, password: String?) {
+        self.user = user
+        self.password = password
+    }
+
+    /// Reads a password: the content of a file, without the line ends after it.
+    package init(user: String?, file path: String) throws(NodeAddress.ParseError) {
+        func failure(_ what: String) -> NodeAddress.ParseError {
+            // The path is not shown, because it may be a password in the wrong place.
+            NodeAddress.ParseError(description: "its password-file \(what)")
+        }
+        let file = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+        guard file >= 0 else { throw failure("cannot be opened: \(describeError(errno))") }
+        defer { close(file) }
+        var status = stat()
+        guard unsafe fstat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            throw failure("must be a regular file, because it is read for each connection")
+        }
+        var bytes = [UInt8](repeating: 0, count: Self.fileBytes + 1)
+        let count = unsafe read(file, &bytes, bytes.count)
+        guard count >= 0 else { throw failure("cannot be read: \(describeError(errno))") }
+        bytes.removeLast(bytes.count - count)
+        while bytes.last == 0x0a || bytes.last == 0x0d { bytes.removeLast() }
+        guard count <= Self.fileBytes, !bytes.isEmpty, !bytes.contains(0),
+            let password = String(validating: bytes, as: UTF8.self)
+        else { throw failure("must have 1 to \(Self.fileBytes) bytes of UTF-8 text") }
+        self.init(user: user, password: password)
+    }
+}
+
+extension NodeAddress {
+    package mutating func use(_ secret: Secret) { (user, password) = (secret.user, secret.password) }
+
+    /// Reads the file of the option `password-file`, if the URL has one.
+    package mutating func readPassword() throws(ParseError) {
+        guard let passwordFile else { return }
+        do throws(ParseError) {
+            use(try Secret(user: user, file: passwordFile))
+        } catch {
+            throw ParseError(description: "the node \(self): \(error)")
+        }
+    }
+
+    /// Takes the option `password-file`, and the user that goes with it, out of the part of a URL after the scheme. Returns nil if
+    /// there is no such option.
+    static func withoutPasswordFile(
+        _ rest: Substring, url: String
+    ) throws(ParseError) -> (rest: Substring, user: String?, file: String)? {
+        let name = "password-file="
+        guard let mark = rest.firstIndex(of: "?") else { return nil }
+        // The path of the file may have an @.
+        let (user, location) = rest.hasPrefix("/") ? (nil, rest[..<mark]) : splitAtLastAt(rest[..<mark])
+        var options = rest[mark...].dropFirst().split(separator: "&")
+        guard let index = options.firstIndex(where: { $0.hasPrefix(name) }) else { return nil }
+        let file = try percentDecoded(options.remove(at: index).dropFirst(name.count), url: url)
+        guard !file.isEmpty else { throw error(url, "the option password-file has no value") }
+        guard user?.contains(":") != true else {
+            throw error(url, "give either a password or password-file; with the file, write user@host")
+        }
+        let decoded = try percentDecoded(user ?? "", url: url)
+        let query = options.isEmpty ? "" : "?" + options.joined(separator: "&")
+        return (location + query, decoded.isEmpty ? nil : decoded, file)
+    }
+}

@@ -1,0 +1,11 @@
+internal import RedlockPlatform
+
+/// The machine's wall clock, used only for the first proposals of fencing numbers.
+package enum WallClock {
+    /// Microseconds since 1970, by a clock that can be set.
+    package static var microseconds: Int64 {
+        var now = timespec()
+        unsafe clock_gettime(CLOCK_REALTIME, &now)
+        return Int64(now.tv_sec) * 1_000_000 + Int64(now.tv_nsec) / 1_000
+    }
+}

@@ -1,0 +1,47 @@
+#if TLS
+internal import CRedlockOpenSSL
+internal import RedlockPlatform
+
+enum TLSCertificate {
+    /// Most names in a message.
+    private static let longestList = 10
+
+    /// The names in a certificate, as text. Nil if it has none.
+    static func names(of certificate: OpaquePointer) -> String? {
+        var found: [String] = []
+        if let extensions = unsafe libssl.X509_get_ext_d2i(certificate, NID_subject_alt_name, nil, nil) {
+            let names = OpaquePointer(extensions)
+            let count = unsafe libssl.OPENSSL_sk_num(names)
+            for index in 0..<count where found.count < longestList {
+                guard let entry = unsafe libssl.OPENSSL_sk_value(names, index) else { continue }
+                if let text = unsafe text(of: entry.assumingMemoryBound(to: GENERAL_NAME.self)) { found.append(text) }
+            }
+            unsafe libssl.GENERAL_NAMES_free(names)
+        }
+        return found.isEmpty ? nil : found.joined(separator: ", ")
+    }
+
+    /// Returns a host name or an IP address, and nil for other kinds of names.
+    private static func text(of name: UnsafePointer<GENERAL_NAME>) -> String? {
+        var kind: Int32 = 0
+        guard let value = unsafe libssl.GENERAL_NAME_get0_value(name, &kind) else { return nil }
+        let bytes = unsafe bytes(of: value.assumingMemoryBound(to: ASN1_STRING.self))
+        switch kind {
+        case GEN_DNS: return String(decoding: bytes, as: UTF8.self).excerpt()
+        case GEN_IPADD where bytes.count == 4: return bytes.map(String.init).joined(separator: ".")
+        case GEN_IPADD: return "an IPv6 address"
+        default: return nil
+        }
+    }
+
+    private static func bytes(of string: UnsafePointer<ASN1_STRING>) -> [UInt8] {
+        unsafe [UInt8](
+            UnsafeBufferPointer(
+                start: libssl.ASN1_STRING_get0_data(string), count: Int(libssl.ASN1_STRING_length(string))))
+    }
+
+    static func text(of string: UnsafePointer<ASN1_STRING>) -> String {
+        unsafe String(decoding: bytes(of: string), as: UTF8.self)
+    }
+}
+#endif

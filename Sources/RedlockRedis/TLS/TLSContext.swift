@@ -1,0 +1,119 @@
+#if TLS
+internal import CRedlockOpenSSL
+internal import RedlockIO
+internal import RedlockPlatform
+internal import RedlockPlatform
+
+/// OpenSSL's settings for connections: trusted authorities and this client's certificate. It does not change, so threads can
+/// share it.
+@safe
+final class TLSContext: @unchecked Sendable {
+    static let cache = TLSFileCache<TLSContext, TLSFailure> { settings, old throws(TLSFailure) in
+        let files = Files(settings)
+        if let old, old.files == files { return old }
+        return try TLSContext(settings, files)
+    }
+
+    /// The versions of the files that a context was made from.
+    struct Files: Hashable {
+        private struct Version: Hashable {
+            let path: String
+            let inode: UInt64
+            let size: Int64
+            let seconds: Int
+            let nanoseconds: Int
+        }
+
+        private let versions: [Version?]
+
+        init(_ settings: TLSSettings) {
+            versions = [settings.authorities, settings.certificate, settings.key].map { path in
+                guard let path else { return nil }
+                var entry = stat()
+                guard unsafe stat(path, &entry) == 0 else { return nil }
+                return Version(
+                    path: path, inode: UInt64(entry.st_ino), size: Int64(entry.st_size), seconds: entry.modified.tv_sec,
+                    nanoseconds: entry.modified.tv_nsec)
+            }
+        }
+    }
+
+    let files: Files
+    let context: OpaquePointer
+
+    init(_ settings: TLSSettings, _ files: Files) throws(TLSFailure) {
+        if let failure = LibSSL.failure { throw TLSFailure(.settings, failure) }
+        self.files = files
+        libssl.ERR_clear_error()
+        guard let context = unsafe libssl.SSL_CTX_new(libssl.TLS_client_method()) else {
+            throw TLSFailure(.other, "OpenSSL has no memory")
+        }
+        unsafe self.context = context
+        unsafe _ = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
+        unsafe _ = libssl.SSL_CTX_set_options(context, redlock_ssl_options())
+        // ``TLSResumption`` keeps the sessions.
+        unsafe _ = libssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, Int(SSL_SESS_CACHE_OFF), nil)
+        // Refuse a key with a passphrase. By default, OpenSSL asks for it on the terminal.
+        unsafe libssl.SSL_CTX_set_default_passwd_cb(context) { _, _, _, _ in -1 }
+        if let path = settings.authorities {
+            guard unsafe libssl.SSL_CTX_load_verify_file(context, path) == 1 else {
+                throw Self.failure("cannot read CA certificates from", path)
+            }
+        } else if !settings.acceptsAnyCertificate {
+            unsafe _ = libssl.SSL_CTX_set_default_verify_paths(context)
+        }
+        guard settings.certificate != nil || settings.key != nil else { return }
+        guard let certificate = settings.certificate, let key = settings.key else {
+            throw TLSFailure(.settings, "give both a client certificate and its key, or neither")
+        }
+        guard unsafe libssl.SSL_CTX_use_certificate_chain_file(context, certificate) == 1 else {
+            throw Self.failure("cannot read a client certificate from", certificate)
+        }
+        guard unsafe libssl.SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 else {
+            // OpenSSL also fails here if the key is that of another certificate.
+            throw Self.failure("cannot read the key of \(certificate.printable), without a passphrase, from", key)
+        }
+        guard unsafe libssl.SSL_CTX_check_private_key(context) == 1 else {
+            throw TLSFailure(.settings, "\(key.printable) is not the key of \(certificate.printable)")
+        }
+    }
+
+    deinit {
+        unsafe libssl.SSL_CTX_free(context)
+    }
+
+    private static func failure(_ what: String, _ path: String) -> TLSFailure {
+        let reason = TLSSession.queuedReason() ?? "unknown reason"
+        return TLSFailure(.settings, "\(what) \(path.printable): \(reason)")
+    }
+}
+
+/// The session of the last connection to a node. The next connection resumes it.
+@safe
+final class TLSResumption {
+    private var session: OpaquePointer?
+
+    /// Keeps the session of a connection, if it can be resumed.
+    func keep(_ ssl: OpaquePointer) {
+        guard let latest = unsafe libssl.SSL_get1_session(ssl) else { return }
+        guard unsafe libssl.SSL_SESSION_is_resumable(latest) == 1 else { return unsafe libssl.SSL_SESSION_free(latest) }
+        drop()
+        unsafe session = latest
+    }
+
+    /// Lets a connection resume the session. Each ticket is used once, because a reused ticket would let an
+    /// eavesdropper link the connections.
+    func use(for ssl: OpaquePointer) {
+        guard let session = unsafe session else { return }
+        unsafe _ = libssl.SSL_set_session(ssl, session)
+        drop()
+    }
+
+    private func drop() {
+        if let session = unsafe session { unsafe libssl.SSL_SESSION_free(session) }
+        unsafe session = nil
+    }
+
+    deinit { drop() }
+}
+#endif

@@ -1,0 +1,256 @@
+#if MySQL
+internal import CRedlockMariaDB
+internal import RedlockCore
+internal import RedlockIO
+
+/// A connection by MariaDB's client library and its non-blocking calls. A transaction is one text with many statements, which costs
+/// one round trip.
+///
+/// The library has a stack of its own for each connection. A call that would have to wait returns what it waits for, and goes on
+/// when that has come.
+@safe final class MySQLConnection: SQLConnection {
+    private enum Phase {
+        case dialling
+        /// The session gets its settings, and the rights of its user are checked.
+        case preparing
+        case idle
+        case running
+        /// A statement failed. What was done before it is undone.
+        case undoing(SQLFailure)
+        case closed
+    }
+
+    /// A call that may have to wait for the server.
+    private enum Call {
+        case query
+        case nextResult
+        case storeResult
+    }
+
+    private let address: NodeAddress
+    private let connector: SQLConnector<MySQLHandle>
+    private let loop: EventLoop
+    private let handler: (SQLEvent) -> Void
+    private var phase = Phase.dialling
+    private var handle: MySQLHandle?
+    private var socket: ForeignSocket?
+    private var call: Call?
+    /// What the call waits for, in the library's bits.
+    private var waited: Int32 = 0
+    /// The text of the query under way, which the library reads from.
+    private var text: UnsafeMutableBufferPointer<CChar>?
+    /// The statement that each missing result belongs to; nil for those that begin or end a transaction.
+    private var owners: ArraySlice<Int?> = []
+    private var results: [SQLResult] = []
+    /// The result of ``MySQLStatements/server``.
+    private var server: SQLResult?
+    private var dialect = MySQLStatements.Dialect()
+
+    var canListen: Bool { false }
+
+    init(
+        to address: NodeAddress, by connector: SQLConnector<MySQLHandle>, loop: EventLoop,
+        handler: @escaping (SQLEvent) -> Void
+    ) {
+        self.address = address
+        self.connector = connector
+        self.loop = loop
+        self.handler = handler
+    }
+
+    deinit {
+        precondition(socket == nil, "a connection is closed before it is released")
+    }
+
+    func close(discardUnsent: Bool) {
+        switch phase {
+        case .dialling: connector.cancel()
+        case .closed: return
+        case .preparing, .idle, .running, .undoing: break
+        }
+        phase = .closed
+        // The library says goodbye to the server. That must not wait for a server that does not read.
+        if call != nil { socket?.finishSending() }
+        socket?.close(discardUnsent: discardUnsent)
+        socket = nil
+        handle = nil
+        unsafe text?.deallocate()
+        unsafe text = nil
+    }
+
+    private func end(_ reason: String, _ kind: Outage) {
+        close(discardUnsent: true)
+        handler(.closed(reason: reason, kind: kind))
+    }
+}
+
+// MARK: - Opening
+
+extension MySQLConnection {
+    func open() {
+        connector.dial(address) { [self] outcome in
+            guard case .dialling = phase else { return }
+            switch outcome {
+            case .success(let handle): prepare(handle)
+            case .failure(let failure): end(failure.reason, failure.kind)
+            }
+        }
+    }
+
+    private func prepare(_ handle: MySQLHandle) {
+        phase = .preparing
+        self.handle = handle
+        do throws(EventLoop.SystemError) {
+            socket = try ForeignSocket(unsafe libmariadb.mysql_get_socket(handle.pointer), .read, loop: loop) {
+                [self] in ready()
+            }
+        } catch {
+            return end(error.description, .unreachable)
+        }
+        dialect.isMariaDB = unsafe libmariadb.mariadb_connection(handle.pointer) != 0
+        let texts = MySQLStatements.settings + MySQLStatements.rights
+        query(texts, owners: texts.map { _ in nil })
+    }
+}
+
+// MARK: - Transactions
+
+extension MySQLConnection {
+    func run(_ statements: [SQLStatement]) {
+        // The server reads one query at a time.
+        guard case .idle = phase else { return }
+        phase = .running
+        var texts = ["START TRANSACTION", MySQLStatements.server]
+        var owners: [Int?] = [nil, nil]
+        for (index, statement) in statements.enumerated() {
+            let own = MySQLStatements.texts(for: statement, dialect)
+            texts += own
+            owners += own.map { _ in index }
+        }
+        results = Array(repeating: SQLResult(), count: statements.count)
+        query(texts + ["COMMIT"], owners: owners + [nil])
+    }
+
+    private func query(_ texts: [String], owners: [Int?]) {
+        self.owners = owners[...]
+        let bytes = texts.joined(separator: ";").utf8
+        let text = UnsafeMutableBufferPointer<CChar>.allocate(capacity: bytes.count)
+        _ = unsafe text.initialize(from: bytes.lazy.map { CChar(bitPattern: $0) })
+        unsafe self.text?.deallocate()
+        unsafe self.text = unsafe text
+        call = .query
+        work(isStart: true)
+    }
+
+    /// The socket is ready for what a call waits for.
+    private func ready() {
+        // Nothing was asked, so it is the end: the server stops, or the connection was idle for too long.
+        guard call != nil else { return end("the server closed the connection", .unreachable) }
+        work(isStart: false)
+    }
+
+    /// Makes one call after the other, until one has to wait or all results are there.
+    private func work(isStart: Bool) {
+        var isStart = isStart
+        while let call, let handle {
+            let outcome = unsafe proceed(with: call, isStart, handle.pointer)
+            guard outcome.status == 0 else {
+                waited = outcome.status & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE)
+                socket?.change(to: outcome.status & MYSQL_WAIT_WRITE != 0 ? .readAndWrite : .read)
+                return
+            }
+            guard !outcome.hasFailed else { return fail(handle.message) }
+            self.call = unsafe next(after: call, handle.pointer)
+            isStart = true
+        }
+        socket?.change(to: .read)
+        finish()
+    }
+
+    /// Begins a call, or goes on with it. The status says what it waits for; 0 if it is done.
+    private func proceed(
+        with call: Call, _ isStart: Bool, _ connection: UnsafeMutablePointer<MYSQL>
+    ) -> (status: Int32, hasFailed: Bool) {
+        var error: Int32 = 0
+        switch call {
+        case .query:
+            let status =
+                unsafe isStart
+                ? libmariadb.mysql_real_query_start(&error, connection, text?.baseAddress, UInt(text?.count ?? 0))
+                : libmariadb.mysql_real_query_cont(&error, connection, waited)
+            return (status, error != 0)
+        case .nextResult:
+            let status =
+                unsafe isStart
+                ? libmariadb.mysql_next_result_start(&error, connection)
+                : libmariadb.mysql_next_result_cont(&error, connection, waited)
+            return (status, error > 0)
+        case .storeResult:
+            var rows: UnsafeMutablePointer<MYSQL_RES>?
+            let status =
+                unsafe isStart
+                ? libmariadb.mysql_store_result_start(&rows, connection)
+                : libmariadb.mysql_store_result_cont(&rows, connection, waited)
+            guard status == 0, let rows = unsafe rows else { return (status, true) }
+            unsafe keep(SQLResult(rows))
+            unsafe libmariadb.mysql_free_result(rows)
+            return (status, false)
+        }
+    }
+
+    /// The call that follows; nil after the last result.
+    private func next(after call: Call, _ connection: UnsafeMutablePointer<MYSQL>) -> Call? {
+        if call != .storeResult {
+            if unsafe libmariadb.mysql_field_count(connection) > 0 { return .storeResult }
+            keep(SQLResult(changed: Int(UInt32(exactly: unsafe libmariadb.mysql_affected_rows(connection)) ?? 0)))
+        }
+        return unsafe libmariadb.mysql_more_results(connection) != 0 ? .nextResult : nil
+    }
+
+    private func keep(_ result: SQLResult) {
+        guard let owner = owners.popFirst().flatMap({ $0 }) else {
+            if !result.row.isEmpty { server = result }
+            return
+        }
+        results[owner].row += result.row
+        results[owner].changed += result.changed
+    }
+
+    private func finish() {
+        let phase = phase
+        self.phase = .idle
+        switch phase {
+        case .preparing: handler(.opened)
+        case .running: handler(.committed(results, server: server))
+        case .undoing(let failure): handler(.rolledBack(failure))
+        case .dialling, .idle, .closed: preconditionFailure("a query ended that nobody began")
+        }
+    }
+
+    private func fail(_ message: MySQLMessage) {
+        call = nil
+        switch phase {
+        case .preparing where message.isReadOnly:
+            // The greeting says why.
+            finish()
+        case .preparing where !message.isOfConnection:
+            end(message.failure(of: nil).reason, .turnedAway)
+        case .running where !message.isOfConnection:
+            phase = .undoing(message.failure(of: owners.first.flatMap { $0 }))
+            query(["ROLLBACK"], owners: [nil])
+        default:
+            end(message.outage.reason, message.outage.kind)
+        }
+    }
+}
+
+extension SQLResult {
+    init(_ rows: UnsafeMutablePointer<MYSQL_RES>) {
+        while let values = unsafe libmariadb.mysql_fetch_row(rows) {
+            row += (0..<Int(unsafe libmariadb.mysql_num_fields(rows))).map { column in
+                unsafe values[column].map { unsafe String(cString: $0) }
+            }
+        }
+    }
+}
+#endif

@@ -1,0 +1,71 @@
+#if MySQL
+internal import CRedlockMariaDB
+internal import RedlockIO
+internal import RedlockCore
+
+/// An open connection of the client library. It is closed with its last reference.
+@safe final class MySQLHandle {
+    let pointer: UnsafeMutablePointer<MYSQL>
+
+    /// Whether the library is ready. It makes the process ignore SIGPIPE.
+    private static let isReady = libmariadb.mysql_server_init(0, nil, nil) == 0
+
+    private init(_ pointer: UnsafeMutablePointer<MYSQL>) { unsafe self.pointer = unsafe pointer }
+
+    deinit { unsafe libmariadb.mysql_close(pointer) }
+
+    /// Connects, and blocks for that long.
+    ///
+    /// - Parameter name: Names the connection on the server.
+    static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(DialFailure) -> MySQLHandle
+    {
+        if let failure = LibMariaDB.failure { throw DialFailure(failure, .turnedAway) }
+        guard case .tcp(let host, let port) = address.endpoint, isReady, let pointer = libmariadb.mysql_init(nil) else {
+            throw DialFailure("out of memory")
+        }
+        let handle = unsafe MySQLHandle(pointer)
+        handle.setOptions(for: address, name: name, blocks: blocks)
+        let connection = unsafe libmariadb.mysql_real_connect(
+            pointer, host, address.user, address.password, address.databaseName, UInt32(port), nil,
+            UInt(CLIENT_MULTI_STATEMENTS))
+        guard unsafe connection != nil else {
+            // The library says only that it could not connect.
+            let isRefused =
+                [2_002, 2_003].contains(handle.message.code) && SocketAddress.isRefused(host: host, port: port)
+            throw isRefused ? DialFailure("Connection refused", .refused) : handle.message.outage
+        }
+        guard unsafe address.tls == nil || libmariadb.mysql_get_ssl_cipher(pointer) != nil else {
+            throw DialFailure("the server does not offer TLS")
+        }
+        return handle
+    }
+
+    private func setOptions(for address: NodeAddress, name: String, blocks: Bool) {
+        func set<Value>(_ option: mysql_option, _ value: Value) {
+            unsafe withUnsafePointer(to: value) { _ = unsafe libmariadb.mysql_options(pointer, option, $0) }
+        }
+        unsafe redlock_mysql_set_program(libmariadb, pointer, name)
+        _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_NONBLOCK, nil)
+        _ = unsafe libmariadb.mysql_options(pointer, MYSQL_SET_CHARSET_NAME, "utf8mb4")
+        // Otherwise the name `localhost` would mean a Unix socket.
+        set(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP.rawValue)
+        set(MYSQL_OPT_CONNECT_TIMEOUT, UInt32(SQLTable.patience))
+        // A link has its own deadlines.
+        if blocks { set(MYSQL_OPT_READ_TIMEOUT, UInt32(SQLTable.patience)) }
+        set(MYSQL_OPT_LOCAL_INFILE, 0 as UInt32)
+        // Later versions of the library have other defaults.
+        set(MYSQL_OPT_SSL_ENFORCE, (address.tls == nil ? 0 : 1) as Int8)
+        set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, (address.tls?.acceptsAnyCertificate == false ? 1 : 0) as Int8)
+        guard let tls = address.tls else { return }
+        if let file = tls.authorities { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CA, file) }
+        if let file = tls.certificate { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_CERT, file) }
+        if let file = tls.key { _ = unsafe libmariadb.mysql_options(pointer, MYSQL_OPT_SSL_KEY, file) }
+    }
+
+    /// The error of the last call.
+    var message: MySQLMessage {
+        unsafe MySQLMessage(
+            code: libmariadb.mysql_errno(pointer), text: String(cString: libmariadb.mysql_error(pointer)!))
+    }
+}
+#endif

@@ -1,0 +1,53 @@
+#if MySQL
+internal import RedlockPlatform
+internal import RedlockCore
+
+/// An error of the server or of its client library, and what it means for a lock.
+struct MySQLMessage: Error, Hashable, Sendable, CustomStringConvertible {
+    /// Numbers from 2000 to 2999, and from 5000 on, are those of the client library.
+    let code: UInt32
+    let text: String
+
+    private var isOfLibrary: Bool { (2_000..<3_000).contains(code) || code >= 5_000 }
+
+    /// Whether the connection is over: the library lost it, or the server stops or was told to end it.
+    var isOfConnection: Bool { isOfLibrary || [1_053, 1_079, 1_927].contains(code) }
+
+    /// Whether the server takes no writes now.
+    var isReadOnly: Bool { [1_290, 1_836].contains(code) }
+
+    var description: String { "MySQL error \(code): \(text.printable)" }
+
+    /// Why a connection was not made, or ended.
+    var outage: DialFailure {
+        guard !isOfLibrary else { return DialFailure(text.printable, .unreachable) }
+        // ER_DBACCESS_DENIED_ERROR and ER_ACCESS_DENIED_ERROR.
+        let isDenied = code == 1044 || code == 1045
+        return DialFailure(failure(of: nil).reason, isOfConnection ? .unreachable : isDenied ? .denied : .turnedAway)
+    }
+
+    func failure(of statement: Int?) -> SQLFailure {
+        let text = description
+        func failure(_ scope: SQLFailure.Scope, _ text: String, _ kind: NodeError.Kind = .other) -> SQLFailure {
+            SQLFailure(scope: scope, statement: statement, reason: text, kind: kind)
+        }
+        if isReadOnly { return failure(.server, text, .replica) }
+        switch code {
+        // A deadlock; a row that was changed meanwhile.
+        case 1_020, 1_213: return failure(.passing, text)
+        case 1_205:
+            return failure(.statement, "MySQL error \(code): \(SQLServer.locked)")
+        case 1_044, 1_142, 1_143: return failure(.server, "\(text); \(MySQLStatements.grant)", .denied)
+        case 1_176: return failure(.server, "MySQL error \(code): \(SQLServer.keyMissing)")
+        case 1_146: return failure(.server, "\(text); make the table by `redlock init`")
+        case 1_054, 1_136: return failure(.server, "\(text); the table redlock is of another version")
+        // Values that do not fit.
+        case 1_062, 1_264, 1_292, 1_406: return failure(.statement, text)
+        case 1_792:
+            return failure(.server, "\(text); set transaction_read_only (tx_read_only) to off, or name the primary")
+        case 1_665: return failure(.server, "\(text); set binlog_format to MIXED or ROW")
+        default: return failure(.server, text)
+        }
+    }
+}
+#endif

@@ -1,0 +1,46 @@
+#if MySQL
+internal import CRedlockMariaDB
+internal import RedlockIO
+
+struct MySQLTable: BlockingTable {
+    private let handle: MySQLHandle
+
+    init(at address: NodeAddress) throws(SQLTable.Failure) {
+        do throws(DialFailure) {
+            handle = try MySQLHandle.connect(to: address, name: "redlock", blocks: true)
+        } catch {
+            throw SQLTable.Failure(error.reason)
+        }
+        for statement in MySQLStatements.settings { try run(statement) }
+    }
+
+    var name: String { "redlock" }
+    var clock: String { MySQLStatements.clock }
+
+    func make() throws(SQLTable.Failure) -> SQLTable.Outcome {
+        guard (try? run("SELECT 1 FROM redlock LIMIT 0")) == nil else { return .found }
+        for statement in MySQLStatements.table.split(separator: ";\n") { try run(String(statement)) }
+        return .made
+    }
+
+    func forgetNumbers(
+        upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool
+    ) throws(SQLTable.Failure) -> SQLResult {
+        var result = SQLResult()
+        for statement in MySQLStatements.forgetNumbers(upTo: horizon, prefix: prefix, after: place, isDry: isDry) {
+            result = try run(statement)
+        }
+        return result
+    }
+
+    @discardableResult
+    func run(_ statement: String) throws(SQLTable.Failure) -> SQLResult {
+        guard unsafe libmariadb.mysql_query(handle.pointer, statement) == 0 else {
+            throw SQLTable.Failure("\(handle.message)")
+        }
+        guard let rows = unsafe libmariadb.mysql_store_result(handle.pointer) else { return SQLResult() }
+        defer { unsafe libmariadb.mysql_free_result(rows) }
+        return unsafe SQLResult(rows)
+    }
+}
+#endif

@@ -1,0 +1,271 @@
+#if PostgreSQL
+internal import CRedlockPostgreSQL
+internal import RedlockPlatform
+internal import RedlockCore
+internal import RedlockIO
+
+/// A connection by libpq, in its pipeline mode: all statements of a transaction are sent at once.
+@safe final class PostgreSQLConnection: SQLConnection {
+    private enum Phase {
+        case dialling
+        /// Finds out whether there is a pooler.
+        case discovering
+        case preparing
+        case open
+        case closed
+    }
+
+    private let address: NodeAddress
+    private let statements: PostgreSQLStatements
+    private let loop: EventLoop
+    private let connector: SQLConnector<PostgreSQLHandle>
+    private let handler: (SQLEvent) -> Void
+    private var phase = Phase.dialling
+    private var handle: PostgreSQLHandle?
+    private var socket: ForeignSocket?
+    /// The results that are missing, oldest first: whether each is the last one of its statement.
+    private var expected: ArraySlice<Bool> = []
+    private var isRunning = false
+    private var results: [SQLResult] = []
+    /// The result of the preamble's last call.
+    private var server: SQLResult?
+    private var preambleLeft = 0
+    private var failure: SQLFailure?
+    private var subscriptions = PostgreSQLSubscriptions()
+    /// A pooler may give each transaction another session. So nothing is left in a session: no setting, no prepared statement
+    /// and no subscription.
+    private var isPooled = false
+
+    var canListen: Bool { !isPooled }
+    private var connection: OpaquePointer? { unsafe handle?.pointer }
+
+    private var settings: [PostgreSQLCall] {
+        [PostgreSQLStatements.searchPath, PostgreSQLStatements.settings].map { .text($0, [.text(String(isPooled))]) }
+    }
+
+    /// The calls that begin each transaction.
+    private var preamble: [PostgreSQLCall] {
+        let check = PostgreSQLCall.prepared(.checkOwner, [])
+        guard isPooled else { return [check] }
+        return [.text("SET transaction_isolation = 'read committed'")] + settings + [check, .text(statements.server)]
+    }
+
+    init(
+        to address: NodeAddress, by connector: SQLConnector<PostgreSQLHandle>, loop: EventLoop,
+        handler: @escaping (SQLEvent) -> Void
+    ) {
+        statements = PostgreSQLStatements(schema: address.schema)
+        self.loop = loop
+        (self.address, self.connector) = (address, connector)
+        self.handler = handler
+    }
+
+    deinit {
+        precondition(socket == nil, "a connection is closed before it is released")
+    }
+
+    func close(discardUnsent: Bool) {
+        if case .dialling = phase { connector.cancel() }
+        phase = .closed
+        socket?.close(discardUnsent: discardUnsent)
+        socket = nil
+        handle = nil
+    }
+
+    private func end(_ reason: String, _ kind: Outage) {
+        guard phase != .closed else { return }
+        close(discardUnsent: true)
+        handler(.closed(reason: reason, kind: kind))
+    }
+}
+
+// MARK: - Opening
+
+extension PostgreSQLConnection {
+    func open() {
+        connector.dial(address) { [self] outcome in
+            switch outcome {
+            case .success(let handle): discover(handle)
+            case .failure(let failure): end(failure.reason, failure.kind)
+            }
+        }
+    }
+
+    private func discover(_ handle: PostgreSQLHandle) {
+        (phase, self.handle) = (.discovering, handle)
+        do throws(EventLoop.SystemError) {
+            socket = try ForeignSocket(unsafe libpq.PQsocket(connection), .read, loop: loop) { [self] in ready() }
+        } catch {
+            return end(error.description, .unreachable)
+        }
+        guard unsafe libpq.PQsetnonblocking(connection, 1) == 0, unsafe libpq.PQenterPipelineMode(connection) == 1
+        else {
+            return endRunning()
+        }
+        send(.text(PostgreSQLStatements.process))
+        sync(expecting: [true])
+    }
+
+    private func prepare(_ process: SQLResult) {
+        // A pooler makes up the process ID that it gives its clients.
+        isPooled = process[0] != Int64(unsafe libpq.PQbackendPID(connection))
+        guard !isPooled else {
+            phase = .open
+            return handler(.opened)
+        }
+        phase = .preparing
+        let calls = settings + [.text(statements.text(.checkOwner)), .text(PostgreSQLStatements.keepAlive)]
+        let names = PostgreSQLStatements.Name.allCases
+        for call in calls { send(call) }
+        for name in names { _ = unsafe libpq.PQsendPrepare(connection, name.rawValue, statements.text(name), 0, nil) }
+        sync(expecting: Array(repeating: true, count: calls.count + names.count))
+    }
+}
+
+// MARK: - Transactions
+
+extension PostgreSQLConnection {
+    func run(_ statements: [SQLStatement]) {
+        guard unsafe connection != nil else { return }
+        let preamble = preamble
+        for call in preamble { send(call) }
+        preambleLeft = preamble.count
+        var expected = preamble.map { _ in false }
+        for statement in statements {
+            let calls = statement.postgreSQLCalls(&subscriptions)
+            for call in calls { send(call) }
+            expected += calls.indices.map { $0 == calls.count - 1 }
+        }
+        sync(expecting: expected)
+    }
+
+    /// A call that fails has lost the connection, which ``sync(expecting:)`` notices.
+    private func send(_ call: PostgreSQLCall) {
+        switch call {
+        case .text(let text, let parameters):
+            unsafe withParameters(parameters) {
+                unsafe libpq.PQsendQueryParams(connection, text, $0, nil, $1, $2, $3, 0)
+            }
+        case .prepared(let statement, let parameters):
+            guard !isPooled else { return send(.text(statements.text(statement), parameters)) }
+            unsafe withParameters(parameters) {
+                unsafe libpq.PQsendQueryPrepared(connection, statement.rawValue, $0, $1, $2, $3, 0)
+            }
+        }
+    }
+
+    /// Passes the number of parameters, their values, their lengths and their formats.
+    private func withParameters(
+        _ parameters: [PostgreSQLCall.Parameter], _ body: (Int32, [UnsafePointer<CChar>?], [Int32], [Int32]) -> Int32
+    ) {
+        // All parameters in one buffer, each with a zero behind it.
+        var bytes: [UInt8] = []
+        var places: [Int] = []
+        var lengths: [Int32] = []
+        var formats: [Int32] = []
+        for parameter in parameters {
+            let place = bytes.count
+            switch parameter {
+            case .text(let text):
+                bytes += text.utf8
+                formats.append(0)
+            case .bytes(let key):
+                bytes += key
+                formats.append(1)
+            }
+            places.append(place)
+            lengths.append(Int32(bytes.count - place))
+            bytes.append(0)
+        }
+        unsafe bytes.withUnsafeBytes { buffer in
+            let values = unsafe places.map { place in
+                unsafe buffer.baseAddress?.advanced(by: place).assumingMemoryBound(to: CChar.self)
+            }
+            _ = unsafe body(Int32(places.count), values, lengths, formats)
+        }
+    }
+
+    /// Ends the transaction, and sends it.
+    private func sync(expecting expected: [Bool]) {
+        self.expected = expected[...]
+        results = []
+        failure = nil
+        isRunning = true
+        guard unsafe libpq.PQpipelineSync(connection) == 1 else { return endRunning() }
+        flush()
+    }
+
+    private func flush() {
+        let status = unsafe libpq.PQflush(connection)
+        guard status >= 0 else { return endRunning() }
+        socket?.change(to: status == 0 ? .read : .readAndWrite)
+    }
+
+    private func ready() {
+        guard unsafe libpq.PQconsumeInput(connection) == 1 else { return endRunning() }
+        flush()
+        while isRunning, phase != .closed, unsafe libpq.PQisBusy(connection) == 0 { takeResult() }
+        while phase != .closed, let message = unsafe libpq.PQnotifies(connection) {
+            let channel = unsafe String(cString: message.pointee.relname)
+            let payload = unsafe [UInt8](String(cString: message.pointee.extra).utf8)
+            unsafe libpq.PQfreemem(message)
+            if let key = subscriptions.keys[channel] { handler(.message(key: key, payload: payload)) }
+        }
+        if phase != .closed, unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endRunning() }
+    }
+
+    private func takeResult() {
+        // Nil ends the results of one statement.
+        guard let result = unsafe libpq.PQgetResult(connection) else {
+            if unsafe libpq.PQstatus(connection) == CONNECTION_BAD { endRunning() }
+            return
+        }
+        defer { unsafe libpq.PQclear(result) }
+        switch unsafe libpq.PQresultStatus(result) {
+        case PGRES_COMMAND_OK, PGRES_TUPLES_OK:
+            preambleLeft -= 1
+            if preambleLeft == 0, isPooled { server = unsafe SQLResult(result) }
+            if expected.popFirst() == true { results.append(unsafe SQLResult(result)) }
+        case PGRES_PIPELINE_SYNC:
+            committed()
+        case PGRES_COPY_IN, PGRES_COPY_OUT, PGRES_COPY_BOTH:
+            // libpq would return this result for ever.
+            end("it answered with a COPY", .turnedAway)
+        case PGRES_PIPELINE_ABORTED:
+            break
+        default:
+            guard failure == nil else { return }
+            failure = unsafe PostgreSQLMessage.failure(result, statement: expected.isEmpty ? nil : results.count)
+        }
+    }
+
+    private func committed() {
+        isRunning = false
+        guard failure != nil || expected.isEmpty else { return end("it answered too few statements", .turnedAway) }
+        if phase == .open { return handler(failure.map { .rolledBack($0) } ?? .committed(results, server: server)) }
+        if let failure { return end(failure.reason, .turnedAway) }
+        if phase == .discovering { return prepare(results[0]) }
+        phase = .open
+        handler(.opened)
+    }
+
+    private func endRunning() {
+        guard phase != .closed else { return }
+        let text = failure?.reason ?? (unsafe String(cString: libpq.PQerrorMessage(connection)!))
+        let outage = PostgreSQLMessage.outage(text)
+        end(outage.reason, outage.kind)
+    }
+}
+
+extension SQLResult {
+    init(_ result: OpaquePointer) {
+        changed = Int(unsafe String(cString: libpq.PQcmdTuples(result)!)) ?? 0
+        for line in 0..<(unsafe libpq.PQntuples(result)) {
+            row += (0..<(unsafe libpq.PQnfields(result))).map { column in
+                unsafe libpq.PQgetisnull(result, line, column) == 1
+                    ? nil : unsafe String(cString: libpq.PQgetvalue(result, line, column)!)
+            }
+        }
+    }
+}
+#endif

@@ -1,0 +1,84 @@
+#if PostgreSQL
+internal import CRedlockPostgreSQL
+internal import RedlockIO
+internal import RedlockPlatform
+internal import RedlockCore
+
+/// An open connection of libpq. It is closed with its last reference.
+@safe final class PostgreSQLHandle {
+    let pointer: OpaquePointer
+
+    private init(_ pointer: OpaquePointer) { unsafe self.pointer = unsafe pointer }
+
+    deinit { unsafe libpq.PQfinish(pointer) }
+
+    /// Connects. It blocks, also on files: libpq reads `~/.pgpass` and certificates.
+    ///
+    /// - Parameter name: Names the connection on the server.
+    static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
+        if let failure = LibPQ.failure { throw DialFailure(failure, .turnedAway) }
+        let parameters = try parameters(for: address, name: name)
+        let pointer = unsafe withCStrings(parameters.map(\.0)) { names in
+            unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }
+        }
+        guard let pointer = unsafe pointer else { throw DialFailure("out of memory") }
+        let handle = unsafe PostgreSQLHandle(pointer)
+        _ = unsafe libpq.PQsetNoticeReceiver(pointer, { _, _ in }, nil)
+        // Errors have their codes only with this, so libpq's own loop will not do.
+        _ = unsafe libpq.PQsetErrorVerbosity(pointer, PQERRORS_VERBOSE)
+        var step = PGRES_POLLING_WRITING
+        while step != PGRES_POLLING_OK {
+            guard step != PGRES_POLLING_FAILED, unsafe libpq.PQstatus(pointer) != CONNECTION_BAD else {
+                throw PostgreSQLMessage.outage(unsafe String(cString: libpq.PQerrorMessage(pointer)!))
+            }
+            guard handle.wait(for: step == PGRES_POLLING_READING ? POLLIN : POLLOUT) else {
+                throw DialFailure(SQLTable.Failure.silence.description)
+            }
+            step = unsafe libpq.PQconnectPoll(pointer)
+        }
+        return handle
+    }
+
+    /// Waits for the socket; false after ``SQLTable/patience``. libpq itself would wait for a silent server without end.
+    func wait(for events: Int32) -> Bool {
+        var entry = pollfd(fd: unsafe libpq.PQsocket(pointer), events: Int16(events), revents: 0)
+        return unsafe poll(&entry, 1, Int32(SQLTable.patience) * 1_000) != 0
+    }
+
+    /// Of two parameters with the same name, the later one counts.
+    private static func parameters(for address: NodeAddress, name: String) throws(DialFailure) -> [(String, String)] {
+        guard case .tcp(let host, let port) = address.endpoint else { return [] }
+        let hosts: [String]
+        switch SocketAddress.resolve(host: host, port: port, numeric: false) {
+        case .success(let addresses): hosts = addresses.compactMap(\.numericHost)
+        case .failure(let error): throw DialFailure(error.description)
+        }
+        guard !hosts.isEmpty else { throw DialFailure("the host has no address") }
+        let tls = address.tls
+        let parameters: KeyValuePairs<String, String?> = [
+            "host": hosts.map { _ in tls?.serverName ?? host }.joined(separator: ","),
+            "hostaddr": hosts.joined(separator: ","),
+            "port": String(port), "dbname": address.databaseName, "user": address.user, "password": address.password,
+            "application_name": name, "client_encoding": "UTF8", "gssencmode": "disable",
+            "sslmode": tls.map { $0.acceptsAnyCertificate ? "require" : "verify-full" },
+            "sslrootcert": tls?.authorities,
+            "sslcert": tls?.certificate, "sslkey": tls?.key,
+        ]
+        return parameters.compactMap { name, value in value.map { (name, $0) } } + address.libpqOptions.map { ($0, $1) }
+    }
+}
+
+/// Passes strings as C has them: an array of pointers, with a null at the end.
+private func withCStrings<Result>(
+    _ strings: [String], _ body: (UnsafePointer<UnsafePointer<CChar>?>) -> Result
+) -> Result {
+    let copies = unsafe strings.map { text in
+        let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: text.utf8.count + 1)
+        _ = unsafe copy.initialize(from: text.utf8CString)
+        return unsafe copy
+    }
+    defer { unsafe copies.forEach { unsafe $0.deallocate() } }
+    let pointers = unsafe copies.map { unsafe UnsafePointer($0.baseAddress) } + [nil]
+    return unsafe pointers.withUnsafeBufferPointer { unsafe body($0.baseAddress!) }
+}
+#endif

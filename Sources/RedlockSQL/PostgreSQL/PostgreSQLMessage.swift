@@ -1,0 +1,68 @@
+#if PostgreSQL
+internal import CRedlockPostgreSQL
+internal import RedlockPlatform
+internal import RedlockCore
+
+/// What errors of PostgreSQL and of libpq mean for a lock.
+enum PostgreSQLMessage {
+    /// Why a connection was not made, or ended. The text is libpq's, with codes: `FATAL:  28P01: password authentication …`.
+    static func outage(_ text: String) -> DialFailure {
+        let line = text.split(whereSeparator: \.isNewline).first.map(String.init) ?? "the connection was lost"
+        guard let mark = ["FATAL:  ", "ERROR:  "].compactMap({ firstRange(of: $0, in: line) }).first else {
+            let isRefused = line.contains("Connection refused") || text.contains("Connection refused")
+            return DialFailure(line.excerpt(), isRefused ? .refused : .unreachable)
+        }
+        let code = line[mark...].prefix(5)
+        let reason = "PostgreSQL: " + line[mark...].dropFirst(7).excerpt()
+        switch code {
+        // Starting, recovering or shutting down: it serves nobody.
+        case "57P03": return DialFailure(reason, .notReady)
+        case "57P01", "57P02": return DialFailure(reason, .unreachable)
+        case "28000", "28P01": return DialFailure(reason, .denied)
+        default: return DialFailure(reason, .turnedAway)
+        }
+    }
+
+    /// The place behind a text.
+    private static func firstRange(of text: String, in line: String) -> String.Index? {
+        line.indices.first { line[$0...].hasPrefix(text) }.map { line.index($0, offsetBy: text.count) }
+    }
+
+    static func failure(_ result: OpaquePointer, statement: Int?) -> SQLFailure {
+        func field(_ code: Character) -> String {
+            let text = unsafe libpq.PQresultErrorField(result, Int32(code.asciiValue!))
+            return unsafe text.map { unsafe String(cString: $0) } ?? ""
+        }
+        return failure(code: field("C"), message: field("M"), statement: statement)
+    }
+
+    static func failure(code: String, message: String, statement: Int?) -> SQLFailure {
+        let text = "\(message.excerpt()) (\(code.excerpt(5)))"
+        func failure(_ scope: SQLFailure.Scope, _ text: String, _ kind: NodeError.Kind = .other) -> SQLFailure {
+            SQLFailure(scope: scope, statement: statement, reason: text, kind: kind)
+        }
+        switch code {
+        // A deadlock; a conflict of transactions.
+        case "40P01", "40001": return failure(.passing, "PostgreSQL: \(text)")
+        case "55P03":
+            return failure(.briefWait, "PostgreSQL: \(SQLServer.locked) (\(code))")
+        case "22012": return failure(.server, "PostgreSQL: \(PostgreSQLStatements.untrustedOwner)", .denied)
+        case "25006": return failure(.server, "PostgreSQL: \(text)", .replica)
+        case "42501":
+            let grant =
+                message.contains("pg_")
+                ? "GRANT EXECUTE on it TO the user"
+                : message.contains("schema")
+                    ? "GRANT USAGE on it TO the user, and CREATE for `redlock init`" : PostgreSQLStatements.grant
+            return failure(.server, "PostgreSQL: \(text); \(grant)", .denied)
+        case "42P01": return failure(.server, "PostgreSQL: \(text); make the table by `redlock init`")
+        case "3F000": return failure(.server, "PostgreSQL: \(text); make it by CREATE SCHEMA")
+        case "42P10": return failure(.server, "PostgreSQL: \(SQLServer.keyMissing)")
+        case "42703": return failure(.server, "PostgreSQL: \(text); the table redlock is of another version")
+        default:
+            let isOfStatement = code.hasPrefix("22") || code.hasPrefix("23")
+            return failure(isOfStatement ? .statement : .server, "PostgreSQL: \(text)")
+        }
+    }
+}
+#endif

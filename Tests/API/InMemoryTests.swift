@@ -1,0 +1,214 @@
+import Redlock
+import RedlockPlatform
+import RedlockTesting
+import Testing
+
+/// The library on nodes in memory, with the machine's clock and with one that the test moves.
+@Suite("Nodes in memory")
+struct InMemoryTests {
+    private func make(
+        _ count: Int = 5, keepsKeys: Bool = true, _ adjust: (inout Redlock.Configuration) -> Void = { _ in }
+    ) throws -> (ManualClock, InMemoryNodes, Redlock) {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(count, clock: clock, keepsKeys: keepsKeys)
+        var configuration = Redlock.Configuration()
+        adjust(&configuration)
+        return (clock, nodes, try Redlock(nodes: nodes, configuration: configuration))
+    }
+
+    @Test("All nodes have the key before the grant, so a test can take it away at once")
+    func keysBeforeGrant() async throws {
+        let nodes = InMemoryNodes(5)
+        let keys = Locked(0)
+        var configuration = Redlock.Configuration()
+        configuration.observe { event in
+            if event.kind == .acquired { keys.withLock { $0 = nodes.keys(of: "a").count { $0 != nil } } }
+        }
+        try await Redlock.withClient(nodes: nodes, configuration: configuration) { try await $0.withLock("a") { _ in } }
+        #expect(keys.withLock { $0 } == 5)
+    }
+
+    @Test("a lock is held while the body runs, and free afterwards")
+    func holds() async throws {
+        let nodes = InMemoryNodes(5)
+        let redlock = try Redlock(nodes: nodes)
+        let answer = try await redlock.withLock("invoice:42", ttl: .seconds(10)) { lease in
+            #expect(lease.isValid)
+            #expect(nodes.isHeld("invoice:42"))
+            return 42
+        }
+        #expect(answer == 42)
+        await nodes.wait { !$0.hasKey("invoice:42") }
+        await redlock.shutdown()
+    }
+
+    @Test("a second instance is refused, waits for the release, and gets the lock")
+    func contends() async throws {
+        let nodes = InMemoryNodes(3)
+        let one = try Redlock(nodes: nodes, configuration: .minute)
+        let two = try Redlock(nodes: nodes, configuration: .minute)
+        let lease = try await one.acquire("job", ttl: .seconds(60), autoRenew: true)
+        #expect(try await two.tryLock("job", ttl: .seconds(10), autoRenew: false) == nil)
+        async let second = two.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60), autoRenew: false)
+        await nodes.wait { $0.waiters(for: "job") > 0 }
+        await lease.release()
+        #expect(try await second.isValid)
+        await one.shutdown()
+        try await second.release()
+        await two.shutdown()
+    }
+
+    @Test("a lease that nobody extends is lost when the clock says so, and the keys expire")
+    func expires() async throws {
+        let (clock, nodes, redlock) = try make()
+        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: false)
+        await clock.advance(by: .seconds(8))
+        #expect(lease.isValid)
+        await clock.advance(by: .seconds(1))
+        #expect(!lease.isValid)
+        #expect(lease.loss?.code == .lost)
+        #expect(nodes.isHeld("invoice:42"), "the loss is reported before the keys expire")
+        await clock.advance(by: .seconds(1) + .milliseconds(1))
+        #expect(!nodes.hasKey("invoice:42"))
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("a lease that extends itself outlives its ttl, and is lost when a majority stops")
+    func extendsItself() async throws {
+        let (clock, nodes, redlock) = try make()
+        let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: true)
+        await clock.advance(by: .seconds(300))
+        #expect(lease.isValid)
+        for node in nodes.prefix(3) { node.stop() }
+        await clock.advance(by: .seconds(10))
+        #expect(lease.loss?.code == .lost)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("a minority that stops, hangs or refuses changes nothing")
+    func minority() async throws {
+        let (clock, nodes, redlock) = try make()
+        nodes[0].stop()
+        nodes[1].hang()
+        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: true)
+        await clock.advance(by: .seconds(60))
+        #expect(lease.isValid)
+        nodes[0].start()
+        nodes[1].resume()
+        nodes[2].refuse(with: "OOM command not allowed when used memory > 'maxmemory'.")
+        await clock.advance(by: .seconds(60))
+        #expect(lease.isValid)
+        #expect(!lease.isAtRisk)
+        nodes[2].accept()
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("a delay passes on the clock before a command is answered")
+    func delay() async throws {
+        let (clock, nodes, redlock) = try make { $0.nodeTimeout = .seconds(1) }
+        for node in nodes { node.delay(by: .milliseconds(30)) }
+        let task = Task {
+            try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(5), autoRenew: false)
+        }
+        // Connecting takes one delay, and the command another.
+        while !nodes.isHeld("a") {
+            await clock.advance(by: .milliseconds(10))
+            await Task.yield()
+        }
+        let lease = try await task.value
+        #expect(lease.remaining <= .milliseconds(9_898 - 30))
+        let end = Task.immediate { await lease.release() }
+        while nodes.hasKey("a") { await clock.advance(by: .milliseconds(10)) }
+        #expect(await end.value)
+        await redlock.shutdown()
+    }
+
+    @Test("nodes that lose their keys over a restart grant nothing for a quarantine, and the holder reclaims")
+    func forgetful() async throws {
+        let (clock, nodes, redlock) = try make(3, keepsKeys: false)
+        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
+        for node in nodes { node.restart() }
+        await clock.advance(by: .seconds(1))
+        #expect(nodes.hasKey("a"))
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("b", ttl: .seconds(10), autoRenew: false)
+        }
+        #expect(error?.code == .unavailable)
+        #expect(error?.votes.allSatisfy { $0.kind == .quarantined } == true)
+        await clock.advance(by: .seconds(61))
+        let next = try await redlock.acquire("b", ttl: .seconds(10), autoRenew: false)
+        await next.release()
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("a lease on nodes whose clocks jump is lost")
+    func clockJump() async throws {
+        let (clock, nodes, redlock) = try make(3)
+        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: true)
+        await clock.advance(by: .seconds(5))
+        for node in nodes.prefix(2) { node.setClock(ahead: .seconds(3_600)) }
+        await clock.advance(by: .seconds(5))
+        #expect(lease.loss?.code == .lost)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("an error of a majority is in the votes")
+    func refuses() async throws {
+        let (_, nodes, redlock) = try make(3)
+        for node in nodes.prefix(2) { node.refuse(with: "OOM command not allowed") }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
+        }
+        #expect(error?.code == .unavailable)
+        #expect(error?.votes.filter { $0.detail.contains("OOM") }.count == 2)
+        await redlock.shutdown()
+    }
+
+    @Test("fencing tokens rise from holder to holder, also if nodes know a higher number")
+    func fencing() async throws {
+        let (_, nodes, one) = try make(3) { $0.fencing = true }
+        var configuration = Redlock.Configuration()
+        configuration.fencing = true
+        let other = try Redlock(nodes: nodes, configuration: configuration)
+        var last: Int64 = 0
+        for redlock in [one, other, one] {
+            let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
+            let token = try #require(lease.fencingTokenIfAny)
+            #expect(token > last)
+            last = token
+            await lease.release()
+            for node in nodes { node.setFencingNumber(of: "a", to: last + 100) }
+        }
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @Test("one node can be occupied, and freed, without the others")
+    func oneNode() async throws {
+        let nodes = InMemoryNodes(3)
+        let token = nodes[0].occupy("a", for: .seconds(60))
+        #expect(nodes.keys(of: "a").map { $0?.token } == [token, nil, nil])
+        nodes.occupy("a", for: .seconds(60))
+        nodes[2].takeAway("a")
+        #expect(nodes.keys(of: "a").map { $0 == nil } == [false, false, true])
+        #expect(nodes.holder(of: "a") == nil)
+    }
+
+    @Test("forgotten keys and foreign holders are seen")
+    func keys() async throws {
+        let nodes = InMemoryNodes(3)
+        nodes.occupy("a", for: .seconds(60))
+        #expect(nodes.keys(of: "a").allSatisfy { $0.map { $0.remaining > .seconds(50) } ?? false })
+        #expect(nodes.holder(of: "a") == nodes.keys(of: "a")[0]?.token)
+        nodes[0].forget()
+        #expect(nodes.keys(of: "a").map { $0 == nil } == [true, false, false])
+        #expect(nodes.isHeld("a"))
+        nodes[1].forget()
+        #expect(!nodes.isHeld("a") && nodes.hasKey("a"))
+    }
+}

@@ -1,0 +1,130 @@
+import Dispatch
+import Redlock
+import RedlockPlatform
+import RedlockTesting
+import Testing
+
+@Suite("A body runs where its caller is", .timeLimit(.minutes(1)))
+struct IsolationTests {
+    enum Call: CaseIterable {
+        case withLock, reentrant, withLockIfAvailable, permit, once, lead
+    }
+
+    /// Not `Sendable`, as many connections to databases.
+    private final class Connection {
+        var statements = 0
+    }
+
+    private actor Worker {
+        let redlock: Redlock
+        let connection = Connection()
+        var count = 0
+
+        init(_ redlock: Redlock) { self.redlock = redlock }
+
+        var statements: Int { connection.statements }
+
+        func work(by call: Call) async throws {
+            try await IsolationTests.lock(by: call, redlock, connection, on: self)
+        }
+
+        func add() async throws {
+            let used = try await redlock.withLock("sum", waitingUpTo: .seconds(60)) { _ in
+                let read = count
+                await Task.yield()
+                count = read + 1
+                return connection
+            }
+            used.statements += 1
+        }
+
+        func hang() async throws {
+            try await redlock.withLock("job") { _ in
+                count += 1
+                try await Task.sleep(for: .seconds(3_600))
+            }
+        }
+    }
+
+    /// The hard case: a function without an actor of its own, whose bodies would not go to the actor by themselves.
+    private static func lock(
+        by call: Call, _ redlock: Redlock, _ connection: Connection, on worker: Worker
+    ) async throws {
+        func execute() async {
+            worker.preconditionIsolated()
+            await Task.yield()
+            worker.preconditionIsolated()
+            connection.statements += 1
+        }
+        switch call {
+        case .withLock: try await redlock.withLock("r") { _ in await execute() }
+        case .reentrant:
+            try await redlock.withLock("r") { _ in
+                try await redlock.withLock("r", reentrant: true) { _ in await execute() }
+            }
+        case .withLockIfAvailable: try await redlock.withLockIfAvailable("r") { _ in await execute() }
+        case .permit: try await redlock.withLock("r", .permit(of: 2)) { _ in await execute() }
+        case .once: try await redlock.once("r", run: ScheduledRun("1")) { _ in await execute() }
+        case .lead:
+            try? await redlock.lead("r") { _ in
+                await execute()
+                throw CancellationError()
+            }
+        }
+    }
+
+    @Test("on the caller's actor, with a value that is not Sendable", arguments: Call.allCases)
+    func onActor(_ call: Call) async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
+            let worker = Worker(redlock)
+            try await worker.work(by: call)
+            #expect(await worker.statements == 1)
+        }
+    }
+
+    @Test("tasks of one actor change its properties under the lock, and return a value that is not Sendable")
+    func properties() async throws {
+        try await Redlock.withClient(nodes: InMemoryNodes(3, clock: ManualClock())) { redlock in
+            let worker = Worker(redlock)
+            try await withThrowingDiscardingTaskGroup { group in
+                for _ in 0..<20 { group.addTask { for _ in 0..<10 { try await worker.add() } } }
+            }
+            #expect(await worker.count == 200)
+            #expect(await worker.statements == 200)
+        }
+    }
+
+    @Test("a loss cancels a body on an actor")
+    func loss() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(3, clock: clock)
+        try await Redlock.withClient(nodes: nodes) { redlock in
+            let worker = Worker(redlock)
+            let work = Task { try await worker.hang() }
+            while await worker.count == 0 { await Task.yield() }
+            nodes.takeAway("job")
+            await clock.advance(by: .seconds(4))
+            let error = await #expect(throws: RedlockError.self) { try await work.value }
+            #expect(error?.code == .lost)
+        }
+    }
+
+    @Test("with the caller's preference of a task executor")
+    func executorPreference() async throws {
+        final class Executor: TaskExecutor {
+            let queue = DispatchQueue(label: "preferred")
+
+            func enqueue(_ job: consuming ExecutorJob) {
+                let job = UnownedJob(job)
+                queue.async { unsafe job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+            }
+        }
+        let executor = Executor()
+        let redlock = try Redlock(nodes: InMemoryNodes(3))
+        let task = Task(executorPreference: executor) {
+            try await redlock.withLock("r") { _ in dispatchPrecondition(condition: .onQueue(executor.queue)) }
+        }
+        try await task.value
+        await redlock.shutdown()
+    }
+}

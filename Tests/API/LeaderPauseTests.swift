@@ -1,0 +1,60 @@
+import Redlock
+import RedlockPlatform
+import RedlockTestSupport
+import RedlockTesting
+import Testing
+
+@Suite("The pause of a leader between two terms", .timeLimit(.minutes(1)))
+struct LeaderPauseTests {
+    private let clock: ManualClock
+    private let nodes: InMemoryNodes
+    private let redlock: Redlock
+    private let terms = Locked(0)
+
+    init() throws {
+        clock = ManualClock()
+        nodes = InMemoryNodes(3, clock: clock)
+        redlock = try Redlock(nodes: nodes)
+    }
+
+    /// Starts a leader that pauses for 60 to 90 minutes. Returns when its first term has ended.
+    private func start() async -> Task<Void, any Error> {
+        let (wait, ended) = AsyncStream.makeStream(of: Void.self)
+        redlock.observe { if $0.kind == .released { ended.finish() } }
+        let leader = Task {
+            try await redlock.lead("a", pause: .seconds(3_600)) { term in terms.withLock { $0 = term.number } }
+        }
+        for await _ in wait {}
+        return leader
+    }
+
+    @Test("follows a manual clock")
+    func manualClock() async throws {
+        let leader = await start()
+        await clock.advance(by: .seconds(3_599))
+        #expect(terms.withLock { $0 } == 1)
+        try await eventually("the next term begins") {
+            await clock.advance(by: .seconds(600))
+            return terms.withLock { $0 } > 1
+        }
+        leader.cancel()
+        await #expect(throws: CancellationError.self) { try await leader.value }
+    }
+
+    @Test("ends at a shutdown")
+    func shutdown() async throws {
+        let leader = await start()
+        await redlock.shutdown()
+        let error = await #expect(throws: RedlockError.self) { try await leader.value }
+        #expect(error?.code == .shutDown)
+    }
+
+    @Test("counts as waiting")
+    func counts() async throws {
+        let leader = await start()
+        #expect(await redlock.health.waiting == 1)
+        leader.cancel()
+        await #expect(throws: CancellationError.self) { try await leader.value }
+        #expect(await redlock.health.waiting == 0)
+    }
+}

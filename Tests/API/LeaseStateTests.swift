@@ -1,0 +1,32 @@
+import RedlockCore
+import RedlockPlatform
+import Testing
+
+@testable import Redlock
+
+@Suite struct LeaseStateTests {
+    private let state = LeaseState(Token(number: 1), validUntil: .distantFuture)
+    private let loss = RedlockError(.lost, "lost")
+
+    @Test("The caller of a release is returned once, also if the lease is lost meanwhile", arguments: [false, true])
+    func caller(isLost: Bool) async {
+        await Suspension.wait { caller in
+            #expect(state.beginRelease(of: caller) == .begun)
+            if isLost { state.lost(loss) }
+            let returned = [state.released(), state.released()].map { $0 != nil }
+            #expect(returned == [true, false])
+            #expect(state.withLock { $0.loss } == (isLost ? loss : nil))
+            caller.resumeHere()
+        }
+    }
+
+    @Test("Handlers learn of a loss once and in their order, unless they were removed")
+    func handlers() {
+        let called = Locked<[Int]>([])
+        let ids = (0..<100).map { number in state.onLoss { _ in called.withLock { $0.append(number) } } }
+        for id in ids.suffix(50) { state.removeLossHandler(id) }
+        state.lost(loss)
+        _ = state.released()
+        #expect(called.withLock { $0 } == Array(0..<50))
+    }
+}

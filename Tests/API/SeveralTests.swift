@@ -1,0 +1,177 @@
+import Redlock
+import RedlockAdmin
+import RedlockTesting
+import Testing
+
+@Suite("Several resources at once")
+struct SeveralTests {
+    @Test("are the same resource in any order, and one alone is that resource")
+    func order() {
+        #expect(["a", "b", "c"] as Resource == ["c", "a", "b"])
+        #expect(["a"] as Resource == "a")
+        #expect(Resource(all: ["b", "a"] as [Resource]).all == ["a", "b"])
+        #expect("\(["b", "a"] as Resource)" == "a, b")
+        // A name that looks like a list of names is still one name.
+        #expect(Resource(bytes: (["a", "b"] as Resource).bytes) != ["a", "b"])
+    }
+
+    @Test("cost a lock of one resource no space")
+    func size() {
+        #expect(MemoryLayout<Resource>.size == MemoryLayout<[UInt8]>.size)
+        #expect(MemoryLayout<Resource?>.size == MemoryLayout<[UInt8]>.size)
+    }
+
+    @Test("have one token on all nodes, and are free again after the release")
+    func held() async throws {
+        let nodes = InMemoryNodes(3)
+        let redlock = try Redlock(nodes: nodes)
+        try await redlock.withLock(["a", "b", "c"], ttl: .seconds(10)) { lease in
+            #expect(lease.resource.all == ["a", "b", "c"])
+            #expect(nodes.isHeld("a") && nodes.holder(of: "a") == nodes.holder(of: "b"))
+            #expect(nodes.holder(of: "b") == nodes.holder(of: "c"))
+            try await lease.extend()
+        }
+        await nodes.wait { !$0.hasKey("a") && !$0.hasKey("b") && !$0.hasKey("c") }
+        await redlock.shutdown()
+    }
+
+    @Test("are refused together if one is held, and the error names it; no key is left")
+    func refused() async throws {
+        let nodes = InMemoryNodes(3)
+        let (one, two) = (try Redlock(nodes: nodes), try Redlock(nodes: nodes))
+        let lease = try await one.acquire("b", ttl: .seconds(10), autoRenew: false)
+        for redlock in [one, two] {
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.acquire(["a", "b", "c"], ttl: .seconds(10), autoRenew: false)
+            }
+            #expect(error?.code == .heldByAnother)
+            #expect(error?.message.hasSuffix("holds 'b'") == true, "\(String(describing: error))")
+            #expect(!nodes.hasKey("a") && !nodes.hasKey("c"))
+        }
+        await lease.release()
+        await one.shutdown()
+        await two.shutdown()
+    }
+
+    @Test("are granted when the last of them is released, by this process or another")
+    func waits() async throws {
+        let nodes = InMemoryNodes(3)
+        var configuration = Redlock.Configuration.minute
+        // So long that only a release can wake the waiter.
+        configuration.fallbackDelay = .seconds(3_000)
+        configuration.retryDelay = .seconds(60)
+        let (one, two) = (
+            try Redlock(nodes: nodes, configuration: configuration),
+            try Redlock(nodes: nodes, configuration: configuration)
+        )
+        let (a, b) = (
+            try await one.acquire("a", ttl: .seconds(60), autoRenew: false),
+            try await two.acquire("b", ttl: .seconds(60), autoRenew: false)
+        )
+        let task = Task {
+            try await one.acquire(["b", "a"], ttl: .seconds(60), waitingUpTo: .seconds(3_000), autoRenew: false)
+        }
+        await nodes.wait { $0.waiters(for: "a") == 1 && $0.waiters(for: "b") == 1 }
+        await a.release()
+        await b.release()
+        let lease = try await task.value
+        #expect(nodes.isHeld("a") && nodes.isHeld("b"))
+        // A waiter for one name hears of the release of all.
+        let next = Task {
+            try await two.acquire("b", ttl: .seconds(60), waitingUpTo: .seconds(3_000), autoRenew: false)
+        }
+        await nodes.wait { $0.waiters(for: "b") == 2 }
+        await lease.release()
+        await (try await next.value).release()
+        await one.shutdown()
+        await two.shutdown()
+    }
+
+    @Test("are lost together if one of them is taken away")
+    func lost() async throws {
+        let nodes = InMemoryNodes(3)
+        let redlock = try Redlock(nodes: nodes)
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
+        await nodes.wait { $0.keys(of: "b").allSatisfy { $0 != nil } }
+        nodes.takeAway("b")
+        let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
+        #expect(error?.code == .lost)
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("get one fencing token, which is higher than the last of each")
+    func fencing() async throws {
+        let nodes = InMemoryNodes(3)
+        var configuration = Redlock.Configuration()
+        configuration.fencing = true
+        let redlock = try Redlock(nodes: nodes, configuration: configuration)
+        // Ahead of the clock, so that the first number that is offered is too low.
+        for node in nodes { node.setFencingNumber(of: "b", to: 4_000_000_000_000_000) }
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
+        #expect(lease.fencingTokenIfAny == 4_000_000_000_000_001)
+        await lease.release()
+        let next = try await redlock.acquire("a", ttl: .seconds(10), waitingUpTo: .seconds(10), autoRenew: false)
+        #expect(try #require(next.fencingTokenIfAny) > 4_000_000_000_000_001)
+        await next.release()
+        await redlock.shutdown()
+    }
+
+    @Test("that a task holds in part are refused at once, and it may join what it holds")
+    func nested() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(3))
+        try await redlock.withLock(["a", "b"], ttl: .seconds(10)) { outer in
+            for name in ["a", ["b", "c"]] as [Resource] {
+                let error = await #expect(throws: RedlockError.self) {
+                    try await redlock.acquire(name, ttl: .seconds(10), waitingUpTo: .seconds(3_600), autoRenew: false)
+                }
+                #expect(error?.code == .alreadyHeld)
+            }
+            try await redlock.withLock("b", ttl: .seconds(10), reentrant: true) { #expect($0 === outer) }
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock(["b", "c"], ttl: .seconds(10), reentrant: true) { _ in }
+            }
+            #expect(error?.code == .alreadyHeld)
+        }
+        await redlock.shutdown()
+    }
+
+    @Test("have limits, and one error says what is right")
+    func limits() async throws {
+        let redlock = try Redlock(nodes: InMemoryNodes(1))
+        let names = (0..<33).map { Resource("\($0)") }
+        let most = try await redlock.acquire(Resource(all: names.prefix(32)), ttl: .seconds(10), autoRenew: false)
+        await most.release()
+        func message(_ body: () async throws -> Void) async -> String {
+            do { try await body() } catch let error as RedlockError where error.code == .invalidArgument {
+                return error.message
+            } catch { return "\(error)" }
+            return "no error"
+        }
+        #expect(
+            await message { _ = try await redlock.acquire(Resource(all: names), ttl: .seconds(10), autoRenew: false) }
+                == "33 resources are to be locked together; it must be 1 to 32")
+        #expect(
+            await message { _ = try await redlock.acquire([String](), ttl: .seconds(10), autoRenew: false) }
+                == "0 resources are to be locked together; it must be 1 to 32")
+        #expect(
+            await message { _ = try await redlock.acquire(["a", "b", "a"], ttl: .seconds(10), autoRenew: false) }
+                == "'a' is named twice; name each resource once")
+        let plainOnly = "several resources have only a plain lock together"
+        #expect(
+            await message {
+                try await redlock.withLock(["a", "b"], .shared, ttl: .seconds(10)) { _ in }
+            }.hasPrefix(plainOnly))
+        #expect(
+            await message {
+                try await redlock.once(["a", "b"], run: ScheduledRun("1"), ttl: .seconds(10)) { _ in }
+            }.hasPrefix(plainOnly))
+        #expect(
+            await message { _ = try await redlock.status(of: Resource(all: names)) }
+                == "several resources are named here; name one")
+        let lease = try await redlock.acquire(["a", "b"], ttl: .seconds(10), autoRenew: false)
+        #expect(await message { _ = try await lease.detach() }.hasPrefix("only an exclusive lock of one resource"))
+        await lease.release()
+        await redlock.shutdown()
+    }
+}

@@ -1,0 +1,325 @@
+import Dispatch
+import Redlock
+import RedlockIO
+import RedlockPlatform
+import RedlockServers
+import RedlockTesting
+
+/// Measures the library and the bare wire in turns, round after round, on the same nodes.
+///
+/// Only measurements of the same round are compared, because the speed of a machine changes from minute to minute.
+struct Bench: Sendable {
+    private let options: BenchOptions
+    private let progress: @Sendable (String) -> Void
+    private let site: Site
+
+    /// The place of the measurements: the nodes, and how to reach them.
+    private struct Site: Sendable {
+        let urls: [String]
+        let addresses: [NodeAddress]
+        let cluster: LocalCluster?
+        let keyPrefix: String
+    }
+
+    /// - Parameter progress: Called with a text that says what is being measured.
+    /// - Throws: ``BenchError`` if the options do not fit together, or the nodes or servers are not available.
+    init(_ options: BenchOptions, progress: @escaping @Sendable (String) -> Void) throws {
+        if let complaint = options.complaint { throw BenchError(complaint) }
+        self.options = options
+        self.progress = progress
+        let tls = options.usesTLS ? { folder in try LocalTLS(in: folder) } : nil
+        let cluster =
+            options.nodes.isEmpty
+            ? try LocalCluster(nodes: BenchOptions.ownNodes, persistence: .none, tls: tls) : nil
+        let urls = cluster?.urls ?? options.nodes
+        do {
+            site = Site(
+                urls: urls, addresses: try urls.map { try NodeAddress($0) }, cluster: cluster,
+                keyPrefix: "redlock-bench:\(getpid()):\(UInt32.random(in: 0...UInt32.max)):")
+        } catch let error as NodeAddress.ParseError {
+            throw BenchError(error.description)
+        }
+        if options.cases != [.single], let other = site.addresses.first(where: { $0.store != .redis }) {
+            throw BenchError("\(other) runs \(other.store.name), which is measured in the case single alone")
+        }
+        // The hiredis of the floor writes to sockets without a flag against SIGPIPE.
+        signal(SIGPIPE, SIG_IGN)
+    }
+
+    /// Measures. If cancelled, it stops after the current measurement. It leaves no key, and no server that it
+    /// started.
+    func run() async throws -> BenchReport {
+        defer { site.cluster?.stop() }
+        var report = BenchReport(
+            nodes: site.urls.count, ownNodes: site.cluster != nil, rounds: options.rounds, seconds: options.time.seconds
+        )
+        var loads: [Load: [RoundResult]] = [:]
+        var contended: [Contention.Place: [ContendedRound]] = [:]
+        var memory: [MemoryFigures] = []
+        var singles: [Single: [Figures]] = [:]
+        var kinds: [KindLoads.Load: [RoundResult]] = [:]
+        for round in 1...options.rounds {
+            for benchCase in options.cases {
+                try Task.checkCancellation()
+                let prefix = "round \(round) of \(options.rounds), \(benchCase.rawValue)"
+                switch benchCase {
+                case .healthy, .refused, .hung, .twoHung, .delay, .inMemory:
+                    for (callers, result) in try await measure(benchCase, prefix, floorFirst: round % 2 == 1) {
+                        loads[Load(benchCase: benchCase, callers: callers), default: []].append(result)
+                    }
+                case .single:
+                    for (single, figures) in try await measureSingles(prefix) {
+                        singles[single, default: []].append(figures)
+                    }
+                case .contended:
+                    for place in Contention.Place.allCases {
+                        progress("\(prefix): \(options.contenders) contenders in \(place.words)")
+                        contended[place, default: []].append(try await contend(place))
+                    }
+                case .modes:
+                    let loads = KindLoads(nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time)
+                    for (load, result) in try await loads.run(
+                        callers: callers(of: benchCase),
+                        progress: { progress("\(prefix): \($0.rawValue), \($1) callers") })
+                    {
+                        kinds[load, default: []].append(result)
+                    }
+                    guard round == 1 else { continue }
+                    report.holders = try await HolderCrowd(
+                        nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time
+                    )
+                    .run(upTo: options.memoryCount) { progress("\(prefix): beside \($0) holders") }
+                case .fencing where round == 1:
+                    progress("fencing: one coordinator, then \(options.contenders) for one resource")
+                    report.fencing = try await FencingUse(
+                        nodes: site.urls, keyPrefix: site.keyPrefix, contenders: options.contenders, time: options.time
+                    ).run()
+                case .memory where round == 1:
+                    progress("memory: \(options.memoryCount) leases, \(options.memoryCount) waiters")
+                    memory.append(
+                        try await MemoryUse(nodes: site.urls, keyPrefix: site.keyPrefix, count: options.memoryCount)
+                            .run())
+                case .leases where round == 1:
+                    progress("leases: \(crowd.count) that extend themselves")
+                    report.leases = try await crowd.hold(for: options.time * Crowd.holdFactor)
+                case .burst:
+                    progress("\(prefix): \(crowd.count) locks at once")
+                    report.bursts.append(try await crowd.burst())
+                case .overload where round == 1:
+                    progress("overload: requests at a fixed rate")
+                    report.overload = try await Overload(
+                        nodes: site.urls, keyPrefix: site.keyPrefix, time: options.time
+                    )
+                    .run()
+                case .shards where round == 1:
+                    progress("shards: a cluster beside a single server")
+                    report.shards = try await ShardUse(time: options.time).run()
+                case .fencing, .memory, .leases, .overload, .shards:
+                    // These figures vary less than times, and take long.
+                    break
+                }
+            }
+        }
+        for benchCase in options.cases {
+            for callers in callers(of: benchCase) {
+                guard let results = loads[Load(benchCase: benchCase, callers: callers)] else { continue }
+                report.rows.append(RoundResult.row(benchCase, callers: callers, results))
+            }
+        }
+        report.singles = site.addresses.indices.flatMap { node in
+            options.callers.compactMap { callers in
+                singles[Single(node: node, callers: callers)].map {
+                    let address = site.addresses[node]
+                    return BenchReport.Single(
+                        node: "\(address)", store: address.store.name, callers: callers, figures: Figures(medianOf: $0))
+                }
+            }
+        }
+        report.contended = Contention.Place.allCases.compactMap { contended[$0].map(ContendedRound.summary) }
+        report.kinds = callers(of: .modes).flatMap { callers in
+            KindOfLoad.allCases.compactMap { kind in
+                kinds[KindLoads.Load(kind: kind, callers: callers)].map {
+                    BenchReport.Kind(
+                        kind: kind, callers: callers, figures: Figures(medianOf: $0.map(\.library)),
+                        ratios: RoundResult.ratios($0, to: { $0.floor }))
+                }
+            }
+        }
+        report.memory = memory.isEmpty ? nil : MemoryFigures(medianOf: memory)
+        return report
+    }
+
+    private var crowd: Crowd { Crowd(nodes: site.urls, keyPrefix: site.keyPrefix, count: options.memoryCount) }
+
+    private struct Single: Hashable {
+        var node: Int
+        var callers: Int
+    }
+
+    /// Measures the lock on each node alone.
+    private func measureSingles(_ prefix: String) async throws -> [(Single, Figures)] {
+        var results: [(Single, Figures)] = []
+        for (node, address) in site.addresses.enumerated() {
+            results += try await withRedlock([site.urls[node]]) { redlock in
+                let load = LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix)
+                _ = try await load.run(callers: 1, for: .milliseconds(50))
+                var results: [(Single, Figures)] = []
+                for callers in options.callers {
+                    try Task.checkCancellation()
+                    progress("\(prefix): \(address), \(callers) callers")
+                    results.append(
+                        (Single(node: node, callers: callers), try await load.run(callers: callers, for: options.time)))
+                }
+                return results
+            }
+        }
+        return results
+    }
+
+    private struct Load: Hashable {
+        var benchCase: BenchOptions.Case
+        var callers: Int
+    }
+
+    /// The numbers of callers. With faults, only 1 and 64 callers are measured, because the others add nothing.
+    private func callers(of benchCase: BenchOptions.Case) -> [Int] {
+        guard benchCase != .healthy, benchCase != .inMemory else { return options.callers }
+        let few = options.callers.filter { $0 == 1 || $0 == 64 }
+        return few.isEmpty ? Array(options.callers.prefix(1)) : few
+    }
+}
+
+// MARK: - Loads
+
+extension Bench {
+    private func measure(
+        _ benchCase: BenchOptions.Case, _ prefix: String, floorFirst: Bool
+    ) async throws -> [(callers: Int, RoundResult)] {
+        if benchCase == .healthy, options.usesTLS, let cluster = site.cluster {
+            return try await withRedlock(cluster.secureURLs) { redlock in
+                let secure = LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix)
+                _ = try await secure.run(callers: 1, for: .milliseconds(50))
+                return try await measure(
+                    benchCase, site.addresses, site.urls, prefix, floorFirst: floorFirst, secure: secure)
+            }
+        }
+        guard benchCase == .delay else {
+            return try await measure(benchCase, site.addresses, site.urls, prefix, floorFirst: floorFirst)
+        }
+        let proxy = try Self.delayProxy(to: site.addresses, delay: .milliseconds(1))
+        defer { proxy.stop() }
+        let urls = proxy.ports.map { "redis://127.0.0.1:\($0)" }
+        return try await measure(
+            benchCase, try urls.map { try NodeAddress($0) }, urls, prefix, floorFirst: floorFirst)
+    }
+
+    /// - Parameter delay: One way, of every message.
+    static func delayProxy(to nodes: [NodeAddress], delay: Duration) throws -> LinkProxy {
+        let links = try nodes.map { node in
+            guard case .tcp(let host, let port) = node.endpoint else {
+                throw BenchError("\(node): the case delay needs nodes at TCP ports")
+            }
+            var link = LinkSettings(host: host, port: port)
+            link.delay = delay.nanoseconds
+            return link
+        }
+        let proxy = try LinkProxy(links: links)
+        try proxy.start()
+        return proxy
+    }
+
+    /// - Parameter secure: The load by TLS, which is measured right before or after the plain one.
+    private func measure(
+        _ benchCase: BenchOptions.Case, _ addresses: [NodeAddress], _ urls: [String], _ prefix: String,
+        floorFirst: Bool, secure: LibraryLoad? = nil
+    ) async throws -> [(callers: Int, RoundResult)] {
+        let callers = callers(of: benchCase)
+        let isFault = benchCase.needsOwnNodes && benchCase != .delay
+        let redlock =
+            benchCase == .inMemory
+            ? try Redlock(nodes: InMemoryNodes(urls.count), configuration: .measuring)
+            : try Redlock(nodes: urls, configuration: .measuring)
+        return try await withRedlock(redlock) { redlock in
+            let floorPrefix = "\(site.keyPrefix)floor:"
+            let depth = callers.max() ?? 1
+            func wireFloor() throws -> WireFloor { try WireFloor(addresses, keyPrefix: floorPrefix, depth: depth) }
+            let isHealthy = benchCase == .healthy
+            let loads = ComparedLoads(
+                benchCase: benchCase, time: options.time, prefix: prefix, progress: progress,
+                library: LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix), secure: secure,
+                floor: Floor(try wireFloor()), tasks: isHealthy ? TaskFloor(try wireFloor()) : nil,
+                hiredis: isHealthy ? Floor(try HiredisFloor(addresses, keyPrefix: floorPrefix, depth: depth)) : nil)
+            _ = try await loads.library.run(callers: 1, for: .milliseconds(50))
+
+            var results: [(callers: Int, RoundResult)] = []
+            for callers in callers {
+                results.append((callers, try await loads.measure(callers: callers, floorFirst: floorFirst)))
+            }
+            guard isFault else { return results }
+            return try await withFault(benchCase) {
+                // Run until the library has noticed the fault, because the first time-outs are not measured.
+                _ = try await loads.library.run(callers: 1, for: .milliseconds(300))
+                for index in results.indices {
+                    results[index].1.healthy = results[index].1.library
+                    results[index].1.library = try await loads.measureLibrary(
+                        callers: results[index].callers, "\(benchCase.rawValue), library")
+                }
+                return results
+            }
+        }
+    }
+
+    /// Applies the fault of the case to the last nodes, and removes it, however `body` ends.
+    private func withFault<Value>(_ benchCase: BenchOptions.Case, _ body: () async throws -> Value) async throws
+        -> Value
+    {
+        guard let cluster = site.cluster else { return try await body() }
+        let victims = cluster.nodes.suffix(benchCase == .twoHung ? 2 : 1)
+        for victim in victims { benchCase == .refused ? victim.kill() : victim.pause() }
+        let outcome: Result<Value, any Error>
+        do {
+            outcome = .success(try await body())
+        } catch {
+            outcome = .failure(error)
+        }
+        for victim in victims {
+            if benchCase == .refused { try victim.start() } else { victim.resume() }
+        }
+        return try outcome.get()
+    }
+}
+
+// MARK: - Contention
+
+extension Bench {
+    private struct ContendedRound {
+        var figures: ContentionFigures
+        var uncontended: ContentionFigures
+        var cycle: Double
+
+        static func summary(_ rounds: [ContendedRound]) -> BenchReport.Contended {
+            BenchReport.Contended(
+                figures: ContentionFigures(medianOf: rounds.map(\.figures)),
+                uncontendedCycle: rounds.map(\.cycle).median,
+                releaseToGrantInCycles: rounds.map { $0.figures.releaseToGrantMedian / $0.cycle }.median,
+                commandsToUncontended: rounds.map {
+                    $0.figures.commandsPerAcquisition / $0.uncontended.commandsPerAcquisition
+                }.median)
+        }
+    }
+
+    private func contend(_ place: Contention.Place) async throws -> ContendedRound {
+        try Task.checkCancellation()
+        let cycle = try await withRedlock(site.urls) {
+            try await LibraryLoad(redlock: $0, keyPrefix: site.keyPrefix).run(callers: 1, for: options.time / 2)
+        }
+        let resource = "\(site.keyPrefix)contended"
+        func contention(_ contenders: Int, _ time: Duration) -> Contention {
+            Contention(nodes: site.urls, resource: resource, contenders: contenders, time: time)
+        }
+        let alone = try await contention(1, options.time / 2).run(.oneProcess)
+        // Run longer with contenders: if they poll, a handover takes a tenth of a second.
+        let together = try await contention(options.contenders, options.time * 3).run(place)
+        return ContendedRound(figures: together, uncontended: alone, cycle: cycle.median)
+    }
+}

@@ -1,0 +1,61 @@
+import RedlockCommandSupport
+import RedlockPlatform
+
+/// The program `redlock-bench`. It measures the library, and bare commands for comparison.
+@main
+enum BenchCommand {
+    static let cases = [
+        "healthy", "refused", "hung", "two-hung", "delay", "contended", "fencing", "in-memory", "modes", "memory",
+        "leases", "burst", "overload", "shards", "single",
+    ]
+
+    private static let options: [Option] =
+        [
+            .init("node", .text("URL"), "a node's URL; repeat for each node "),
+            .init(
+                "case", .choice("NAME", cases),
+                "what to measure; repeatable (all)"),
+            .init("tls", "also measure TLS, on servers that the bench starts"),
+            .init("rounds", .text("N"), "number of rounds; the results are medians (3)"),
+            .init("time", .text("TIME"), "length of each measurement (1s)"),
+            .init("callers", .text("LIST"), "numbers of concurrent tasks (1,16,64,256)"),
+            .init("contenders", .text("N"), "clients of one lock, in the case contended (8)"),
+            .init("leases", .text("N"), "locks in the cases memory, leases and burst (100000)"),
+            .init("quick", "one short round, to check that it works"),
+            .init("json", "print the report as JSON"),
+        ]
+
+    static func main() async throws {
+        let words = Array([[UInt8]](of: CommandLine.self).dropFirst())
+        // The bench starts itself with this word. It is not for users.
+        if words.first == [UInt8](Contention.contenderCommand.utf8) {
+            exit(await Task.detached { await Contention.contenderMain() }.value)
+        }
+        let bench = Subcommand(
+            "bench", summary: "measures the lock, and bare commands for comparison", options: options,
+            notes: """
+                Without nodes, it starts five servers, which end with it.
+                On your nodes, its keys begin with redlock-bench: and are released.
+                """,
+            run: { try await run(BenchArguments($0)) })
+        let program = Program("redlock", summary: bench.summary, version: version, notes: "", [bench])
+        let code = try await program.run([[UInt8](bench.name.utf8)] + words)
+        Console.flush()
+        exit(code)
+    }
+
+    private static func run(_ command: BenchArguments) async -> Int32 {
+        // Run on the threads of the pool, because the bench measures callers on them.
+        let outcome = await Task.detached { try await Bench(command.options, progress: { Console.progress($0) }).run() }
+            .result
+        Console.endProgress()
+        switch outcome {
+        case .success(let report):
+            Console.say(command.asJSON ? report.json : report.table)
+            return 0
+        case .failure(let error):
+            Console.complain("redlock-bench: \(error)")
+            return 69
+        }
+    }
+}

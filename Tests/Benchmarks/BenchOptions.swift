@@ -1,0 +1,114 @@
+import RedlockIO
+
+/// What to measure, and for how long.
+struct BenchOptions: Sendable {
+    /// A case: the state of the nodes, or a kind of load.
+    enum Case: String, CaseIterable, Sendable {
+        /// All nodes answer.
+        case healthy
+        /// One of the nodes has ended; its port refuses connections.
+        case refused
+        /// One of the nodes is stopped: it accepts connections, and does not answer.
+        case hung
+        case twoHung = "two-hung"
+        /// A delay of 1 ms on the way to each node, and of 1 ms on the way back.
+        case delay
+        /// Several contenders want the same resource, in one process and in several.
+        case contended
+        /// How many acquires with a fencing token need a second round trip, and the cost of a token.
+        case fencing
+        /// The library on nodes in memory, beside the bare wire: what an acquire and a release cost without a network.
+        case inMemory = "in-memory"
+        /// Each kind of lock beside the plain one: shared locks, permits, several resources at once …
+        case modes
+        /// The memory of a held lease and of a waiting caller.
+        case memory
+        /// Very many leases that extend themselves, and how many of them are lost.
+        case leases
+        /// Very many different locks that are asked for at once.
+        case burst
+        /// Requests at up to four times the rate that is served: how many are granted, and how soon the others are refused.
+        case overload
+        /// A cluster of three shards with twelve partitions, beside a single server.
+        case shards
+        /// The lock on each node alone. It is the only case for nodes of other stores than Redis.
+        case single
+
+        /// Whether the bench must start the nodes itself. It must not stop or kill the nodes of others, nor pass
+        /// their passwords to a proxy.
+        var needsOwnNodes: Bool {
+            switch self {
+            case .healthy, .contended, .inMemory, .memory, .leases, .burst, .overload, .single: false
+            case .refused, .hung, .twoHung, .delay, .shards: true
+            // Nodes keep fencing numbers for weeks.
+            case .fencing: true
+            // Locks with a minimum hold, and markers of work that is done, stay for a second.
+            case .modes: true
+            }
+        }
+
+        static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
+    }
+
+    /// The URLs of the nodes; empty to start five servers on this machine.
+    var nodes: [String] = []
+    var cases = Case.allCases.filter { $0 != .single }
+    /// Whether the case healthy is also measured by TLS, on the same servers.
+    var usesTLS = false
+    var rounds = 3
+    /// The length of each measurement.
+    var time = Duration.seconds(1)
+    /// The numbers of tasks that lock at the same time, each with a resource of its own.
+    var callers = [1, 16, 64, 256]
+    var contenders = 8
+    /// The number of leases, or of callers, in the cases memory, leases and burst.
+    var memoryCount = 100_000
+
+    init() {}
+
+    /// Options for a run of a few seconds. It shows that everything works, but its figures are too rough to quote.
+    static var quick: BenchOptions {
+        var options = BenchOptions()
+        options.rounds = 1
+        options.time = .milliseconds(100)
+        options.callers = [1, 64]
+        options.contenders = 4
+        options.memoryCount = 2_000
+        return options
+    }
+
+    /// Whether a node is of another store than Redis.
+    var hasOtherStores: Bool {
+        nodes.contains { url in (try? NodeAddress(url)).map { $0.store != .redis } ?? false }
+    }
+
+    static let ownNodes = 5
+    static let roundLimits = 1...100
+    static let timeLimits = Duration.milliseconds(10) ... .seconds(60)
+    static let callerLimits = 1...4_096
+    static let contenderLimits = 2...64
+    static let memoryLimits = 100...1_000_000
+
+    /// The problem with the options, and how to fix it; nil if there is none.
+    var complaint: String? {
+        func outside<Value: Comparable>(_ name: String, _ value: Value, _ range: ClosedRange<Value>) -> String? {
+            range.contains(value)
+                ? nil : "\(name) is \(value); it must be from \(range.lowerBound) to \(range.upperBound)"
+        }
+        if cases.isEmpty { return "no case is chosen; there are: \(Case.names)" }
+        if !nodes.isEmpty, let wrong = cases.first(where: \.needsOwnNodes) {
+            return "the case \(wrong.rawValue) needs servers that the bench starts, so it cannot run on nodes given; "
+                + "those that can: \(Case.allCases.filter { !$0.needsOwnNodes }.map(\.rawValue).joined(separator: ", "))"
+        }
+        if usesTLS {
+            guard TLSSettings.isSupported else { return "this build has no TLS; build it with `make redlock`" }
+            guard nodes.isEmpty else { return "TLS is measured on servers that the bench starts, not on nodes given" }
+            guard cases.contains(.healthy) else { return "TLS is measured in the case healthy alone" }
+        }
+        return outside("the number of rounds", rounds, Self.roundLimits)
+            ?? outside("the time", time, Self.timeLimits)
+            ?? callers.lazy.compactMap { outside("the number of callers", $0, Self.callerLimits) }.first
+            ?? outside("the number of contenders", contenders, Self.contenderLimits)
+            ?? outside("the number of leases", memoryCount, Self.memoryLimits)
+    }
+}

@@ -1,0 +1,174 @@
+import RedlockCore
+import RedlockIO
+import RedlockRedis
+import Testing
+
+@testable import RedlockAdmin
+
+@Suite("Findings about a set of nodes")
+struct DiagnosisTests {
+    /// Diagnoses nodes that are different servers on different hosts, except for the given changes.
+    private static func diagnose(
+        _ count: Int, down: Int = 0, lists: [NodeSet] = [], _ expected: Expectations = Expectations(),
+        _ change: (Int, inout Answers) -> Void = { _, _ in },
+        host: (Int) -> String = { "host\($0)" }
+    ) -> Diagnosis {
+        let reports = (0..<count).map { index in
+            var answers = healthy { $0.server["run_id"] = "run\(index)" }
+            change(index, &answers)
+            return NodeReport(
+                node: "node\(index)", host: host(index),
+                outcome: index < down ? .failure(.connection(.refused)) : .success(answers.report()))
+        }
+        return Diagnosis(reports, expected, lists: lists)
+    }
+
+    @Test(
+        "The verdict follows from the remaining votes",
+        arguments: [
+            (1, 0, "fine", "1 node, quorum 1: tolerates no failure"),
+            (1, 1, "noQuorum", "1 node, quorum 1: none can vote, so nobody can acquire a lock"),
+            (3, 0, "fine", "3 nodes, quorum 2: tolerates 1 failure"),
+            (3, 1, "warnings", "3 nodes, quorum 2: tolerates 1 failure; 1 cannot vote now, so it tolerates no more"),
+            (5, 0, "fine", "5 nodes, quorum 3: tolerates 2 failures"),
+            (5, 1, "warnings", "5 nodes, quorum 3: tolerates 2 failures; 1 cannot vote now, so it tolerates 1 more"),
+            (5, 2, "warnings", "5 nodes, quorum 3: tolerates 2 failures; 2 cannot vote now, so it tolerates no more"),
+            (5, 3, "noQuorum", "5 nodes, quorum 3: only 2 can vote, so nobody can acquire a lock"),
+            (4, 0, "fine", "4 nodes, quorum 3: tolerates 1 failure"),
+        ])
+    func verdict(_ count: Int, _ down: Int, _ verdict: String, _ summary: String) {
+        let diagnosis = Self.diagnose(count, down: down)
+        #expect(diagnosis.verdict.rawValue == verdict)
+        #expect(diagnosis.summary == summary)
+        let codes = diagnosis.findings.filter { $0.nodes.isEmpty }.map(\.code)
+        let votes = count - down
+        #expect(codes.contains(.noQuorum) == (votes < diagnosis.quorum))
+        #expect(codes.contains(.noSpare) == (votes == diagnosis.quorum))
+        #expect(codes.contains(.evenNumber) == count.isMultiple(of: 2))
+    }
+
+    @Test("While the list of nodes changes, both lists need their votes")
+    func twoLists() {
+        let new = [2, 3, 4, 5, 6].reduce(into: NodeSet()) { $0.insert($1) }
+        let lists = [NodeSet(first: 3), new]
+        #expect(Self.diagnose(7, lists: lists).summary == "3 nodes, quorum 2 | 5 nodes, quorum 3: tolerates 1 failure")
+        let poor = Self.diagnose(7, down: 1, lists: lists)
+        #expect(poor.verdict == .warnings && poor.bearsMore == 0)
+        #expect(poor.findings.contains { $0.seen == "every vote of the old list is needed: there is no spare node" })
+        let none = Self.diagnose(7, down: 2, lists: lists)
+        #expect(none.verdict == .noQuorum)
+        #expect(none.findings.contains { $0.seen == "only 1 of 3 nodes of the old list can vote; a quorum is 2" })
+    }
+
+    @Test("A lock that is held, split or never ends comes with the command that takes it away")
+    func locks() {
+        var expected = Expectations()
+        expected.resources = [[UInt8]("r".utf8)]
+        func finding(_ keys: [(value: String, milliseconds: Int64)?]) -> Finding? {
+            let diagnosis = Self.diagnose(3, expected) { index, answers in
+                guard let key = keys[index] else { return answers.lock = [.null, .integer(-2), .null, .null, .null] }
+                // The rows follow the value.
+                let parts = key.value.split(separator: "\n", maxSplits: 1).map { Reply.text(String($0)) }
+                answers.lock = [
+                    parts[0], .integer(key.milliseconds), .null, .null, .list([.integer(0), parts.last!, .text("")]),
+                ]
+            }
+            return diagnosis.findings.first { [.lockHeld, .lockSplit, .lockNeverEnds].contains($0.code) }
+        }
+        func key(_ digit: String, _ milliseconds: Int64) -> (value: String, milliseconds: Int64) {
+            (String(repeating: digit, count: 40) + " host-\(digit) pid=1", milliseconds)
+        }
+        #expect(finding([nil, nil, nil]) == nil)
+        #expect(finding([key("a", 9_000), nil, nil]) == nil, "the next client gets it")
+        let held = finding([key("a", 9_000), key("a", 9_000), nil])
+        #expect(held?.code == .lockHeld && held?.severity == .note)
+        #expect(held?.seen == "'r' is held by host-a pid=1, for another 9 s unless it is extended")
+        #expect(held?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
+        let split = finding([key("a", 9_000), key("b", 5_000), key("c", 7_000)])
+        #expect(split?.code == .lockSplit && split?.seen.contains("nobody can acquire it for 7 s") == true)
+        let endless = finding([key("a", -1), key("a", -1), key("a", -1)])
+        #expect(endless?.code == .lockNeverEnds && endless?.change.contains("redlock break") == true)
+        func rows(_ heading: String, _ digits: String) -> (value: String, milliseconds: Int64) {
+            let lines = digits.map { "\(String(repeating: $0, count: 40)) host-\($0)" }
+            return ("\(heading)\n\(lines.joined(separator: "\n"))", 9_000)
+        }
+        let readers = finding([rows("redlock:readers", "ab"), rows("redlock:readers", "ab"), nil])
+        #expect(readers?.code == .lockHeld)
+        #expect(
+            readers?.seen == "'r' is held by 2 readers, among them host-a, for another 9 s unless it is extended")
+        #expect(readers?.change.contains("redlock break --owner aaaaaaaaaaaa 'r'") == true)
+        let permits = finding([rows("redlock:permits 4", "a"), rows("redlock:permits 4", "a"), nil])
+        #expect(permits?.seen.hasPrefix("'r' is held by host-a, for another 9 s") == true)
+        let marker = ("redlock:done " + key("a", 0).value, 9_000 as Int64)
+        #expect(
+            finding([marker, marker, nil])?.seen
+                == "the work of 'r' is done, by host-a pid=1; it is remembered for another 9 s")
+        let foreign = finding([("other", -1), nil, nil])
+        #expect(foreign?.code == .lockNeverEnds && foreign?.nodes == ["node0"])
+        #expect(foreign?.change.contains("redis-cli DEL 'r'") == true)
+    }
+
+    @Test("Two names of one server count as one vote")
+    func sameServer() {
+        let diagnosis = Self.diagnose(3) { $1.server["run_id"] = $0 < 2 ? "same" : "other" }
+        #expect(diagnosis.voters == ["node0", "node2"])
+        #expect(diagnosis.findings.first { $0.code == .sameServer }?.nodes == ["node0", "node1"])
+        #expect(Self.diagnose(3) { $1.server["run_id"] = "same" }.verdict == .noQuorum)
+    }
+
+    @Test("The votes of a replica and of a quarantined node do not count")
+    func noVotes() {
+        let diagnosis = Self.diagnose(5) { index, answers in
+            if index == 0 { answers.replication["role"] = "slave" }
+            if index == 1 {
+                answers.persistence["aof_enabled"] = "0"
+                answers.server["uptime_in_seconds"] = "0"
+            }
+        }
+        #expect(diagnosis.voting == 3 && diagnosis.bearsMore == 0)
+        #expect(!diagnosis.votes("node0") && !diagnosis.votes("node1") && diagnosis.votes("node2"))
+    }
+
+    @Test("A host whose failure takes the quorum away gets a note")
+    func sameHost() {
+        #expect(Self.diagnose(5, host: { $0 < 2 ? "one" : "host\($0)" }).findings == [])
+        let diagnosis = Self.diagnose(5, host: { $0 < 3 ? "one" : "host\($0)" })
+        #expect(diagnosis.findings.map(\.code) == [.sameHost])
+        #expect(diagnosis.verdict == .fine)
+    }
+
+    @Test("If most nodes agree on the time, the local clock is off")
+    func ownClock() {
+        let ours = Self.diagnose(3) { $1.clockOffset = $0 < 2 ? 3_000_000 : 0 }
+        #expect(ours.findings.map(\.code) == [.ownClockOff])
+        #expect(ours.findings[0].seen.contains("3 s behind the clocks of 2 nodes"))
+        let theirs = Self.diagnose(3) { $1.clockOffset = [3_000_000, -3_000_000, 0][$0] }
+        #expect(theirs.findings.map(\.code) == [.clockOff, .clockOff])
+        // With a single node there is no majority to compare with.
+        #expect(Self.diagnose(1) { $1.clockOffset = 3_000_000 }.findings.map(\.code) == [.clockOff, .noSpare])
+    }
+
+    @Test("News are new and resolved findings; changed numbers are not news")
+    func news() {
+        let well = Self.diagnose(5)
+        #expect(well.news(since: nil) == ["fine: \(well.summary)"])
+        #expect(well.news(since: well) == [])
+        let ill = Self.diagnose(5, down: 1)
+        #expect(ill.news(since: well) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
+        #expect(well.news(since: ill) == ["resolved: node0: it refuses the connection", "fine: \(well.summary)"])
+        // If a node goes down, its earlier findings do not count as resolved.
+        let forgetful = Self.diagnose(5) { $1.stats["evicted_keys"] = $0 == 0 ? "1" : "0" }
+        #expect(
+            ill.news(since: forgetful) == ["problem: node0: it refuses the connection", "warnings: \(ill.summary)"])
+        #expect(
+            well.news(since: forgetful) == [
+                "resolved: node0: it has evicted a key since the start, because memory was full",
+                "fine: \(well.summary)",
+            ])
+        let nearlyFull = [2_000_000, 1_950_000].map { used in
+            Self.diagnose(3) { $1.memory = ["maxmemory": "2000000", "used_memory": "\(used)"] }
+        }
+        #expect(nearlyFull[0].findings != nearlyFull[1].findings)
+        #expect(nearlyFull[1].news(since: nearlyFull[0]) == [])
+    }
+}

@@ -1,0 +1,120 @@
+import Testing
+
+@testable import RedlockAdmin
+@testable import RedlockCore
+
+/// What the answers of all nodes say together.
+@Suite struct LockReportTests {
+    /// `a` to `z`: the key of a holder; `-`: no key; `?`: no answer; `F`: another client's key.
+    private func report(_ nodes: String, seconds: [Int64] = []) -> LockReport {
+        LockReport(
+            nodes.enumerated().map { index, sign -> KeyReport? in
+                let remaining = index < seconds.count ? Nanoseconds.seconds(seconds[index]) : .seconds(10)
+                switch sign {
+                case "?": return nil
+                case "-": return KeyReport()
+                case "F": return KeyReport(value: .other([UInt8]("foreign".utf8)), remaining: remaining)
+                default:
+                    let token = Token(number: UInt64(sign.asciiValue!))
+                    // Labels are no part of a holder's identity.
+                    return KeyReport(value: .lock(token, label: "label \(index)"), remaining: remaining)
+                }
+            })
+    }
+
+    @Test(
+        "the state follows from who has a quorum, or may have one",
+        arguments: [
+            ("aaaaa", .held), ("aaa--", .held), ("aaa??", .held), ("aaabb", .held), ("FFF--", .held), ("a", .held),
+            ("-----", .free), ("---??", .free), ("-", .free),
+            ("aa---", .leftover), ("ab---", .leftover), ("F----", .leftover),
+            ("aabb-", .split), ("abc--", .split), ("abcde", .split), ("aabb", .split), ("aa--", .split),
+            ("?????", .unclear), ("--???", .unclear), ("aa??-", .unclear), ("a-???", .unclear), ("aab?b", .unclear),
+            ("--??", .unclear), ("?", .unclear),
+        ] as [(String, LockReport.State)])
+    func states(nodes: String, state: LockReport.State) {
+        #expect(report(nodes).state == state)
+    }
+
+    @Test("a lock is held until a quorum of its keys is gone")
+    func heldFor() {
+        #expect(report("aaaaa", seconds: [1, 2, 3, 4, 5]).remaining == .seconds(3))
+        #expect(report("aaa--", seconds: [3, 2, 4]).remaining == .seconds(2))
+        #expect(report("aaabb", seconds: [1, 2, 3, 9, 9]).remaining == .seconds(1))
+        #expect(report("aa-", seconds: [7, 7]).remaining == .seconds(7))
+    }
+
+    @Test("split votes last until a quorum of nodes is free, and a leftover until its last key is gone")
+    func blockedFor() {
+        #expect(report("abcde", seconds: [5, 4, 3, 2, 1]).remaining == .seconds(3))
+        #expect(report("aabb-", seconds: [5, 4, 3, 2]).remaining == .seconds(3))
+        #expect(report("aa---", seconds: [5, 4]).remaining == .seconds(5))
+    }
+
+    private func readers(_ labels: [String] = ["r"], waiting: [Want] = [], count: Int = 0) -> KeyReport {
+        var key = KeyReport(value: .rows(.share, labels.map { .init(token: Token(number: 1), label: $0) }))
+        key.waiters = waiting.enumerated().map {
+            WaitQueue.Waiter(order: WaitQueue.Order(arrival: .seconds(Int64($0))), want: $1)
+        }
+        key.rowCount = count
+        return key
+    }
+
+    @Test("a writer keeps new readers out if it waits on so many nodes that the others are no quorum")
+    func waitingWriter() {
+        let (free, writer, reader) = (readers(), readers(waiting: [.whole]), readers(waiting: [.share]))
+        let cases = [[writer, writer, free], [writer, free, free], [reader, reader, reader], [free, nil, nil]]
+        #expect(cases.map { LockReport($0).hasWaitingWriter } == [true, false, false, false])
+        #expect(!report("aaa").hasWaitingWriter)
+        var withoutReaders = writer
+        withoutReaders.value = nil
+        #expect(LockReport([free, writer, withoutReaders]).hasWaitingWriter)
+    }
+
+    @Test("the count of a node stands for the holders only if its list is cut, and the line is cut at its limit")
+    func cutLists() {
+        let counts = [0, 1].map { LockReport([readers(count: Limits.reportedRows + $0)]).holderCount }
+        #expect(counts == [1, Limits.reportedRows + 1])
+        let long = readers(waiting: Array(repeating: .share, count: Limits.reportedWaiters + 1))
+        #expect(LockReport([long]).waiters.count == Limits.reportedWaiters)
+    }
+
+    @Test("a node has one say in the label of a holder, and the first of two equal clients is named")
+    func ties() {
+        let report = LockReport([readers(["x", "x", "x"]), readers(["y"]), readers(["y"])])
+        #expect(report.value?.owner?.label == "y")
+        #expect(Array(self.report("aabb-").nodes) == [0, 1])
+    }
+
+    @Test("a break needs digits that name one token, or a whole token if the list of holders is cut")
+    func breaking() throws {
+        func made(_ keys: [KeyReport], _ digits: String) throws -> Break? {
+            try Break([1], keys, lists: [], digits: digits)
+        }
+        let two = [1, 2].map { KeyReport(value: .lock(Token(number: $0), label: "holder \($0)")) }
+        #expect(throws: Break.AmbiguousToken.self) { try made(two, "0") }
+        #expect(try made(two, "\(Token(number: 2))")?.label == "holder 2")
+        let unlisted = try [0, 1].map { try made([readers(count: Limits.reportedRows + $0)], "\(Token(number: 9))") }
+        #expect(unlisted.map { $0 != nil } == [false, true])
+    }
+
+    @Test("a marker without time left is not carried over")
+    func expiredMarker() {
+        let key = KeyReport(value: .done(Token(number: 1), label: ""))
+        #expect(CarryOver([1], [key], lists: [], maximumTTL: .seconds(1)) == .nothing)
+    }
+
+    @Test("a key without an expiry lasts for ever")
+    func forever() {
+        let key = KeyReport(value: .other([1]), remaining: .forever)
+        #expect(LockReport([key, key, key]).remaining == .forever)
+        #expect(LockReport([key, key, key]).state == .held)
+    }
+
+    @Test("the client with most keys is named, and the nodes that have them")
+    func owner() {
+        let report = report("-abb?")
+        #expect(report.value == .lock(Token(number: 98), label: "label 2"))
+        #expect(Array(report.nodes) == [2, 3])
+    }
+}

@@ -1,0 +1,66 @@
+import RedlockCore
+import Testing
+
+@testable import RedlockAdmin
+
+@Suite("Findings about fencing numbers")
+struct NumberFindingTests {
+    private static let (low, high) = (StoredNumber.number(5), StoredNumber.number(Limits.fencingProposal + 1))
+
+    /// The findings for nodes with these numbers of one resource, and these floors. Nil is a node of another store.
+    private func findings(_ numbers: [StoredNumber?], floors: [StoredNumber]? = nil, lists: [NodeSet]? = nil)
+        -> [Finding]
+    {
+        var expected = Expectations()
+        expected.resources = [[UInt8]("r".utf8)]
+        let reports = numbers.indices.map { index in
+            var server = ServerReport()
+            if let number = numbers[index] { (server.numbers, server.floor) = ([number], floors?[index] ?? .missing) }
+            return NodeReport(node: "\(index)", host: nil, outcome: .success(server))
+        }
+        return SetFindings.numbers(reports, expected, lists: lists ?? [NodeSet(first: numbers.count)])
+    }
+
+    @Test(
+        "A number beyond clocks is bad unless numbers that nodes store confirm it",
+        arguments: [
+            ([high, low, low], ["0"]), ([high, high, low], []), ([.malformed("word"), high, low], ["0", "1"]),
+            ([.number(Limits.fencingNumber), high, low, low], ["0", "1"]), ([high], []),
+        ] as [([StoredNumber], [String])])
+    func witnesses(numbers: [StoredNumber], bad: [String]) {
+        #expect(findings(numbers).flatMap(\.nodes) == bad)
+    }
+
+    @Test("Nodes of other stores may confirm a number")
+    func otherStores() {
+        #expect(findings([Self.high, nil, Self.low]).isEmpty)
+        #expect(findings([Self.high, nil, Self.low, Self.low, Self.low]).flatMap(\.nodes) == ["0"])
+    }
+
+    @Test("Nodes of different lists do not confirm each other")
+    func twoLists() {
+        let (list, old) = ([Self.high, Self.low, Self.low], NodeSet(first: 3))
+        #expect(
+            findings(list + list, lists: [old, NodeSet(first: 6).subtracting(old)]).flatMap(\.nodes) == ["0", "3"])
+    }
+
+    @Test("A floor beyond clocks is right if other floors confirm it, and then confirms a number")
+    func floors() {
+        let (high, missing) = (Self.high, StoredNumber.missing)
+        #expect(findings([high, missing, missing], floors: [high, high, high]).isEmpty)
+        #expect(findings([missing, missing, missing], floors: [high, missing, missing]).map(\.code) == [.badFloor])
+    }
+
+    @Test("A floor that stands for a number needs witnesses for that resource")
+    func floorAmongNumbers() {
+        let (high, missing) = (Self.high, StoredNumber.missing)
+        let found = findings([Self.low, missing, Self.low], floors: [high, high, missing])
+        #expect(found.map(\.code) == [.badFloor] && found.flatMap(\.nodes) == ["1"])
+    }
+
+    @Test("Only a refusal for lack of a right asks for the right")
+    func refusals() {
+        let changes = findings([.refused("NOPERM"), .refused("LOADING"), Self.low]).map(\.change)
+        #expect(changes.map { $0.hasPrefix("Grant") } == [true, false])
+    }
+}

@@ -1,0 +1,102 @@
+import RedlockCore
+import RedlockRedis
+
+@testable import RedlockAdmin
+
+/// A healthy server's answers. Each test changes the ones that it is about.
+struct Answers {
+    var server = [
+        "redis_version": "7.2.4", "redis_mode": "standalone", "run_id": "04c8f3", "uptime_in_seconds": "86400",
+    ]
+    var persistence = [
+        "loading": "0", "aof_enabled": "1", "aof_last_write_status": "ok", "aof_rewrite_in_progress": "0",
+        "aof_rewrite_scheduled": "0", "aof_last_bgrewrite_status": "ok",
+    ]
+    var replication = [
+        "role": "master", "connected_slaves": "0", "master_replid": "a0", "master_replid2": "00",
+    ]
+    var memory = ["used_memory": "1000000", "maxmemory": "0", "maxmemory_policy": "noeviction"]
+    var stats = [
+        "evicted_keys": "0", "instantaneous_eventloop_cycles_per_sec": "10",
+        "instantaneous_eventloop_duration_usec": "30",
+    ]
+    var cpu: [String: String] = [:]
+    var settings = ["appendfsync": "always", "no-appendfsync-on-rewrite": "no"]
+    /// Refusals by the ACL rule of the right.
+    var refusals: [String: String] = [:]
+    /// The reply to a client without a password, if the URL has one.
+    var stranger: Reply? = .error("NOAUTH Authentication required.")
+    var hasPassword = true
+    var record: String?
+    /// The answers to GET and PTTL of the key of the named resource.
+    var lock: [Reply] = []
+    /// Nil for a connection without TLS.
+    var tls: TLSPeer?
+    var plainPort = "0"
+    /// In microseconds: the node's clock minus ours, and the round trips.
+    var clockOffset: Int64 = 0
+    var roundTrips: [Int64] = [300, 200, 250]
+
+    private static func text(_ fields: [String: String]) -> Reply {
+        .text(fields.sorted { $0.key < $1.key }.map { "\($0.key):\($0.value)\r\n" }.joined())
+    }
+
+    private static let wall: Int64 = 1_700_000_000_000_000
+
+    var made: NodeAnswers {
+        let settings = self.settings.sorted { $0.key < $1.key }.flatMap { [Reply.text($0.key), .text($0.value)] }
+        func reply(_ reply: Reply, needs right: String) -> Reply { refusals[right].map { .error($0) } ?? reply }
+        func info(_ fields: [String: String]) -> Reply { reply(Self.text(fields), needs: "+info") }
+        let time = reply(.list([.text(String(Self.wall / 1_000_000)), .text("0")]), needs: "+time")
+        let record =
+            persistence["loading"] == "1" ? .error("LOADING Redis is loading") : record.map(Reply.text) ?? .null
+        var answers = NodeAnswers(
+            answeredAt: Instant(nanoseconds: 1_000_001_000_000),
+            facts: [info(server), info(replication), time, record, info(memory), info(stats), info([:])],
+            info: [info(cpu), info(persistence), .list(settings)],
+            rights: Right.all.map { refusals[$0.rule].map { .error($0) } ?? .integer(0) },
+            clock: roundTrips.enumerated().map { index, trip in
+                let sentAt = Self.wall + Int64(index) * 1_000_000
+                // The node reads its clock halfway through the round trip.
+                let reading = sentAt + trip / 2 + clockOffset
+                let reply = Reply.list([
+                    .text(String(reading / 1_000_000)), .text(String(reading % 1_000_000)),
+                ])
+                return .init(
+                    sentAt: sentAt, roundTrip: .microseconds(trip),
+                    answer: Answer([refusals["+time"].map { .error($0) } ?? reply], to: .clock))
+            }, hasPassword: hasPassword, stranger: stranger)
+        answers.locks = lock
+        answers.tls = tls
+        answers.plainPort = tls.map { _ in .list([.text("port"), .text(plainPort)]) }
+        return answers
+    }
+
+    /// A TLS connection to a server whose certificate, and its authority's, are valid for so many days.
+    mutating func connectByTLS(server: Int64, authority: Int64 = 3_650) {
+        func certificate(_ subject: String, _ days: Int64) -> TLSPeer.Certificate {
+            .init(subject: subject, end: Self.wall / 1_000_000 + days * 86_400)
+        }
+        tls = TLSPeer(
+            version: "TLSv1.3", cipher: "TLS_AES_256_GCM_SHA384", names: "a",
+            chain: [certificate("a", server), certificate("An authority", authority)])
+    }
+
+    func report(_ expected: Expectations = Expectations()) -> ServerReport {
+        var parameters = Parameters(nodes: 5)
+        (parameters.quarantines, parameters.maximumTTL) = (expected.quarantines, expected.maximumTTL)
+        return ServerReport(made, parameters)
+    }
+
+    func findings(_ expected: Expectations = Expectations()) -> [Finding] {
+        NodeFindings.all(NodeReport(node: "a:1", host: "a", outcome: .success(report(expected))), expected)
+    }
+
+    var codes: [Finding.Code] { findings().map(\.code) }
+}
+
+func healthy(_ change: (inout Answers) -> Void = { _ in }) -> Answers {
+    var answers = Answers()
+    change(&answers)
+    return answers
+}

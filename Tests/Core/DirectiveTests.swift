@@ -1,0 +1,176 @@
+import RedlockNodeModel
+import Testing
+
+@testable import RedlockCore
+
+/// Details of what the engine asks of its shell, and of what it reports to observers.
+@Suite struct DirectiveTests {
+    /// The names of the cases of the reports since the connections were made.
+    private func reports(_ script: Script) -> [String] {
+        script.reports.map { String("\($0)".prefix { $0 != "(" }) }.filter { $0 != "connected" }
+    }
+
+    // MARK: Reports
+
+    @Test("Observers learn of each step of a lock, and only if they ask")
+    func steps() {
+        #expect(!Parameters(nodes: 1).reports)
+        play(nodes: 1) { script in
+            let lock = script.acquire(wallClock: 1)
+            for answer in [Answer.tooLow(5), .granted] { script.reply(0, answer) }
+            for answer in [Answer.granted, .error("ERR busy")] {
+                script.extend(lock)
+                script.reply(0, answer)
+            }
+            let expected = "attempt vote raised vote granted vote extended vote notExtended atRisk"
+            #expect(reports(script).joined(separator: " ") == expected)
+        }
+        play(nodes: 1) { script in
+            script.adopt(Token(number: 1))
+            #expect(reports(script) == ["attempt"])
+        }
+    }
+
+    @Test("A refused subscription is reported")
+    func refusedSubscription() {
+        play(nodes: 1) { script in
+            script.acquire(wait: .seconds(60))
+            script.refuse(0)
+            script.listening(0, confirming: false)
+            script.push(0, .refused("NOPERM"))
+            #expect(reports(script).last == "notificationsDenied")
+        }
+    }
+
+    @Test("The engine counts commands, leases and resources")
+    func counts() {
+        play { script in
+            #expect(!script.engine.requests.isHolding)
+            _ = script.hold()
+            #expect(script.engine.health(at: script.now).commands == 3)
+            #expect(script.engine.requests.isHolding && script.engine.waiting.counts.all == 1)
+        }
+    }
+
+    // MARK: Risks and pauses
+
+    @Test("A missing spare node is not reported while an extension may still find one")
+    func spareWhileExtending() {
+        play { script in
+            script.disconnect(2)
+            let lock = script.acquire()
+            script.reply(0..<2, .granted)
+            script.advance(by: .milliseconds(1_950))
+            script.extend(lock)
+            script.advance(by: .milliseconds(60))
+            script.reply(0, .granted)
+            #expect(script.risks == [])
+        }
+    }
+
+    @Test("A lease that is valid until its maximum hold is not at risk for lack of an extension")
+    func maximumHold() {
+        play { script in
+            _ = script.hold(extendsItself: true, maximumHold: .seconds(9))
+            script.advance(by: .seconds(7))
+            #expect(script.risks == [])
+        }
+    }
+
+    @Test("A pause does not explain a missing spare node, or an outage if it is shorter than the node timeout")
+    func unexplained() {
+        play { script in
+            script.acquire()
+            for answer in [Answer.granted, .granted, .refused()].enumerated() {
+                script.reply(answer.offset, answer.element)
+            }
+            script.pause(for: .milliseconds(3_500))
+            script.timer()
+            #expect(script.risks.map { if case .atRisk(let risk) = $0 { risk.pause == nil } else { false } } == [true])
+        }
+        play(nodes: 1) { script in
+            let lock = script.acquire()
+            script.pause(for: .milliseconds(170))
+            script.timer()
+            #expect(script.refusal(of: lock).map { $0.pause == nil } == true)
+        }
+    }
+
+    @Test(
+        "A pause explains the refused extension of a lost lease only if it explains the loss", arguments: [false, true])
+    func extensionAfterLoss(isShutDown: Bool) {
+        play(nodes: 1, { $0.lossMargin = .seconds(3) }) { script in
+            let lock = script.hold()
+            script.pause(for: .milliseconds(8_500))
+            if isShutDown { script.shutdown() } else { script.timer() }
+            script.extend(lock)
+            guard case .notExtended(_, let refusal, _) = script.told.last else { return script.complain("no refusal") }
+            #expect((refusal.pause == nil) == isShutDown)
+        }
+    }
+
+    // MARK: Commands
+
+    @Test("A release waits for no question about the clock or the server")
+    func releaseAlone() {
+        play(nodes: 1, { ($0.watchesClocks, $0.quarantines) = (true, true) }) { script in
+            let lock = script.acquire()
+            script.serve(0)
+            script.pause(for: .seconds(2))
+            script.release(lock)
+            #expect(script.unanswered(0).map(\.isRelease) == [true])
+        }
+    }
+
+    @Test("Only the release of a key that another process may have set is marked as foreign")
+    func foreignReleases() {
+        play(nodes: 1) { script in
+            script.release(script.hold())
+            script.serve(0)
+            let adopted = script.adopt(Token(number: 1))
+            script.reply(0, .granted)
+            script.release(adopted)
+            script.survey(.release(key: [1], Token(number: 2)))
+            #expect(script.sent(0).filter(\.isForeign).map(\.token) == [Token(number: 1), Token(number: 2)])
+        }
+    }
+
+    @Test("A node that has lost its scripts gets the source again", arguments: [Mode.exclusive, .shared])
+    func lostScripts(mode: Mode) throws {
+        try play(nodes: 1) { script in
+            var nodes = script.engine.nodes
+            var batch = Batch(moment: script.moment)
+            var spellings = [0, 1].map { _ in nodes.spelling(ofAcquireFor: mode, on: NodeSet(0), at: script.now) }
+            nodes.broadcast(Command(asking: .key), to: NodeSet(0), purpose: .none, &batch)
+            _ = nodes.match(
+                .error("NOSCRIPT"), of: 0, try #require(script.connection(0)), isWanted: { _ in false }, &batch)
+            spellings.append(nodes.spelling(ofAcquireFor: mode, on: NodeSet(0), at: script.now))
+            #expect(spellings == [.source, .digest, .source])
+        }
+    }
+
+    @Test("A raise is wanted only for the last round of the attempt under way")
+    func wantedRaise() {
+        play(nodes: 1) { script in
+            let lock = script.acquire(wallClock: 1)
+            script.reply(0, .tooLow(5))
+            let wanted = [(1, 1), (1, 0), (0, 1)].map {
+                script.engine.requests.isWanted(.raise(lock, attempt: $0, round: $1))
+            }
+            #expect(wanted == [true, false, false])
+        }
+    }
+
+    @Test("Unsent bytes are dropped with a silent connection, and kept at a shutdown", arguments: [false, true])
+    func unsentBytes(isShutDown: Bool) {
+        play(nodes: 1) { script in
+            if !isShutDown { script.acquire() }
+            script.pause(for: .seconds(3))
+            let directives = script.handle(isShutDown ? .shutdown : .timer())
+            #expect(
+                directives.compactMap { if case .disconnect(_, _, let drops) = $0 { drops } else { nil } } == [
+                    !isShutDown
+                ])
+        }
+    }
+}

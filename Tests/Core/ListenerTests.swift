@@ -1,0 +1,62 @@
+import RedlockSimulation
+import Testing
+
+@testable import RedlockCore
+
+/// The subscription connection of one node.
+@Suite struct ListenerTests {
+    private static let policy = Policy(Parameters(nodes: 1))
+    private let connection = ConnectionID(number: 1)
+
+    private func moment(_ seconds: Int64) -> Moment {
+        Moment(now: Instant(nanoseconds: 0) + .seconds(seconds), policy: Self.policy, generator: SplitMix64(seed: 1))
+    }
+
+    private func connect(_ listener: inout Listener, at seconds: Int64) {
+        listener.connect(connection, at: moment(seconds))
+        _ = listener.connected(connection, at: moment(seconds).now)
+    }
+
+    /// The connection fails, or is never made. Returns the pause before the next dial.
+    @discardableResult
+    private func fail(_ listener: inout Listener, at seconds: Int64) -> Nanoseconds {
+        var now = moment(seconds)
+        if listener.connection == nil { listener.connect(connection, at: now) }
+        listener.disconnected(at: &now)
+        return listener.deadline - now.now
+    }
+
+    @Test("A confirmation never answers a subscription of an earlier connection", arguments: [false, true])
+    func earlierSubscription(isClosed: Bool) {
+        var listener = Listener()
+        let (old, new) = (ContentionID(index: 0, generation: 1), ContentionID(index: 1, generation: 2))
+        connect(&listener, at: 0)
+        listener.subscribed(for: old)
+        if isClosed { listener.close(at: moment(0).now) } else { fail(&listener, at: 0) }
+        connect(&listener, at: 1)
+        listener.subscribed(for: new)
+        let answered = listener.answered()
+        #expect(answered == new)
+    }
+
+    @Test("The pause before a dial grows with each failure, and starts over when a lasting connection is closed")
+    func pauses() {
+        var listener = Listener()
+        let pauses = (10..<14).map { fail(&listener, at: $0) }
+        #expect(pauses.last ?? .zero >= Limits.firstReconnectDelay * 4)
+        connect(&listener, at: 20)
+        listener.close(at: moment(21).now)
+        let pause = fail(&listener, at: 22)
+        #expect(pause <= Limits.firstReconnectDelay)
+    }
+
+    @Test("A connection for subscriptions is given up after the connect timeout")
+    func connectTimeout() {
+        playWaiter(listening: 0..<4) { script, _ in
+            script.advance(by: .milliseconds(999))
+            #expect(script.isBeingListenedTo(4))
+            script.advance(by: .milliseconds(1))
+            #expect(!script.isBeingListenedTo(4))
+        }
+    }
+}

@@ -1,0 +1,878 @@
+import RedlockNodeModel
+import RedlockSimulation
+import Testing
+
+@testable import RedlockCore
+
+/// The life of a connection, as the engine manages it.
+@Suite struct ConnectionTests {
+    private func retryDelay(_ script: Script) -> Nanoseconds? {
+        guard script.connection(0) == nil else { return nil }
+        var nodes = script.engine.nodes
+        return nodes.deadline(of: 0, isHolding: false, script.engine.policy) - script.now
+    }
+
+    @Test("Each node is dialled once at the start")
+    func firstDial() {
+        play(nodes: 3, connected: false) { script in
+            for node in 0..<3 { #expect(script.dials(node) == 1) }
+            script.start()
+            for node in 0..<3 { #expect(script.dials(node) == 1) }
+        }
+    }
+
+    @Test("A connection that takes too long is abandoned and dialled again")
+    func connectTimeout() {
+        play(nodes: 1, connected: false) {
+            $0.connectTimeout = .milliseconds(700)
+        } script: { script in
+            let first = script.connection(0)
+            script.advance(by: .milliseconds(700) - Nanoseconds(1))
+            #expect(script.connection(0) == first)
+            script.advance(by: Nanoseconds(1))
+            #expect(script.connection(0) == nil)
+            script.advance(by: .milliseconds(10))
+            #expect(script.dials(0) == 2)
+            #expect(script.connection(0) != first)
+        }
+    }
+
+    @Test("The pause before a reconnect doubles from 10 ms to 1 s, with a random part")
+    func reconnectPause() throws {
+        // Each pause is random, in the upper half of 10, 20, 40 … ms, so that clients do not dial in step.
+        let longest: [Int64] = [10, 20, 40, 80, 160, 320, 640, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000]
+        var seen = Set<Nanoseconds>()
+        for seed in 1...20 as ClosedRange<UInt64> {
+            try play(nodes: 1, seed: seed, connected: false) { script in
+                for milliseconds in longest {
+                    script.disconnect(0, "connection refused")
+                    let pause = try #require(retryDelay(script))
+                    #expect(pause >= .microseconds(milliseconds * 500))
+                    #expect(pause <= .milliseconds(milliseconds))
+                    seen.insert(pause)
+                    script.advance(by: pause - Nanoseconds(1))
+                    #expect(script.connection(0) == nil)
+                    script.advance(by: Nanoseconds(1))
+                    #expect(script.connection(0) != nil)
+                }
+            }
+        }
+        #expect(seen.count > 200, "the pauses are random")
+    }
+
+    @Test("an error in answer to the greeting is reported at the connect timeout, not with the next connection")
+    func complaint() throws {
+        try play(nodes: 1, connected: false) {
+            $0.connectTimeout = .milliseconds(700)
+        } script: { script in
+            let first = try #require(script.connection(0))
+            script.handle(.complained(node: 0, first, "PING: ERR no"))
+            script.handle(.complained(node: 0, first, "INFO: ERR no"))
+            while script.dials(0) < 2 { script.advance(to: script.nextDeadline) }
+            script.handle(.complained(node: 0, first, "late"))
+            while script.dials(0) < 3 { script.advance(to: script.nextDeadline) }
+            let reasons = script.reports.compactMap {
+                if case .disconnected(_, let reason, _) = $0 { reason } else { nil }
+            }
+            let late = "not connected within the connect timeout"
+            #expect(reasons == ["PING: ERR no; \(late)", late])
+        }
+    }
+
+    @Test("the reconnect delay starts over only after a connection that lasted as long as the longest delay")
+    func provenConnection() throws {
+        try play(nodes: 1, connected: false) { script in
+            for _ in 1...10 {
+                script.disconnect(0)
+                script.advance(by: .seconds(1))
+            }
+            // One answer proves nothing, because the node may answer each time and then close.
+            script.connected(0)
+            script.acquire()
+            script.reply(0, .refused())
+            script.advance(by: Limits.lastReconnectDelay - Nanoseconds(1))
+            script.disconnect(0)
+            let long = try #require(retryDelay(script))
+            #expect(long >= .milliseconds(500))
+            script.advance(by: .seconds(1))
+            script.connected(0)
+            script.advance(by: Limits.lastReconnectDelay)
+            script.disconnect(0)
+            let short = try #require(retryDelay(script))
+            #expect(short <= .milliseconds(10))
+        }
+    }
+
+    @Test("a node that answers and then closes is dialled as rarely as one that refuses")
+    func answersAndCloses() {
+        play(nodes: 1, connected: false) { script in
+            let end = script.now + .seconds(10)
+            while script.now < end {
+                script.connected(0)
+                script.acquire()
+                script.reply(0, .refused())
+                script.disconnect(0)
+                while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+            }
+            // The shortest pauses are 5, 10, 20, 40, 80, 160 and 320 ms, then 500 ms each.
+            #expect(script.dials(0) <= 7 + (10_000 - 635) / 500 + 2)
+        }
+    }
+
+    @Test("a subscription connection that closes after its confirmation is dialled less and less often")
+    func listenerThatCloses() {
+        play(nodes: 1) { script in
+            script.acquire(wait: .seconds(60))
+            script.refuse(0, for: 60_000)
+            let start = script.now
+            var ends: [Nanoseconds] = []
+            for _ in 1...8 {
+                while !script.isBeingListenedTo(0) { script.advance(to: script.nextDeadline) }
+                ends.append(script.now - start)
+                script.listening(0)
+                script.deafen(0)
+                if !script.unanswered(0).isEmpty { script.refuse(0, for: 60_000) }
+            }
+            // Seven pauses, each at least half of 10, 20, 40 … ms.
+            #expect(ends.last! - ends.first! >= .milliseconds(635))
+        }
+    }
+
+    @Test("a subscription connection that lasted as long as the longest pause is dialled again at once")
+    func provenListener() {
+        var listener = Listener()
+        var moment = Moment(
+            now: Instant(nanoseconds: 1_000_000_000), policy: Policy(Parameters(nodes: 1)),
+            generator: SplitMix64(seed: 1))
+        func pause(after length: Nanoseconds) -> Nanoseconds {
+            listener.connect(ConnectionID(number: 1), at: moment)
+            _ = listener.connected(ConnectionID(number: 1), at: moment.now)
+            moment.now = moment.now + length
+            listener.disconnected(at: &moment)
+            return listener.deadline - moment.now
+        }
+        for _ in 1...10 { _ = pause(after: .zero) }
+        #expect(pause(after: Limits.lastReconnectDelay - Nanoseconds(1)) >= .milliseconds(500))
+        #expect(pause(after: Limits.lastReconnectDelay) <= .milliseconds(10))
+    }
+
+    @Test("Events of an earlier connection are ignored")
+    func earlierConnection() throws {
+        try play(nodes: 1) { script in
+            let old = try #require(script.connection(0))
+            script.disconnect(0)
+            script.advance(by: .milliseconds(10))
+            script.handle(.connected(node: 0, old, .server(NodeFacts())))
+            let lock = script.acquire()
+            #expect(script.sent(0) == [], "it is not connected yet")
+            script.connected(0)
+            script.handle(.answers(node: 0, old, [.granted]))
+            script.handle(.disconnected(node: 0, old, reason: "late"))
+            script.handle(.connected(node: 0, old, .server(NodeFacts())))
+            #expect(script.news() == [])
+            #expect(script.isUp(0))
+            script.reply(0, .granted)
+            guard case .granted(lock, _) = script.news().last else {
+                Issue.record("not granted")
+                return
+            }
+        }
+    }
+
+    @Test("A reply before the end of the greeting is ignored")
+    func beforeGreeting() throws {
+        try play(nodes: 1, connected: false) { script in
+            script.acquire()
+            script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted]))
+            #expect(script.news() == [])
+        }
+    }
+
+    @Test("A node that sends an unexpected reply is disconnected")
+    func unexpectedReply() throws {
+        try play(nodes: 1) { script in
+            script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted]))
+            #expect(script.connection(0) == nil)
+            guard case .disconnected(0, let reason, _) = script.reports.last else {
+                Issue.record("no report")
+                return
+            }
+            #expect(reason == "it answered what was not asked")
+        }
+    }
+
+    @Test("Replies that arrive together answer the oldest commands in order")
+    func batchedReplies() throws {
+        try play(nodes: 1) { script in
+            let locks = [script.acquire("one"), script.acquire("two", attempts: 1), script.acquire("three")]
+            script.reply(0, together: [.granted, .refused()])
+            let news = script.news()
+            try #require(news.count == 2)
+            guard case .granted(locks[0], _) = news[0], case .refused(locks[1], _) = news[1] else {
+                Issue.record("\(news)")
+                return
+            }
+            script.reply(0, .granted)
+            guard case .granted(locks[2], _) = script.news().first else {
+                Issue.record("not granted")
+                return
+            }
+        }
+    }
+
+    @Test("The replies before an unexpected one count")
+    func tooManyReplies() throws {
+        try play(nodes: 1) { script in
+            let lock = script.acquire()
+            script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted, .granted, .granted]))
+            guard case .granted(lock, _) = script.news().first else {
+                Issue.record("not granted")
+                return
+            }
+            #expect(script.connection(0) == nil)
+        }
+    }
+
+    @Test("A refusal names all unreachable nodes")
+    func allUnreachable() {
+        play(nodes: 5) { script in
+            for node in 0..<5 { script.disconnect(node, "reset") }
+            script.acquire()
+            let refusal = Refusal(
+                reason: .unavailable, attempts: 1, votes: .counts((.failed(.unreachable("reset")), 5)))
+            guard case .refused(_, refusal)? = script.news().last else { return script.complain("another refusal") }
+        }
+    }
+
+    @Test("A failed extension names all unreachable nodes")
+    func extensionUnreachable() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            for node in 0..<3 { script.disconnect(node, "reset") }
+            let caller = script.extend(lock)
+            let refusal = ExtensionRefusal(
+                reason: .notExtended, votes: .counts((.failed(.unreachable("reset")), 3)))
+            #expect(script.news() == [.notExtended(lock, refusal, [caller])])
+        }
+    }
+
+    @Test("Open commands fail when the connection is lost")
+    func lostConnection() {
+        play(nodes: 3) { script in
+            let lock = script.acquire()
+            script.disconnect(0, "reset")
+            script.disconnect(1, "reset")
+            let refusal = Refusal(
+                reason: .unavailable, attempts: 1, votes: .counts((.failed(.connectionLost("reset")), 2), (.pending, 1))
+            )
+            #expect(script.news() == [.refused(lock, refusal)])
+        }
+    }
+
+    @Test("Requests wait only for the first dial of a node")
+    func onlyFirstDial() {
+        play(nodes: 1, connected: false) { script in
+            #expect(script.engine.nodes.firstDialsDeadline != nil)
+            script.disconnect(0)
+            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+            #expect(script.engine.nodes.firstDialsDeadline == nil)
+        }
+    }
+
+    @Test("A closed session is not dialled, and has nothing due")
+    func closed() {
+        let moment = Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 2)))
+        var session = NodeSession()
+        session.twin = Twin(first: 1, until: moment.now)
+        session.close()
+        let isDue = session.onTimer(at: moment, isHolding: false) != nil
+        let isDialled = session.connect(ConnectionID(number: 1), at: moment)
+        #expect(!isDue && !isDialled)
+    }
+
+    @Test("The answer to an owed release is no vote")
+    func owedRelease() {
+        play { script in
+            let lock = script.hold()
+            script.disconnect(0)
+            script.release(lock)
+            script.advance(by: .milliseconds(10))
+            script.connected(0)
+            script.reply(0..<2, .granted)
+            #expect(script.news() == [])
+            script.reply(2, .granted)
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("A command that is sent again gets the time of a late write back")
+    func lateResend() {
+        play(nodes: 1) { script in
+            script.extend(script.hold())
+            script.pause(for: .milliseconds(10))
+            let start = script.now
+            script.reply(0, .error("NOSCRIPT"))
+            script.pause(for: .milliseconds(50))
+            script.wroteLate(since: start)
+            #expect(script.nextDeadline == script.now + .milliseconds(100))
+        }
+    }
+
+    @Test("A late write does not end the silence of a node that has older commands")
+    func silentBesideLateWrite() {
+        play(nodes: 1) { script in
+            script.acquire()
+            script.advance(by: .milliseconds(1_500))
+            script.wroteLate(since: script.now)
+            script.advance(by: .milliseconds(500))
+            #expect(!script.isUp(0))
+        }
+    }
+}
+
+// MARK: - Reports of an outage
+
+@Suite struct OutageTests {
+    /// What was reported about node 0: the reasons of its outages, and "connected".
+    private func told(_ script: Script) -> [String] {
+        script.reports.compactMap { report in
+            switch report {
+            case .connected(node: 0): "connected"
+            case .disconnected(node: 0, let reason, _): reason
+            default: nil
+            }
+        }
+    }
+
+    private func fail(_ script: Script, _ reason: String, kind: Outage = .unreachable) {
+        script.disconnect(0, reason, kind: kind)
+        script.advance(by: .seconds(1))
+    }
+
+    @Test("A node that stays away is reported once")
+    func reportedOnce() {
+        play(nodes: 1) { script in
+            fail(script, "closed")
+            let dials = script.dials(0)
+            for _ in 1...10 {
+                fail(script, "refused")
+                fail(script, "no route")
+            }
+            #expect(script.dials(0) == dials + 20, "it is dialled all the time")
+            #expect(told(script) == ["connected", "closed"])
+            script.connected(0)
+            #expect(told(script) == ["connected", "closed", "connected"])
+        }
+    }
+
+    @Test("A node that is away from the start is reported once")
+    func awayFromStart() {
+        play(nodes: 1, connected: false) { script in
+            for _ in 1...10 { fail(script, "refused") }
+            #expect(told(script) == ["refused"])
+            // The engine's own timeouts are not news either.
+            script.advance(by: .seconds(10))
+            #expect(told(script) == ["refused"])
+        }
+    }
+
+    @Test("An outage is reported again if its cause changes")
+    func otherCause() {
+        play(nodes: 1, connected: false) { script in
+            for _ in 1...3 { fail(script, "refused") }
+            for _ in 1...3 { fail(script, "loading", kind: .notReady) }
+            for _ in 1...3 { fail(script, "wrong password", kind: .turnedAway) }
+            for _ in 1...3 { fail(script, "refused") }
+            #expect(told(script) == ["refused", "loading", "wrong password", "refused"])
+        }
+    }
+
+    @Test("Each new outage is reported, even if the cause is the same")
+    func nextOutage() {
+        play(nodes: 1) { script in
+            for _ in 1...3 {
+                fail(script, "closed")
+                script.connected(0)
+            }
+            #expect(told(script) == ["connected", "closed", "connected", "closed", "connected", "closed", "connected"])
+        }
+    }
+
+    @Test("A vote has the latest reason of an outage, and the event has the first")
+    func latestReason() {
+        play(nodes: 1, connected: false) { script in
+            script.disconnect(0, "refused")
+            script.advance(by: .seconds(1))
+            script.disconnect(0, "no route")
+            let lock = script.acquire()
+            let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.unreachable("no route"))])
+            #expect(script.news() == [.refused(lock, refusal)])
+            #expect(told(script) == ["refused"])
+        }
+    }
+}
+
+// MARK: - Before the connection is up
+
+@Suite struct QueuedCommandTests {
+    @Test("Commands wait for a connection that is being established")
+    func waitForConnection() {
+        play(nodes: 1, connected: false) { script in
+            let start = script.now
+            let lock = script.acquire()
+            #expect(script.sent(0) == [])
+            script.advance(by: .milliseconds(50))
+            script.connected(0)
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000))])
+            // The command is sent only now, but the node timeout and the validity still count from the start.
+            script.advance(by: .milliseconds(49))
+            #expect(script.news() == [])
+            script.reply(0, .granted)
+            let grant = Grant(validUntil: start + .milliseconds(9_898), attempts: 1, votes: [.granted])
+            #expect(script.news() == [.granted(lock, grant)])
+        }
+    }
+
+    @Test("A command that waits too long for a connection times out")
+    func waitTimedOut() {
+        play(nodes: 1) { script in
+            script.disconnect(0)
+            script.advance(by: Limits.firstReconnectDelay)
+            let lock = script.acquire()
+            script.advance(by: .milliseconds(100) - Nanoseconds(1))
+            #expect(script.news() == [])
+            script.advance(by: Nanoseconds(1))
+            #expect(script.news() == [.refused(lock, Refusal(reason: .unavailable, attempts: 1, votes: [.timedOut]))])
+            script.connected(0)
+            #expect(script.operations(0) == [.verb(.release())], "the SET was never sent; its release does no harm")
+        }
+    }
+
+    @Test("A waiting command fails if the connection cannot be established")
+    func waitFailed() {
+        play(nodes: 1, connected: false) { script in
+            let lock = script.acquire()
+            script.disconnect(0, "connection refused")
+            let refusal = Refusal(
+                reason: .unavailable, attempts: 1, votes: [.failed(.unreachable("connection refused"))])
+            #expect(script.news() == [.refused(lock, refusal)])
+        }
+    }
+
+    @Test("A waiting acquire is not sent if the attempt has failed meanwhile")
+    func decidedAttempt() {
+        play(nodes: 3, connected: false) { script in
+            script.connected(0)
+            script.connected(1)
+            script.acquire(attempts: 1)
+            script.reply(0...1, .refused())
+            script.connected(2)
+            #expect(script.operations(2) == [.verb(.release())])
+        }
+    }
+
+    @Test("A waiting acquire is sent if the lock was granted meanwhile")
+    func wonAttempt() {
+        play(nodes: 3, connected: false) { script in
+            script.connected(0)
+            script.connected(1)
+            let lock = script.acquire()
+            script.reply(0...1, .granted)
+            script.connected(2)
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000))])
+            script.reply(2, .granted)
+            script.release(lock)
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
+        }
+    }
+
+    @Test("A waiting acquire is not sent if the lease was released meanwhile")
+    func releasedLease() {
+        play(nodes: 3, connected: false) { script in
+            script.connected(0)
+            script.connected(1)
+            let lock = script.acquire()
+            script.reply(0...1, .granted)
+            script.release(lock)
+            script.connected(2)
+            #expect(script.operations(2) == [.verb(.release())])
+            script.serve(2)
+            #expect(!script.hasKey(2))
+        }
+    }
+
+    @Test("A waiting extension is not sent if it has failed meanwhile")
+    func failedExtension() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            script.disconnect(2)
+            script.advance(by: .milliseconds(10))
+            script.extend(lock)
+            script.reply(0...1, .error("READONLY"))
+            script.connected(2)
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000))])
+            script.disconnect(2)
+            script.advance(by: .milliseconds(20))
+            script.extend(lock)
+            script.connected(2)
+            #expect(script.operations(2).last == .verb(.extend(milliseconds: 10_000)), "this one is undecided")
+        }
+    }
+
+    @Test("A waiting extension that succeeded meanwhile is sent, unless a later one replaces it")
+    func wonExtension() {
+        play(nodes: 3) {
+            $0.nodeTimeout = .seconds(1)
+        } script: { script in
+            let lock = script.hold()
+            script.disconnect(2)
+            script.advance(by: .milliseconds(10))
+            for ttl in [10, 20] {
+                script.extend(lock, ttl: .seconds(Int64(ttl)))
+                script.reply(0...1, .granted)
+            }
+            script.connected(2)
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.extend(milliseconds: 20_000))])
+        }
+    }
+
+    @Test("The take of an earlier attempt, or of a cancelled request, is not wanted any more")
+    func cancelledTake() {
+        play(nodes: 1, connected: false) { script in
+            let lock = script.acquire()
+            #expect(script.engine.requests.isWanted(.attempt(lock, number: 1)))
+            #expect(!script.engine.requests.isWanted(.attempt(lock, number: 0)))
+            script.cancel(lock)
+            #expect(!script.engine.requests.isWanted(.attempt(lock, number: 1)))
+        }
+    }
+}
+
+// MARK: - Slow and silent nodes
+
+@Suite struct StalledNodeTests {
+    @Test("A stalled node is not asked again until it answers")
+    func stalledNode() {
+        play(nodes: 3) { script in
+            let first = script.acquire("first")
+            script.reply(0...1, .granted)
+            script.advance(by: .milliseconds(100))
+            let second = script.acquire("second")
+            script.reply(0...1, .granted)
+            #expect(script.sent(2).count == 1)
+            let votes: [Vote] = [.granted, .granted, .failed(.stalled)]
+            guard case .granted(second, let grant) = script.news().last else {
+                Issue.record("not granted")
+                return
+            }
+            #expect(grant.tally.votes == votes)
+
+            script.reply(2, .granted)
+            script.acquire("third")
+            #expect(script.sent(2).count == 2, "it answered, late, and so it is asked again")
+            _ = first
+        }
+    }
+
+    @Test("A stall and its end are each reported once")
+    func stallReports() {
+        play(nodes: 1) { script in
+            script.acquire("first", wait: .seconds(1), attempts: 1)
+            script.acquire("second", attempts: 1)
+            script.advance(by: .milliseconds(100))
+            script.reply(0, .refused())
+            script.reply(0, .refused())
+            script.serve(0)
+            let kinds = script.reports.compactMap { report in
+                switch report {
+                case .stalled: "stalled"
+                case .answersAgain: "answers again"
+                default: nil
+                }
+            }
+            #expect(kinds == ["stalled", "answers again"])
+        }
+    }
+
+    @Test("A stalled node still gets releases")
+    func releaseToStalled() {
+        play(nodes: 3) { script in
+            let lock = script.acquire()
+            script.reply(0...1, .granted)
+            script.advance(by: .milliseconds(100))
+            script.release(lock)
+            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
+            script.serve(2)
+            #expect(!script.hasKey(2))
+        }
+    }
+
+    @Test("A time-out does not close the connection")
+    func timeOut() {
+        play(nodes: 1) { script in
+            let connection = script.connection(0)
+            script.acquire()
+            script.advance(by: .milliseconds(150))
+            #expect(script.connection(0) == connection)
+        }
+    }
+
+    @Test("A connection that stays silent is closed")
+    func silence() {
+        play(nodes: 1) {
+            $0.silenceTimeout = .seconds(2)
+        } script: { script in
+            script.acquire()
+            script.advance(by: .seconds(2) - Nanoseconds(1))
+            #expect(script.isUp(0))
+            script.advance(by: Nanoseconds(1))
+            #expect(!script.isUp(0))
+            guard case .disconnected(0, let reason, _) = script.reports.last else {
+                Issue.record("no report")
+                return
+            }
+            #expect(reason == "silent for longer than the silence timeout")
+        }
+    }
+
+    @Test("A reply restarts the silence timeout")
+    func brokenSilence() {
+        play(nodes: 1) {
+            $0.silenceTimeout = .seconds(2)
+        } script: { script in
+            script.acquire("first")
+            script.acquire("second")
+            script.advance(by: .milliseconds(1_900))
+            script.reply(0, .refused())
+            script.advance(by: .milliseconds(1_900))
+            #expect(script.isUp(0))
+            script.advance(by: .milliseconds(100))
+            #expect(!script.isUp(0))
+        }
+    }
+
+    @Test("An idle connection may be silent")
+    func idleConnection() {
+        play(nodes: 1) { script in
+            let connection = script.connection(0)
+            script.advance(by: .seconds(86_400))
+            #expect(script.connection(0) == connection)
+            #expect(script.isUp(0))
+        }
+    }
+}
+
+// MARK: - Owed releases
+
+@Suite struct OwedReleaseTests {
+    @Test("Unsent releases go first on the next connection")
+    func owedReleases() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            let token = script.sent(0)[0].token
+            script.disconnect(0)
+            script.release(lock)
+            script.advance(by: .milliseconds(10))
+            script.acquire("another")
+            script.connected(0)
+            #expect(
+                script.unanswered(0).map(\.operation) == [.verb(.release()), .verb(.take(milliseconds: 10_000))])
+            #expect(script.unanswered(0).first?.token == token)
+            #expect(script.engine.nodes.owedReleases(of: 0) == 0)
+        }
+    }
+
+    @Test("Unconfirmed releases are sent again on the next connection")
+    func unconfirmedRelease() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            for _ in 1...3 {
+                script.disconnect(0)
+                #expect(script.engine.nodes.owedReleases(of: 0) == 1)
+                script.advance(by: .milliseconds(1_000))
+                script.connected(0)
+                #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
+            }
+            script.reply(0, .granted)
+            script.disconnect(0)
+            #expect(script.engine.nodes.owedReleases(of: 0) == 0)
+        }
+    }
+
+    @Test("A release that timed out is sent again on the next connection")
+    func timedOutRelease() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.advance(by: .milliseconds(100))
+            #expect(script.news() == [.released(lock)])
+            script.disconnect(0)
+            script.advance(by: .milliseconds(10))
+            script.connected(0)
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
+        }
+    }
+
+    @Test("Unanswered acquires are released on the next connection")
+    func unansweredAcquire() {
+        play(nodes: 3) { script in
+            let lock = script.acquire()
+            let token = script.sent(0)[0].token
+            for node in 0..<3 { script.disconnect(node) }
+            guard case .refused(lock, _) = script.news().last else {
+                Issue.record("not refused")
+                return
+            }
+            script.advance(by: .milliseconds(10))
+            for node in 0..<3 {
+                script.connected(node)
+                #expect(script.unanswered(node).map(\.operation) == [.verb(.release())])
+                #expect(script.unanswered(node).first?.token == token)
+            }
+        }
+    }
+
+    @Test("An owed release is sent even after the ttl")
+    func lateRelease() {
+        play(nodes: 1) { script in
+            let lock = script.hold(ttl: .seconds(10))
+            script.disconnect(0)
+            script.release(lock)
+            script.advance(by: .milliseconds(10))
+            // A hung node may apply its SET whenever it resumes, however late that is.
+            script.pause(until: script.now + .seconds(3_600))
+            script.connected(0)
+            #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
+        }
+    }
+
+    @Test("Each node gets only its own owed releases")
+    func separateNodes() {
+        play(nodes: 2) { script in
+            let lock = script.hold()
+            script.disconnect(0)
+            script.disconnect(1)
+            script.release(lock)
+            script.advance(by: .milliseconds(10))
+            script.connected(0)
+            #expect(script.engine.nodes.owedReleases(of: 0) == 0)
+            #expect(script.engine.nodes.owedReleases(of: 1) == 1)
+        }
+    }
+
+    @Test("An engine that has ended owes no releases")
+    func nothingOwedAtEnd() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.disconnect(0)
+            script.release(lock)
+            #expect(script.engine.nodes.owedReleases(of: 0) == 1)
+            script.finish()
+            #expect(script.engine.nodes.owedReleases(of: 0) == 0)
+        }
+    }
+
+    @Test("A node that gets a new release has its tries again", arguments: [false, true])
+    func newTries(getsRelease: Bool) {
+        play(nodes: 1, { $0.unpipelined = NodeSet(0) }) { script in
+            let (first, second) = (script.acquire("a"), script.acquire("b"))
+            script.serve(0)
+            script.disconnect(0)
+            script.release(first)
+            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+            script.connected(0)
+            if getsRelease { script.release(second) }
+            script.disconnect(0)
+            #expect(script.engine.nodes.awaitsReleases(script.engine.policy) == getsRelease)
+        }
+    }
+}
+
+// MARK: - Scripts that a node does not know
+
+@Suite struct UnknownScriptTests {
+    private let unknown = Answer.error("NOSCRIPT No matching script. Please use EVAL.")
+
+    @Test("A node that does not know a script gets its source")
+    func unknownScript() throws {
+        try play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            var command = try #require(script.sent(0).last)
+            #expect(command.spelling == .digest)
+            script.reply(0, unknown)
+            command.spelling = .source
+            #expect(script.unanswered(0) == [command])
+            #expect(script.news() == [])
+            script.reply(0, .granted)
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("If the source is also answered with NOSCRIPT, the vote fails")
+    func unknownSource() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            let caller = script.extend(lock)
+            script.reply(0, unknown)
+            script.reply(0, unknown)
+            let refusal = ExtensionRefusal(
+                reason: .notExtended, votes: [.error("NOSCRIPT No matching script. Please use EVAL.")])
+            #expect(script.news() == [.notExtended(lock, refusal, [caller])])
+            #expect(script.unanswered(0) == [])
+        }
+    }
+
+    @Test("The command with the source has its own node timeout")
+    func secondTimeout() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.advance(by: .milliseconds(90))
+            script.reply(0, unknown)
+            script.advance(by: .milliseconds(99))
+            #expect(script.news() == [])
+            script.advance(by: .milliseconds(1))
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("The source of a release is sent even if NOSCRIPT arrives after the time-out")
+    func lateNoScript() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.advance(by: .milliseconds(150))
+            #expect(script.news() == [.released(lock)])
+            script.reply(0, unknown)
+            #expect(script.unanswered(0).map(\.spelling) == [.source])
+            script.advance(by: .milliseconds(150))
+            script.reply(0, .granted)
+        }
+    }
+
+    @Test("An error with NOSCRIPT in its middle is an ordinary error")
+    func errorWithCode() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.reply(0, .error("ERR NOSCRIPT"))
+            #expect(script.unanswered(0) == [])
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("A second NOSCRIPT in reply to an acquire counts as its vote")
+    func acquireNoScript() {
+        // SET is not a script. If a proxy answers NOSCRIPT anyway, the engine retries once, then takes the error as the
+        // vote.
+        play(nodes: 1) { script in
+            let lock = script.acquire()
+            script.reply(0, unknown)
+            script.reply(0, unknown)
+            let votes: [Vote] = [.error("NOSCRIPT No matching script. Please use EVAL.")]
+            #expect(script.news() == [.refused(lock, Refusal(reason: .unavailable, attempts: 1, votes: votes))])
+        }
+    }
+}

@@ -1,0 +1,319 @@
+import RedlockNodeModel
+import Testing
+
+@testable import RedlockCore
+
+/// Several requests of one process for the same resource contend as one, and are served in order.
+@Suite struct OneContenderTests {
+    private func isGranted(_ lock: LockID, _ script: Script) -> Bool {
+        script.told.contains { if case .granted(lock, _) = $0 { true } else { false } }
+    }
+
+    private func serveAll(_ script: Script) {
+        for node in 0..<script.nodeCount { script.serve(node) }
+    }
+
+    @Test("The list of watched resources stays right when its first watch ends")
+    func watchedList() {
+        play(nodes: 1) { script in
+            let locks = ["a", "b", "c"].map { name in
+                defer { script.refuse(0) }
+                return script.acquire(name, wait: .seconds(60))
+            }
+            script.cancel(locks[0])
+            for _ in 0..<200 {
+                while let command = script.unanswered(0).first {
+                    if command.isTake { script.refuse(0) } else { script.reply(0, script.execute(command, on: 0)) }
+                }
+                script.listening(0)
+                script.advance(by: .milliseconds(50))
+            }
+            script.deafen(0)
+            while !script.isBeingListenedTo(0) { script.advance(by: .milliseconds(1)) }
+            script.listening(0)
+            #expect(script.subscriptions(0).sorted() == ["b", "c"])
+        }
+    }
+
+    @Test("The release of a lost lease leaves its successor in front")
+    func lateRelease() {
+        play(nodes: 1) { script in
+            let lost = script.hold()
+            script.advance(by: .seconds(10))
+            _ = script.hold()
+            script.acquire(wait: .seconds(60))
+            script.release(lost)
+            #expect(script.unanswered(0).map(\.verb) == [.release()], "the third request stays in the queue")
+        }
+    }
+
+    @Test("A request behind another one of its process asks no node")
+    func queuedRequests() {
+        play(nodes: 3) { script in
+            _ = script.hold()
+            for _ in 0..<100 { script.acquire(wait: .seconds(60)) }
+            script.advance(by: .seconds(5))
+            for node in 0..<3 { #expect(script.operations(node) == [.verb(.take(milliseconds: 10_000))]) }
+            #expect(script.news() == [])
+        }
+    }
+
+    @Test("A release hands over in the same batch, with a fresh token")
+    func handover() {
+        play(nodes: 3) { script in
+            let first = script.acquire()
+            let second = script.acquire(wait: .seconds(60))
+            serveAll(script)
+            #expect(isGranted(first, script))
+            script.release(first)
+            for node in 0..<3 {
+                #expect(
+                    script.unanswered(node).map(\.operation) == [.verb(.release()), .verb(.take(milliseconds: 10_000))])
+                #expect(script.unanswered(node)[0].token != script.unanswered(node)[1].token)
+            }
+            serveAll(script)
+            #expect(isGranted(second, script))
+        }
+    }
+
+    @Test("Requests are served in the order of their arrival")
+    func order() {
+        play(nodes: 1) { script in
+            let locks = (0..<10).map { _ in script.acquire(wait: .seconds(60)) }
+            for lock in locks {
+                script.serve(0)
+                #expect(isGranted(lock, script))
+                script.release(lock)
+            }
+            script.serve(0)
+        }
+    }
+
+    @Test("A request that is cancelled in the queue is skipped")
+    func cancelledInQueue() {
+        play(nodes: 1) { script in
+            let locks = (0..<5).map { _ in script.acquire(wait: .seconds(60)) }
+            script.serve(0)
+            script.cancel(locks[2])
+            script.cancel(locks[4])
+            script.cancel(locks[1])
+            for lock in [locks[0], locks[3]] {
+                script.serve(0)
+                #expect(isGranted(lock, script))
+                script.release(lock)
+            }
+            script.serve(0)
+            var refusal = Refusal(reason: .cancelled, attempts: 0, votes: [.notAsked])
+            refusal.ahead = .holder
+            #expect(script.told.filter { $0 == .refused(locks[1], refusal) }.count == 1)
+        }
+    }
+
+    @Test("A request without a wait is refused at once if its process holds the lock")
+    func noWait() {
+        play(nodes: 3) { script in
+            script.acquire()
+            script.reply(0...1, .granted)
+            _ = script.news()
+            let lock = script.acquire(wait: .zero)
+            var refusal = Refusal(
+                reason: .heldByAnother, attempts: 0, votes: [.heldByAnother, .heldByAnother, .notAsked])
+            refusal.ahead = .holder
+            #expect(script.news() == [.refused(lock, refusal)])
+        }
+    }
+
+    @Test("A request without a wait shares the outcome of the current attempt")
+    func sharedOutcome() {
+        play(nodes: 1) { script in
+            script.acquire(wait: .seconds(60))
+            let lock = script.acquire(wait: .zero)
+            #expect(script.news() == [])
+            script.reply(0, .error("LOADING"))
+            var refusal = Refusal(reason: .unavailable, attempts: 0, votes: [.error("LOADING")])
+            refusal.ahead = .contender
+            #expect(script.news() == [.refused(lock, refusal)], "an outage is not called contention")
+            let another = script.acquire(wait: .zero)
+            #expect(script.news() == [.refused(another, refusal)], "nor a moment later")
+        }
+    }
+
+    @Test("If the current attempt is cancelled, a request without a wait makes its own")
+    func cancelledAttempt() {
+        play(nodes: 1) { script in
+            let first = script.acquire(wait: .seconds(60))
+            let second = script.acquire(wait: .zero)
+            script.cancel(first)
+            script.serve(0)
+            #expect(isGranted(second, script))
+        }
+    }
+
+    @Test("Each queued request has its own deadline")
+    func deadlines() {
+        play(nodes: 1) { script in
+            _ = script.hold(ttl: .seconds(60))
+            let start = script.now
+            let long = script.acquire(wait: .seconds(3))
+            let short = script.acquire(wait: .seconds(1))
+            var refusal = Refusal(reason: .heldByAnother, attempts: 0, votes: [.heldByAnother])
+            refusal.ahead = .holder
+            script.advance(to: start + .seconds(1) - Nanoseconds(1))
+            #expect(script.news() == [])
+            script.advance(by: Nanoseconds(1))
+            #expect(script.news() == [.refused(short, refusal)])
+            script.advance(to: start + .seconds(3))
+            #expect(script.news() == [.refused(long, refusal)])
+            #expect(script.operations(0).count == 1)
+        }
+    }
+
+    @Test("A lost lease does not block the next request")
+    func lostLease() {
+        play(nodes: 1) {
+            $0.hasQueues = true
+        } script: { script in
+            let lost = script.acquire(ttl: .seconds(10))
+            script.serve(0)
+            let next = script.acquire(wait: .seconds(60))
+            script.advance(by: .milliseconds(8_897))
+            #expect(script.asked[0] == 1)
+            script.advance(by: .milliseconds(10))
+            #expect(script.asked[0] == 2, "the nodes decide")
+            script.serve(0)
+            #expect(!isGranted(next, script))
+            script.release(lost)
+            for _ in 0..<20 where !isGranted(next, script) {
+                script.serve(0)
+                script.advance(by: .milliseconds(100))
+            }
+            #expect(isGranted(next, script))
+        }
+    }
+
+    @Test("10,000 waiters make their attempts together, and leave no state behind")
+    func manyWaiters() {
+        play(nodes: 3) { script in
+            let locks = (0..<10_000).map { _ in script.acquire(wait: .seconds(600)) }
+            for node in 0..<3 { #expect(script.sent(node).count == 1) }
+            for node in 0..<3 { script.refuse(node) }
+            // Cancel from the middle outwards; the contender is among them.
+            for index in 0..<5_000 {
+                script.cancel(locks[5_000 + index])
+                script.cancel(locks[4_999 - index])
+            }
+            #expect(script.news().count == 10_000)
+            #expect(script.engine.requests.locks.count == 0)
+            for node in 0..<3 { #expect(script.asked[node] == 2) }
+            script.advance(by: Limits.contentionLinger)
+            #expect(script.engine.waiting.counts.all == 0)
+            #expect(script.engine.waiting.counts.listening == 0)
+        }
+    }
+
+    @Test("A resource without contention is forgotten at its release")
+    func noContention() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            #expect(script.engine.waiting.counts.all == 1)
+            script.release(lock)
+            #expect(script.engine.waiting.counts.all == 0)
+        }
+    }
+}
+
+@Suite struct ResourceKeyTests {
+    @Test("Every byte of a name counts for equality and for the hash")
+    func resourceKey() {
+        var bytes: [UInt8] = []
+        for length in 1...40 {
+            let shorter = ResourceKey(bytes: bytes)
+            bytes.append(UInt8(length))
+            let key = ResourceKey(bytes: bytes)
+            #expect(key.hashValue == ResourceKey(bytes: bytes).hashValue)
+            #expect(key.hashValue != shorter.hashValue)
+            for index in bytes.indices {
+                var other = bytes
+                other[index] += 1
+                #expect(key != ResourceKey(bytes: other))
+                #expect(key.hashValue != ResourceKey(bytes: other).hashValue)
+            }
+        }
+    }
+}
+
+// MARK: - A process that waits for itself
+
+extension OneContenderTests {
+    private func refusal(of lock: LockID, _ script: Script) -> Refusal? {
+        for case .refused(lock, let refusal) in script.told { return refusal }
+        return nil
+    }
+
+    @Test("A request behind a lease of its own process is refused with that reason")
+    func behindHolder() {
+        play(nodes: 3) { script in
+            _ = script.hold(ttl: .seconds(60))
+            let lock = script.acquire(wait: .seconds(1))
+            script.advance(by: .seconds(1))
+            #expect(refusal(of: lock, script)?.reason == .heldByAnother)
+            #expect(refusal(of: lock, script)?.ahead == .holder)
+        }
+    }
+
+    @Test("A request behind other waiting requests is refused because another process holds the lock")
+    func behindContender() {
+        play(nodes: 1) { script in
+            let first = script.acquire(wait: .seconds(60))
+            let second = script.acquire(wait: .seconds(1))
+            script.reply(0, .refused())
+            while refusal(of: second, script) == nil {
+                script.advance(to: script.nextDeadline)
+                if !script.unanswered(0).isEmpty { script.refuse(0) }
+            }
+            #expect(refusal(of: second, script)?.reason == .heldByAnother)
+            #expect(refusal(of: second, script)?.ahead == .contender)
+            script.cancel(first)
+            #expect(refusal(of: first, script)?.ahead == nil, "nobody of this process is ahead of it")
+        }
+    }
+
+    @Test("A request that the nodes refuse has no request of its own process ahead")
+    func refusedByNodes() {
+        play(nodes: 3) { script in
+            let lock = script.acquire(attempts: 1)
+            script.reply(0..<3, .refused())
+            #expect(refusal(of: lock, script)?.reason == .heldByAnother)
+            #expect(refusal(of: lock, script)?.ahead == nil)
+        }
+    }
+
+    @Test("A refusal says that this process has an unreleased lost lease")
+    func behindLostLease() {
+        play(nodes: 1) { script in
+            let lost = script.hold(ttl: .seconds(10), maximumHold: .seconds(5))
+            script.advance(by: .seconds(5))
+            let lock = script.acquire(attempts: 1)
+            script.reply(0, .refused())
+            #expect(refusal(of: lock, script)?.ahead == .lostHolder)
+            script.release(lost)
+            script.reply(0, .missing)
+            script.reply(0, .granted)
+            let later = script.acquire(attempts: 1)
+            script.reply(0, .refused())
+            #expect(refusal(of: later, script)?.ahead == nil)
+            #expect(script.engine.waiting.counts.all == 0)
+        }
+    }
+
+    @Test("A request that is cancelled behind a lease of its own process gets that detail")
+    func cancelledBehindHolder() {
+        play(nodes: 1) { script in
+            _ = script.hold(ttl: .seconds(60))
+            let lock = script.acquire(wait: .seconds(60))
+            script.cancel(lock)
+            #expect(refusal(of: lock, script)?.reason == .cancelled)
+            #expect(refusal(of: lock, script)?.ahead == .holder)
+        }
+    }
+}

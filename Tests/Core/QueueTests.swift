@@ -1,0 +1,109 @@
+import RedlockSimulation
+import Testing
+
+@testable import RedlockCore
+
+@Suite struct DequeTests {
+    @Test("It behaves like an array under random operations", arguments: 1...5 as ClosedRange<UInt64>)
+    func matchesArray(seed: UInt64) {
+        var generator = SplitMix64(seed: seed)
+        var deque = Deque<Int>()
+        var model: [Int] = []
+        // The queue grows beyond the capacity that it keeps when empty, shrinks to nothing, and grows again. Its
+        // elements move when it becomes empty and when half of it is read.
+        for phase in 0..<8 {
+            let appends = phase.isMultiple(of: 2) ? 3 : 1
+            for step in 0..<1_600 {
+                if Int.random(in: 0..<4, using: &generator) < appends {
+                    deque.append(step)
+                    model.append(step)
+                } else {
+                    let popped = deque.popFirst()
+                    #expect(popped == (model.isEmpty ? nil : model.removeFirst()))
+                }
+                #expect(deque.count == model.count)
+                #expect(deque.isEmpty == model.isEmpty)
+                #expect(deque.first == model.first)
+                if let index = model.indices.randomElement(using: &generator) {
+                    #expect(deque[index] == model[index])
+                    let looked = deque.look(at: index) { $0 }
+                    #expect(looked == model[index])
+                }
+            }
+        }
+    }
+
+    @Test("An empty deque has no first element")
+    func emptyDeque() {
+        var deque = Deque<Int>()
+        let popped = deque.popFirst()
+        #expect(popped == nil)
+        #expect(deque.first == nil)
+    }
+
+    @Test("A removed element is released")
+    func releasedElement() {
+        final class Thing {}
+        var deque = Deque<Thing>()
+        weak var first: Thing?
+        do {
+            let thing = Thing()
+            first = thing
+            deque.append(thing)
+        }
+        deque.append(Thing())
+        #expect(first != nil)
+        _ = deque.popFirst()
+        #expect(first == nil)
+    }
+}
+
+@Suite struct DeadlineQueueTests {
+    @Test("It behaves like a dictionary under random operations", arguments: 1...5 as ClosedRange<UInt64>)
+    func matchesDictionary(seed: UInt64) {
+        var generator = SplitMix64(seed: seed)
+        var queue = DeadlineQueue()
+        var model: [Int: Instant] = [:]
+        for _ in 0..<5_000 {
+            let place = Int.random(in: 0..<50, using: &generator)
+            // Only a few different instants, so that some are equal.
+            let deadline =
+                Int.random(in: 0..<4, using: &generator) == 0
+                ? Instant.distantFuture : Instant(nanoseconds: Int64.random(in: -20...20, using: &generator))
+            queue.set(place, to: deadline)
+            model[place] = deadline == .distantFuture ? nil : deadline
+            let first = model.min { ($0.value, $0.key) < ($1.value, $1.key) }
+            #expect(queue.first?.deadline == first?.value)
+            #expect(queue.first?.place == first?.key)
+        }
+    }
+
+    @Test("Entries are ordered by deadline, then by place")
+    func deadlineOrder() {
+        var generator = SplitMix64(seed: 6)
+        var queue = DeadlineQueue()
+        var expected: [(Int64, Int)] = []
+        for place in (0..<500).shuffled(using: &generator) {
+            let deadline = Int64.random(in: 0..<50, using: &generator)
+            queue.set(place, to: Instant(nanoseconds: deadline))
+            expected.append((deadline, place))
+        }
+        expected.sort { $0 < $1 }
+        for (deadline, place) in expected {
+            #expect(queue.first?.deadline == Instant(nanoseconds: deadline))
+            #expect(queue.first?.place == place)
+            queue.set(place, to: .distantFuture)
+        }
+        #expect(queue.first == nil)
+    }
+
+    @Test("Removing a missing entry changes nothing")
+    func missingEntry() {
+        var queue = DeadlineQueue()
+        queue.set(7, to: .distantFuture)
+        #expect(queue.first == nil)
+        queue.set(3, to: Instant(nanoseconds: 1))
+        queue.set(100, to: .distantFuture)
+        #expect(queue.first?.place == 3)
+    }
+}

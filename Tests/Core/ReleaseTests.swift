@@ -1,0 +1,176 @@
+import RedlockNodeModel
+import Testing
+
+@testable import RedlockCore
+
+@Suite struct ReleaseTests {
+    @Test("A release is over when a quorum has confirmed it", arguments: 1...7)
+    func releaseQuorum(nodes: Int) throws {
+        let quorum = try #require(quorums[nodes])
+        play(nodes: nodes) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.reply(0..<quorum - 1, .granted)
+            #expect(script.news() == [])
+            script.reply(quorum - 1, .granted)
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("A missing key counts as deleted")
+    func missingKey() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.reply(0...1, .missing)
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("A release is sent to every node that was asked, also to those that did not grant")
+    func allNodes() {
+        play(nodes: 5) { script in
+            let lock = script.acquire()
+            script.reply(0...2, .granted)
+            script.reply(3, .refused())
+            let token = script.sent(0)[0].token
+            script.release(lock)
+            for node in 0..<5 {
+                #expect(script.operations(node).last == .verb(.release()))
+                #expect(script.sent(node).last?.token == token)
+            }
+        }
+    }
+
+    @Test("An unreachable majority does not delay the caller")
+    func unreachableMajority() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            script.disconnect(0)
+            script.disconnect(1)
+            script.release(lock)
+            #expect(script.news() == [])
+            script.reply(2, .granted)
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("A silent majority delays the caller by at most the node timeout")
+    func silentMajority() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.reply(0, .granted)
+            script.advance(by: .milliseconds(100) - Nanoseconds(1))
+            #expect(script.news() == [])
+            script.advance(by: Nanoseconds(1))
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("Without any connection, a release ends at once and is owed to all nodes")
+    func noConnection() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            for node in 0..<3 { script.disconnect(node) }
+            script.release(lock)
+            #expect(script.news() == [.released(lock)])
+            for node in 0..<3 { #expect(script.engine.nodes.owedReleases(of: node) == 1) }
+        }
+    }
+
+    @Test("A release does not wait for a node whose connection is lost")
+    func lostConnection() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.disconnect(0)
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("An error does not confirm a release, but ends the wait for that node")
+    func errorReply() {
+        play(nodes: 3) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.reply(0, .error("BUSY"))
+            script.reply(1, .granted)
+            #expect(script.news() == [])
+            script.reply(2, .error("BUSY"))
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("A second release does nothing")
+    func secondRelease() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.release(lock)
+            script.release(lock)
+            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
+            script.reply(0, .granted)
+            #expect(script.news() == [.released(lock)])
+            script.release(lock)
+            #expect(script.news() == [])
+            #expect(script.operations(0).count == 2)
+        }
+    }
+
+    @Test("An expired lease can be released")
+    func expiredLease() {
+        play(nodes: 1) { script in
+            let lock = script.hold()
+            script.pause(for: .seconds(60))
+            script.timer()
+            _ = script.news()
+            script.release(lock)
+            script.reply(0, .missing)
+            #expect(script.news() == [.released(lock)])
+        }
+    }
+
+    @Test("A released lock can be acquired again at once")
+    func reacquire() {
+        play(nodes: 3) { script in
+            let first = script.acquire()
+            for node in 0..<3 { script.serve(node) }
+            script.release(first)
+            let second = script.acquire()
+            for node in 0..<3 { script.serve(node) }
+            guard case .granted(second, _) = script.news().last else {
+                Issue.record("not granted")
+                return
+            }
+            #expect(first != second)
+        }
+    }
+
+    @Test("The slot of an ended lock is reused with another generation")
+    func reusedSlot() {
+        play(nodes: 1) { script in
+            let first = script.hold()
+            script.release(first)
+            script.reply(0, .granted)
+            #expect(script.engine.requests.locks.count == 0)
+            let second = script.hold()
+            #expect(first.place == second.place)
+            #expect(first != second)
+            _ = script.news()
+            // Calls for the first lock do not affect the second.
+            script.release(first)
+            script.cancel(first)
+            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000)))
+        }
+    }
+
+    @Test("A lease is not valid at its end of validity")
+    func validity() {
+        play { script in
+            let machine = script.machine(of: script.hold())
+            let end = script.now + .milliseconds(9_898)
+            #expect(machine.isValid(at: end - Nanoseconds(1)) && !machine.isValid(at: end))
+        }
+    }
+
+}

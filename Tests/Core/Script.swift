@@ -1,0 +1,818 @@
+import RedlockSimulation
+import Testing
+
+@testable import RedlockCore
+
+/// Plays a script to an engine, and checks at its end that every caller got its answer: see ``Script/finish()``.
+func play(
+    nodes: Int = 3, seed: UInt64 = 1, connected: Bool = true, defect: Defect? = nil,
+    at location: SourceLocation = #_sourceLocation,
+    _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void
+) rethrows {
+    var parameters = Parameters(nodes: nodes)
+    parameters.reports = true
+    change(&parameters)
+    let stage = Script(parameters, defect: defect, seed: seed, at: location)
+    stage.start()
+    if connected { for node in 0..<nodes { stage.connected(node) } }
+    try script(stage)
+    stage.finish()
+}
+
+/// An engine, a clock that stands still until the script moves it, and nodes that answer only when the script says so.
+///
+/// It carries out the directives like a shell, and records an issue if the engine asks for something that no shell
+/// could do: a command without a connection, a broadcast left twice, a caller answered twice.
+final class Script {
+    /// What callers were told, in order.
+    enum Told: Hashable {
+        case granted(LockID, Grant)
+        case refused(LockID, Refusal)
+        case extended(LockID, until: Instant, [ExtensionID])
+        case notExtended(LockID, ExtensionRefusal, [ExtensionID])
+        case lost(LockID, Loss)
+        case released(LockID)
+        case closed
+    }
+
+    private struct Node {
+        var connection: ConnectionID?
+        var isUp = false
+        /// Commands that were sent on this connection and have no answer yet.
+        var unanswered: [Command] = []
+        /// All commands that were ever sent.
+        var sent: [Command] = []
+        var dials = 0
+        /// The connection for subscriptions.
+        var listener: ConnectionID?
+        var isListening = false
+        /// Subscriptions requested on this connection. Only confirmed ones deliver messages.
+        var subscriptions: [(key: [UInt8], isConfirmed: Bool)] = []
+        var unsubscriptions = 0
+        /// The keys that a real node would hold, if the script lets the node serve.
+        var keys: [[UInt8]: (token: Token, expiry: Instant)] = [:]
+        var numbers: [[UInt8]: Int64] = [:]
+        /// The node's wall clock minus the script's clock.
+        var clockOffset = Nanoseconds.seconds(1_700_000_000)
+        var server: Server
+        /// The dial for a confirmation that is under way.
+        var confirmation: ConnectionID?
+    }
+
+    /// What a node says about itself.
+    struct Server {
+        /// Nil if it does not say who it is.
+        var name: String?
+        /// Nil for a promoted replica.
+        var startedAt: Instant? = Instant(nanoseconds: 0) - .seconds(86_400)
+        var record: String?
+        var isReplica = false
+        var evictionPolicy: String?
+    }
+
+    private struct Account {
+        var decided = 0
+        var lost = 0
+        var released = 0
+        var validUntil: Instant?
+        var risk: Risk?
+
+        var isOver: Bool { validUntil == nil || lost > 0 || released > 0 }
+    }
+
+    private(set) var engine: Engine
+    var nextDeadline: Instant { engine.nextDeadline }
+    private(set) var now = Instant(nanoseconds: 1_000_000_000)
+    private(set) var reports: [Report] = []
+    /// Everything that callers were told so far.
+    private(set) var told: [Told] = []
+    /// Risks that holders were told of. They are kept apart because most scripts are about something else.
+    private(set) var risks: [RiskNews] = []
+    /// For each release that was to leave something, whether a quorum keeps it.
+    private(set) var remembered: [Bool] = []
+    /// The leases whose releases have found them gone.
+    private(set) var foundGone: [LockID] = []
+    /// The leaders that were told to step down.
+    private(set) var steppingDown: [LockID] = []
+    /// The ends of validity of leases in doubt.
+    private(set) var doubts: [Instant] = []
+    /// How far the client's wall clock is ahead of its boot clock; nil if the shell does not read it.
+    var wallLead: Nanoseconds?
+    /// Whether the engine may still be due after a timer event. True only in tests of broken rules.
+    var mayStayDue = false
+    /// Whether several requests may listen to one channel.
+    var sharesChannels = false
+    private(set) var rounds: [BroadcastID: NodeSet] = [:]
+    private(set) var broadcasts = 0
+    private var newsRead = 0
+    private var generator: any RandomNumberGenerator
+    /// Inputs that the engine will get together; nil outside ``together(_:)``.
+    private var gathered: [Input]?
+    private var nodes: [Node]
+    private var accounts: [LockID: Account] = [:]
+    private var extensions: [ExtensionID: Int] = [:]
+    /// What each survey was answered; nil while it is under way.
+    private var surveys: [[Survey.Answers]?] = []
+    private var closedCount = 0
+    private let seed: UInt64
+    private let location: SourceLocation
+
+    init(_ parameters: Parameters, defect: Defect? = nil, seed: UInt64, at location: SourceLocation) {
+        engine = Engine(parameters, defect: defect)
+        generator = SplitMix64(seed: seed)
+        nodes = (0..<parameters.nodes).map { Node(server: Server(name: "node-\($0)")) }
+        self.seed = seed
+        self.location = location
+    }
+
+    var nodeCount: Int { nodes.count }
+    var isClosed: Bool { closedCount > 0 }
+    var moment: Moment { Moment(now: now, policy: engine.policy) }
+
+    func machine(of lock: LockID) -> LockMachine { engine.requests.locks[Int(lock.place)] }
+
+    func complain(_ what: String) {
+        Issue.record("\(what) (seed \(seed), at \(now.nanoseconds) ns)", sourceLocation: location)
+    }
+}
+
+// MARK: - Callers
+
+extension Script {
+    func start() { handle(.start) }
+
+    @discardableResult
+    func acquire(
+        _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
+        extendsItself: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
+        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false
+    ) -> LockID {
+        let lock = engine.newLock()!
+        accounts[lock] = Account()
+        var request = AcquireRequest(
+            key: names.isEmpty ? [UInt8](key.utf8) : NameList.joined(names.map { [UInt8]($0.utf8) }), ttl: ttl,
+            deadline: now + wait, maximumAttempts: attempts, extendsItself: extendsItself, maximumHold: maximumHold,
+            minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
+            wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
+        request.stepsDown = stepsDown
+        handle(.acquire(lock, request))
+        return lock
+    }
+
+    /// Acquires, lets every node grant, and discards the news.
+    func hold(
+        ttl: Nanoseconds = .seconds(10), extendsItself: Bool = false, maximumHold: Nanoseconds? = nil
+    ) -> LockID {
+        let lock = acquire(ttl: ttl, extendsItself: extendsItself, maximumHold: maximumHold)
+        for node in nodes.indices { reply(node, .granted) }
+        if accounts[lock]!.validUntil == nil { complain("the lock was not granted") }
+        _ = news()
+        return lock
+    }
+
+    @discardableResult
+    func extend(_ lock: LockID, ttl: Nanoseconds = .seconds(10)) -> ExtensionID {
+        let caller = ExtensionID(number: UInt64(extensions.count + 1))
+        guard isLegal(lock) else { return caller }
+        extensions[caller] = 0
+        handle(.extend(lock, caller, ttl: ttl))
+        return caller
+    }
+
+    func release(_ lock: LockID) {
+        if isLegal(lock) { handle(.release(lock)) }
+    }
+
+    func beginWork(_ lock: LockID) { handle(.beginWork(lock)) }
+
+    func finish(_ lock: LockID, _ end: WorkEnd, remembered: Nanoseconds) {
+        handle(.finish(lock, end, remembered: remembered))
+    }
+
+    /// Adopts a lease by its token.
+    @discardableResult
+    func adopt(_ token: Token, ttl: Nanoseconds = .seconds(10), fencingToken: Int64? = nil) -> LockID {
+        let lock = engine.newLock()!
+        accounts[lock] = Account()
+        let request = AcquireRequest(key: [UInt8]("resource".utf8), ttl: ttl, deadline: now, maximumAttempts: 1)
+        handle(.adopt(lock, request, Adoption(token, fencingToken: fencingToken)))
+        return lock
+    }
+
+    func detach(_ lock: LockID) { handle(.detach(lock)) }
+
+    func cancel(_ lock: LockID) { handle(.cancel(lock)) }
+
+    /// Asks all nodes. Returns the number of the survey.
+    @discardableResult
+    func survey(_ survey: Survey) -> Int {
+        surveys.append(nil)
+        handle(.survey(SurveyID(number: UInt64(surveys.count - 1)), survey))
+        return surveys.count - 1
+    }
+
+    func answers(_ survey: Int) -> [Survey.Answers]? { surveys[survey] }
+
+    func shutdown() { handle(.shutdown) }
+
+    /// Only a granted lock may be extended or released. Otherwise the engine traps and ends all tests.
+    private func isLegal(_ lock: LockID) -> Bool {
+        guard let account = accounts[lock], account.validUntil != nil || account.decided > 0 else {
+            complain("\(lock) is not held")
+            return false
+        }
+        return true
+    }
+
+    /// What callers were told since the previous call.
+    func news() -> [Told] {
+        defer { newsRead = told.count }
+        return Array(told[newsRead...])
+    }
+}
+
+// MARK: - Nodes
+
+extension Script {
+    func connection(_ node: Int) -> ConnectionID? { nodes[node].connection }
+    func isUp(_ node: Int) -> Bool { nodes[node].isUp }
+    func dials(_ node: Int) -> Int { nodes[node].dials }
+    func sent(_ node: Int) -> [Command] { nodes[node].sent }
+    func unanswered(_ node: Int) -> [Command] { nodes[node].unanswered }
+    func operations(_ node: Int) -> [Command.Operation] { nodes[node].sent.map(\.operation) }
+    /// The keys that a node holds now.
+    func keys(_ node: Int) -> [[UInt8]] { nodes[node].keys.filter { now < $0.value.expiry }.map(\.key) }
+    func hasKey(_ node: Int, _ key: String = "resource") -> Bool {
+        nodes[node].keys[[UInt8](key.utf8)].map { now < $0.expiry } ?? false
+    }
+
+    func isBeingListenedTo(_ node: Int) -> Bool { nodes[node].listener != nil }
+    func subscriptions(_ node: Int) -> [String] {
+        nodes[node].subscriptions.map { String(decoding: $0.key, as: UTF8.self) }
+    }
+    func unsubscriptions(_ node: Int) -> Int { nodes[node].unsubscriptions }
+
+    /// The node accepts the subscription connection, and by default confirms the requested subscriptions.
+    func listening(_ node: Int, confirming: Bool = true) {
+        guard let listener = nodes[node].listener, !nodes[node].isListening else { return }
+        nodes[node].isListening = true
+        handle(.connected(node: node, listener, greeting(of: node)))
+        if confirming { confirm(node) }
+    }
+
+    /// Confirms all unconfirmed subscriptions, in order.
+    func confirm(_ node: Int) {
+        while let place = nodes[node].subscriptions.firstIndex(where: { !$0.isConfirmed }) {
+            nodes[node].subscriptions[place].isConfirmed = true
+            push(node, .subscribed)
+        }
+    }
+
+    func push(_ node: Int, _ push: Push) {
+        guard let listener = nodes[node].listener else { return complain("node \(node) has no listener") }
+        handle(.pushed(node: node, listener, push))
+    }
+
+    func tell(_ node: Int, _ message: Channel.Message = .free, key: String = "resource") {
+        push(node, .message(message, key: [UInt8](key.utf8)))
+    }
+
+    /// The subscription connection ends.
+    func deafen(_ node: Int) {
+        guard let listener = nodes[node].listener else { return complain("node \(node) has no listener") }
+        forgetListener(node)
+        handle(.disconnected(node: node, listener, reason: "reset"))
+    }
+
+    private func forgetListener(_ node: Int) {
+        nodes[node].listener = nil
+        nodes[node].isListening = false
+        nodes[node].subscriptions = []
+    }
+
+    private func publish(_ command: Command, _ message: Channel.Message, on node: Int) {
+        guard nodes[node].isListening,
+            nodes[node].subscriptions.contains(where: { $0.key == command.key && $0.isConfirmed })
+        else { return }
+        tell(node, message, key: String(decoding: command.key, as: UTF8.self))
+    }
+
+    /// The node accepts the connection and greets. Without a greeting, it is the same server as before.
+    func connected(_ node: Int, _ greeting: Greeting? = nil) {
+        guard let connection = nodes[node].connection, !nodes[node].isUp else {
+            return complain("node \(node) is not being dialled")
+        }
+        nodes[node].isUp = true
+        handle(.connected(node: node, connection, greeting ?? self.greeting(of: node)))
+    }
+
+    func greeting(of node: Int) -> Greeting {
+        let server = nodes[node].server
+        var facts = NodeFacts(
+            name: server.name, incarnation: server.name.map { server.startedAt == nil ? $0 + "/promoted" : $0 },
+            uptime: server.name == nil ? nil : server.startedAt.map { now - $0 }, isReplica: server.isReplica,
+            clock: Nanoseconds(now.nanoseconds) + nodes[node].clockOffset, record: server.record)
+        facts.evictionPolicy = server.evictionPolicy
+        return .server(facts)
+    }
+
+    subscript(server node: Int) -> Server {
+        get { nodes[node].server }
+        set { nodes[node].server = newValue }
+    }
+
+    func isConfirming(_ node: Int) -> Bool { nodes[node].confirmation != nil }
+
+    /// The dial for a confirmation is greeted, by default by the same server.
+    func answerConfirmation(_ node: Int, _ greeting: Greeting? = nil) {
+        guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
+        handle(.connected(node: node, connection, greeting ?? self.greeting(of: node)))
+    }
+
+    func refuseConfirmation(_ node: Int) {
+        guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
+        handle(.disconnected(node: node, connection, reason: "refused", kind: .refused))
+    }
+
+    /// Lets time pass, while all nodes accept every dial and execute every command at once.
+    func run(for duration: Nanoseconds = .zero) {
+        let end = now + duration
+        while true {
+            if let node = nodes.firstIndex(where: { $0.connection != nil && !$0.isUp }) {
+                connected(node)
+            } else if let node = nodes.firstIndex(where: { !$0.unanswered.isEmpty }) {
+                serve(node)
+            } else if let node = nodes.firstIndex(where: { $0.confirmation != nil }) {
+                answerConfirmation(node)
+            } else if now < end {
+                advance(to: min(nextDeadline, end))
+            } else {
+                return
+            }
+        }
+    }
+
+    /// The connection ends, or is refused.
+    func disconnect(_ node: Int, _ reason: String = "reset", kind: Outage = .unreachable) {
+        guard let connection = nodes[node].connection else { return complain("node \(node) has no connection") }
+        nodes[node].connection = nil
+        nodes[node].isUp = false
+        nodes[node].unanswered = []
+        handle(.disconnected(node: node, connection, reason: reason, kind: kind))
+    }
+
+    /// Puts commands into a node's queue, as if many earlier requests had left them there.
+    func fill(_ node: Int, with operation: Command.Operation, times: Int) {
+        var batch = Batch(moment: moment)
+        for number in 0..<times {
+            let command = Command(operation, key: [1], token: Token(number: UInt64(number)))
+            engine.nodes.broadcast(command, to: NodeSet(node), purpose: .none, &batch)
+            if case .broadcast(_, _, let round, let awaiting) = batch.directives.popLast() { rounds[round] = awaiting }
+        }
+    }
+
+    /// The node answers its oldest unanswered command.
+    func reply(_ node: Int, _ reply: Answer) {
+        guard let command = nodes[node].unanswered.first else { return complain("node \(node) was asked nothing") }
+        nodes[node].unanswered.removeFirst()
+        handle(.answers(node: node, nodes[node].connection!, [fitted(reply, to: command)]))
+    }
+
+    /// Lets `granted` stand for a release.
+    private func fitted(_ answer: Answer, to command: Command) -> Answer {
+        answer == .granted && command.verb == .release() ? .released : answer
+    }
+
+    /// The node answers its oldest commands, and the answers arrive together.
+    func reply(_ node: Int, together replies: [Answer]) {
+        guard let connection = nodes[node].connection, nodes[node].unanswered.count >= replies.count else {
+            return complain("node \(node) was not asked so much")
+        }
+        let replies = zip(replies, nodes[node].unanswered).map { fitted($0, to: $1) }
+        nodes[node].unanswered.removeFirst(replies.count)
+        together { handle(.answers(node: node, connection, replies)) }
+    }
+
+    /// The engine gets all inputs from `body` as one batch. The result must be the same as with one input at a time.
+    func together(_ body: () -> Void) {
+        guard gathered == nil else { return body() }
+        gathered = []
+        body()
+        var inputs = gathered.take()!
+        var twin = engine
+        var chance = generator
+        var apart: [Directive] = []
+        for input in inputs.flatMap(pieces) { twin.handle(input, at: now, using: &chance, into: &apart) }
+        var together: [Directive] = []
+        engine.handle(&inputs, at: now, using: &generator, into: &together)
+        check()
+        if words(together) != words(apart) || engine.nextDeadline != twin.nextDeadline {
+            complain("together: \(words(together)); apart: \(words(apart))")
+        }
+        for directive in together { carryOut(directive) }
+    }
+
+    private func pieces(of input: Input) -> [Input] {
+        guard case .answers(let node, let connection, let replies) = input else { return [input] }
+        return replies.map { .answers(node: node, connection, [$0]) }
+    }
+
+    /// The directives as text, with departures last, because the order of departures does not matter.
+    private func words(_ directives: [Directive]) -> [String] {
+        var others: [String] = []
+        var departures: [String] = []
+        for directive in directives {
+            if case .endParts(let nodes) = directive {
+                departures += nodes.map { "\($0)" }
+            } else {
+                others.append("\(directive)")
+            }
+        }
+        return others + departures
+    }
+
+    func reply(_ nodes: some Sequence<Int>, _ reply: Answer) {
+        for node in nodes { self.reply(node, reply) }
+    }
+
+    /// The node answers that another client has the key, and for how long if the command asks for that.
+    func refuse(_ node: Int, for milliseconds: Int64 = 60_000) {
+        guard let command = nodes[node].unanswered.first else { return complain("node \(node) was asked nothing") }
+        if case .verb(.take(_, .contended)) = command.operation {
+            reply(node, .refused(remaining: milliseconds < 0 ? .forever : .milliseconds(milliseconds)))
+        } else {
+            reply(node, command.isRelease ? .missing : .refused())
+        }
+    }
+
+    func refuse(_ nodes: some Sequence<Int>, for milliseconds: Int64 = 60_000) {
+        for node in nodes { refuse(node, for: milliseconds) }
+    }
+
+    /// The node executes its commands as Redis would.
+    func serve(_ node: Int) {
+        while let command = nodes[node].unanswered.first {
+            reply(node, execute(command, on: node))
+        }
+    }
+
+    /// All keys of the node are gone, as after a clock that went far ahead and came back.
+    func expireKeys(on node: Int) {
+        nodes[node].keys = [:]
+    }
+
+    /// Sets the node's wall clock. Keys do not expire because of it; the simulator covers that.
+    func setClock(_ node: Int, by amount: Nanoseconds) {
+        nodes[node].clockOffset = nodes[node].clockOffset + amount
+    }
+
+    /// Executes the command, whether or not its answer will ever arrive.
+    func execute(_ command: Command, on node: Int) -> Answer {
+        let held = nodes[node].keys[command.key].flatMap { now < $0.expiry ? $0 : nil }
+        switch command.operation {
+        case .verb(let verb): return execute(verb, of: command, held, on: node)
+        case .requestHandOver:
+            publish(command, .stepDown(command.token), on: node)
+            return .granted
+        case .note: return .granted
+        case .ask(.identity): return .identity(greeting(of: node))
+        case .replaceRecord(let text, let old):
+            guard nodes[node].server.record == old else { return .refused() }
+            nodes[node].server.record = text
+            return .granted
+        case .ask(.clock): return .clock(microseconds: (now.nanoseconds + nodes[node].clockOffset.count) / 1_000)
+        case .ask(.key):
+            return .key(
+                KeyReport(
+                    value: held.map { .lock($0.token, label: "") }, remaining: (held?.expiry ?? now) - now,
+                    fencingNumber: nodes[node].numbers[command.key], subscribers: 0))
+        }
+    }
+
+    private func execute(_ verb: Verb, of command: Command, _ held: (token: Token, expiry: Instant)?, on node: Int)
+        -> Answer
+    {
+        switch verb {
+        case .take(let milliseconds, .plain):
+            guard held == nil else { return .refused() }
+            nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
+            return .granted
+        case .take(let milliseconds, .numbered(let number)):
+            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.token) }
+            nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
+            return accept(number, of: command.key, on: node)
+        case .raise(let number):
+            guard let held else { return .missing }
+            guard held.token == command.token else { return .refused(milliseconds: 1) }
+            return accept(number, of: command.key, on: node)
+        case .take(let milliseconds, .contended):
+            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.token) }
+            nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
+            return .granted
+        case .extend(let milliseconds):
+            guard let held else { return .missing }
+            guard held.token == command.token else { return .refused() }
+            nodes[node].keys[command.key]!.expiry = max(held.expiry, now + .milliseconds(milliseconds))
+            return .granted
+        case .repair(let milliseconds):
+            guard held == nil || held!.token == command.token else { return .refused() }
+            let expiry = now + .milliseconds(milliseconds)
+            nodes[node].keys[command.key] = (command.token, max(held?.expiry ?? expiry, expiry))
+            return .granted
+        case .release(.nothing):
+            guard let held, held.token == command.token else { return .missing }
+            nodes[node].keys[command.key] = nil
+            publish(command, .free, on: node)
+            return .released
+        case .release(let remains):
+            guard held?.token == command.token || held == nil && remains.isMarker else {
+                return held == nil ? .missing : .refused()
+            }
+            nodes[node].keys[command.key] = (command.token, now + .milliseconds(remains.milliseconds))
+            return .granted
+        }
+    }
+}
+
+extension Script {
+    private func accept(_ number: Int64, of key: [UInt8], on node: Int) -> Answer {
+        let highest = nodes[node].numbers[key] ?? 0
+        guard number > highest else { return .tooLow(highest) }
+        nodes[node].numbers[key] = number
+        return .granted
+    }
+
+    /// Sets the node's number, as another client would.
+    func setNumber(_ number: Int64, on node: Int, key: String = "resource") {
+        nodes[node].numbers[[UInt8](key.utf8)] = number
+    }
+
+    func number(on node: Int, key: String = "resource") -> Int64? { nodes[node].numbers[[UInt8](key.utf8)] }
+}
+
+// MARK: - Time
+
+extension Script {
+    /// Lets time pass, and fires the timer whenever the engine is due.
+    func advance(by duration: Nanoseconds) {
+        advance(to: now + duration)
+    }
+
+    func advance(to end: Instant) {
+        while engine.nextDeadline <= end {
+            now = max(now, engine.nextDeadline)
+            timer()
+            guard engine.nextDeadline > now else { return }
+        }
+        now = end
+    }
+
+    /// Lets time pass while this process does not run: no timer fires.
+    func pause(for duration: Nanoseconds) {
+        now = now + duration
+    }
+
+    func pause(until instant: Instant) {
+        now = instant
+    }
+
+    /// The commands of the inputs since this instant are written only now.
+    func wroteLate(since start: Instant) { engine.wroteLate(batchesSince: start, at: now) }
+
+    func timer() {
+        handle(.timer())
+        if !mayStayDue, engine.nextDeadline <= now { complain("the timer never comes to rest") }
+    }
+}
+
+// MARK: - The shell
+
+extension Script {
+    @discardableResult
+    func handle(_ input: Input) -> [Directive] {
+        var directives: [Directive] = []
+        guard gathered == nil else {
+            gathered!.append(input)
+            return []
+        }
+        let wall = wallLead.map { (now.nanoseconds + $0.count) / 1_000 }
+        engine.handle(input, at: now, wall: wall, using: &generator, into: &directives)
+        check()
+        for directive in directives { carryOut(directive) }
+        // Read the deadline as a shell does after every turn, to set its timer.
+        _ = engine.nextDeadline
+        return directives
+    }
+
+    /// The check reads every request, so scripts with thousands of them are checked only when none is left.
+    private func check() {
+        guard engine.requests.locks.indices.count <= 200 || isClosed, let invariant = engine.check() else { return }
+        complain("it does not hold that \(invariant.rawValue)")
+    }
+
+    private func carryOut(_ directive: Directive) {
+        if isClosed, case .answer = directive {} else if isClosed { complain("after the end: \(directive)") }
+        switch directive {
+        case .connect(let node, let connection):
+            if nodes[node].connection != nil { complain("node \(node) has a connection already") }
+            nodes[node].connection = connection
+            nodes[node].dials += 1
+        case .disconnect(let node, let connection, _):
+            if nodes[node].connection != connection { complain("node \(node) has no such connection") }
+            nodes[node].connection = nil
+            nodes[node].isUp = false
+            nodes[node].unanswered = []
+        case .broadcast(let command, let targets, let round, let awaiting):
+            broadcasts += 1
+            if rounds[round] != nil || awaiting.isEmpty { complain("a round opens twice, or for nobody") }
+            if !targets.subtracting(awaiting).isEmpty { complain("a node is asked and not awaited") }
+            rounds[round] = awaiting
+            for node in targets { send(command, to: node) }
+        case .send(let command, let node):
+            send(command, to: node)
+        case .beginConfirmation(let node, let connection):
+            if nodes[node].confirmation != nil { complain("node \(node) is being confirmed already") }
+            nodes[node].confirmation = connection
+        case .endConfirmation(let node):
+            if nodes[node].confirmation.take() == nil { complain("node \(node) is not being confirmed") }
+        case .listen(let node, let connection):
+            if nodes[node].listener != nil { complain("node \(node) has a listener already") }
+            nodes[node].listener = connection
+        case .stopListening(let node, let connection):
+            if nodes[node].listener != connection { complain("node \(node) has no such listener") }
+            forgetListener(node)
+        case .subscribe(let key, let node):
+            if !nodes[node].isListening { complain("a subscription to node \(node), which has no listener") }
+            // A request for several names subscribes by itself.
+            if nodes[node].subscriptions.contains(where: { $0.key == key }), !sharesChannels {
+                complain("subscribed twice")
+            }
+            nodes[node].subscriptions.append((key, false))
+        case .unsubscribe(let key, let node):
+            if !nodes[node].subscriptions.contains(where: { $0.key == key }) { complain("never subscribed") }
+            nodes[node].subscriptions.removeAll { $0.key == key }
+            nodes[node].unsubscriptions += 1
+        case .endParts(let departures):
+            for departure in departures { leave(departure.broadcast, departure.node) }
+        case .answer(let answer):
+            note(answer)
+        case .report(let report):
+            reports.append(report)
+        case .closed:
+            closedCount += 1
+            told.append(.closed)
+        }
+    }
+
+    private func leave(_ round: BroadcastID, _ node: Int) {
+        guard rounds[round]?.contains(node) == true else {
+            return complain("node \(node) leaves a round that does not await it")
+        }
+        rounds[round]!.remove(node)
+        if rounds[round]!.isEmpty { rounds[round] = nil }
+    }
+
+    private func send(_ command: Command, to node: Int) {
+        guard nodes[node].isUp else { return complain("\(command.operation) to node \(node), which is not connected") }
+        nodes[node].unanswered.append(command)
+        nodes[node].sent.append(command)
+    }
+
+    private func note(_ answer: CallerAnswer) {
+        switch answer {
+        case .granted(let lock, let grant):
+            told.append(.granted(lock, grant))
+            accounts[lock]!.decided += 1
+            accounts[lock]!.validUntil = grant.validUntil
+            if grant.validUntil <= now { complain("a lease was granted that is over") }
+        case .refused(let lock, let refusal):
+            told.append(.refused(lock, refusal))
+            accounts[lock]!.decided += 1
+        case .extended(let lock, let validUntil, let callers):
+            told.append(.extended(lock, until: validUntil, callers))
+            if validUntil <= now { complain("a lease was extended that is over") }
+            if validUntil < accounts[lock]!.validUntil! { complain("an extension made a lease shorter") }
+            if now >= accounts[lock]!.validUntil! { complain("a lapsed lease was brought back") }
+            accounts[lock]!.validUntil = validUntil
+            answered(callers, lock)
+        case .notExtended(let lock, let refusal, let callers):
+            told.append(.notExtended(lock, refusal, callers))
+            if refusal.reason == .lost, accounts[lock]!.lost == 0 {
+                complain("an extension is refused before the loss")
+            }
+            answered(callers, lock)
+        case .doubted(let lock, let validUntil):
+            doubts.append(validUntil)
+            if accounts[lock]!.isOver { complain("a doubt about no lease") }
+            if validUntil > now { accounts[lock]!.validUntil = validUntil }
+        case .atRisk(let lock, let report):
+            risks.append(.atRisk(report))
+            if isReportedAtRisk(lock, report.risk) { complain("a risk is told twice") }
+            accounts[lock]!.risk = report.risk
+            if accounts[lock]!.isOver || report.validUntil != accounts[lock]!.validUntil {
+                complain("a risk of no lease")
+            }
+        case .foundGone(let lock, _): foundGone.append(lock)
+        case .remembered(_, _, let isQuorum): remembered.append(isQuorum)
+        case .recovered(let lock, let validUntil):
+            risks.append(.recovered(validUntil: validUntil))
+            if accounts[lock]!.risk == nil || accounts[lock]!.isOver { complain("nothing to recover from") }
+            accounts[lock]!.risk = nil
+        case .lost(let lock, let loss):
+            told.append(.lost(lock, loss))
+            accounts[lock]!.lost += 1
+            if accounts[lock]!.lost > 1 || accounts[lock]!.released > 0 { complain("a loss out of turn") }
+            if loss.validUntil != accounts[lock]!.validUntil { complain("a loss of a lease that was never granted") }
+        case .released(let lock):
+            told.append(.released(lock))
+            accounts[lock]!.released += 1
+            if accounts[lock]!.validUntil == nil { complain("released, but never granted") }
+        case .detached(let lock, let isForgotten):
+            // For its holder here, that is the end of the lease.
+            if isForgotten { accounts[lock]!.released += 1 }
+        case .stepsDown(let lock):
+            steppingDown.append(lock)
+            if !machine(of: lock).request.stepsDown { complain("a step down, although no request has asked for that") }
+        case .surveyed(let id, let answers):
+            if surveys[Int(id.number)] != nil { complain("a survey is answered twice") }
+            if answers.count != nodes.count { complain("a survey of \(answers.count) nodes") }
+            surveys[Int(id.number)] = answers
+        }
+    }
+
+    private func isReportedAtRisk(_ lock: LockID, _ risk: Risk) -> Bool {
+        accounts[lock]!.risk.map { $0 >= risk } ?? false
+    }
+
+    private func answered(_ callers: [ExtensionID], _ lock: LockID) {
+        if accounts[lock]!.released > 0, !callers.isEmpty, accounts[lock]!.validUntil == nil {
+            complain("an extension of what was never granted")
+        }
+        for caller in callers { extensions[caller]! += 1 }
+    }
+
+    /// The end of every script: shuts down the engine, then checks that every caller was answered exactly once.
+    func finish() {
+        if !isClosed { shutdown() }
+        var steps = 0
+        while !isClosed, steps < 100_000, engine.nextDeadline < .distantFuture {
+            advance(to: engine.nextDeadline)
+            steps += 1
+        }
+        check()
+        if closedCount != 1 { complain("closed \(closedCount) times") }
+        if nodes.contains(where: { $0.confirmation != nil }) { complain("a confirmation is still open") }
+        if !rounds.isEmpty { complain("\(rounds.count) rounds are still open") }
+        for (lock, account) in accounts {
+            if account.decided != 1 { complain("\(lock) got \(account.decided) answers") }
+            let leases = account.validUntil == nil ? 0 : 1
+            if account.released != leases { complain("\(lock) was released \(account.released) times") }
+        }
+        for (caller, count) in extensions where count != 1 { complain("\(caller) got \(count) answers") }
+        if surveys.contains(where: { $0 == nil }) { complain("a survey got no answer") }
+        if engine.nextDeadline != .distantFuture { complain("closed, and still waiting") }
+    }
+}
+
+// MARK: - Words for votes
+
+extension Vote {
+    static func error(_ text: String) -> Vote { .failed(.errorReply(text)) }
+    static let timedOut = Vote.failed(.timedOut)
+}
+
+extension [Vote] {
+    /// This many of each vote, in this order.
+    static func counts(_ counts: (Vote, Int)...) -> [Vote] {
+        counts.flatMap { [Vote](repeating: $0, count: $1) }
+    }
+}
+
+extension Grant {
+    /// A grant with these votes, one for each node.
+    init(validUntil: Instant, attempts: Int, votes: [Vote], fencingToken: Int64? = nil) {
+        var tally = Tally(nodes: votes.count)
+        for (node, vote) in votes.enumerated() { tally.record(vote, of: node) }
+        self.init(validUntil: validUntil, attempts: attempts, tally: tally, fencingToken: fencingToken)
+    }
+}
+
+extension NodeFacts {
+    /// A server that does not show its record.
+    init(_ name: String, up uptime: Nanoseconds = .seconds(86_400), isReplica: Bool = false) {
+        self.init(name: name, incarnation: name, uptime: uptime, isReplica: isReplica)
+    }
+}
+
+extension NodeSession {
+    /// Greets a session that has no engine.
+    @discardableResult
+    mutating func connected(_ connection: ConnectionID, _ facts: NodeFacts = NodeFacts(), at moment: consuming Moment)
+        -> Arrival
+    {
+        var batch = Batch(moment: moment)
+        return connected(connection, facts, isWanted: { _ in true }, &batch)
+    }
+
+    mutating func submit(_ entry: Entry) -> Submission { submit(entry, Policy(Parameters(nodes: 1))) }
+}

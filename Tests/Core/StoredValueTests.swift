@@ -1,0 +1,45 @@
+import RedlockSimulation
+import Testing
+
+@testable import RedlockCore
+
+@Suite struct StoredValueTests {
+    private func value(_ text: String) -> StoredValue { StoredValue([UInt8](text.utf8)) }
+
+    @Test("a token is read from its digits")
+    func digits() {
+        var generator: any RandomNumberGenerator = SplitMix64(seed: 1)
+        for _ in 0..<100 {
+            let token = Token(using: &generator)
+            #expect(Token([UInt8](token.description.utf8)) == token)
+        }
+        let digits = "0123456789abcdef0123456789abcdef01234567"
+        #expect(Token([UInt8](digits.utf8))?.description == digits)
+        for text in ["", String(digits.dropLast()), digits + "0", digits.uppercased(), "g" + digits.dropFirst()] {
+            #expect(Token([UInt8](text.utf8)) == nil, "\(text)")
+        }
+    }
+
+    @Test("a value is a token with or without a label; anything else belongs to others")
+    func values() {
+        let token = Token(number: 7)
+        #expect(value("\(token)") == .lock(token, label: ""))
+        #expect(value("\(token) web-3 pid=7") == .lock(token, label: "web-3 pid=7"))
+        #expect(value("redlock:done \(token) web-3") == .done(token, label: "web-3"))
+        for text in ["", "foreign", "\(token)x", "redlock:readers \(token)", "redlock:permits x\n", "redlock:done"] {
+            #expect(value(text) == .other([UInt8](text.utf8)), "\(text)")
+        }
+    }
+
+    @Test("A key for several holders has its rows beside it, and is foreign without them")
+    func rows() {
+        let row = StoredValue.Row(token: Token(number: 1), label: "web-1")
+        func stored(_ text: String, _ rows: [StoredValue.Row]) -> StoredValue? {
+            KeyReport(stored: text.utf8, rows: rows, remaining: .seconds(1)).value
+        }
+        #expect(stored("redlock:readers", [row])?.holders == [.lock(row.token, label: "web-1")])
+        #expect(stored("redlock:permits 3", [row]) == .rows(.permit(of: 3), [row]))
+        #expect(stored("redlock:readers", []) == .other([UInt8]("redlock:readers".utf8)))
+        #expect(stored("redlock:reserved \(WaitQueue.Order.last)", [row])?.holders == [])
+    }
+}

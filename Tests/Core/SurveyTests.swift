@@ -1,0 +1,174 @@
+import RedlockAdmin
+import Testing
+
+@testable import RedlockCore
+
+/// Questions of people: who holds a lock, and the release of a lock by its token.
+@Suite struct SurveyTests {
+    private let key = [UInt8]("resource".utf8)
+
+    private func reports(_ script: Script, _ survey: Int) throws -> [KeyReport?] {
+        try #require(script.answers(survey)).map { node in
+            if case .key(let report) = node.all.first { report } else { nil }
+        }
+    }
+
+    @Test("a look reads every node once, and tells who holds the lock")
+    func look() throws {
+        try play { script in
+            let lock = script.acquire()
+            for node in 0..<3 { script.serve(node) }
+            let survey = script.survey(.look([key]))
+            #expect(script.unanswered(0).map(\.operation) == [.ask(.key)])
+            for node in 0..<2 { script.serve(node) }
+            #expect(script.answers(survey) == nil, "one node has not answered")
+            script.serve(2)
+            let report = LockReport(try reports(script, survey))
+            let token = try #require(script.engine.token(of: lock))
+            #expect(report.state == .held)
+            #expect(report.value == .lock(token, label: ""))
+            #expect(report.remaining == .seconds(10))
+            script.release(lock)
+            for node in 0..<3 { script.serve(node) }
+        }
+    }
+
+    @Test("the answers of a node have the time of the last one")
+    func times() {
+        play(nodes: 2) { script in
+            let start = script.now
+            let survey = script.survey(.look([key, [1]]))
+            for node in [0, 0, 1, 1] {
+                script.advance(by: .milliseconds(10))
+                script.reply(node, .key(KeyReport()))
+            }
+            #expect(script.answers(survey)?.map(\.at) == [start + .milliseconds(20), start + .milliseconds(40)])
+        }
+    }
+
+    @Test(
+        "a node that is silent, hangs or is away does not keep the others' answers back for longer than the node timeout"
+    )
+    func silence() throws {
+        try play { script in
+            script.disconnect(1)
+            let survey = script.survey(.look([key]))
+            script.serve(0)
+            script.advance(by: .milliseconds(99))
+            #expect(script.answers(survey) == nil)
+            script.advance(by: .milliseconds(1))
+            let answers = try #require(script.answers(survey))
+            #expect(answers[0].failure == nil)
+            #expect(answers[1].failure == .unreachable("reset"))
+            #expect(answers[2].failure == .timedOut)
+            // What comes after the time-out belongs to no survey.
+            script.serve(2)
+            let next = script.survey(.look([key]))
+            for node in [0, 2] { script.serve(node) }
+            // The other node is being dialled again.
+            script.advance(by: .milliseconds(100))
+            #expect(try reports(script, next) == [KeyReport(subscribers: 0), nil, KeyReport(subscribers: 0)])
+        }
+    }
+
+    @Test("a node that is barred from voting says what it has")
+    func barred() throws {
+        try play(nodes: 1, connected: false, { $0.quarantines = true }) { script in
+            script.connected(0, .server(NodeFacts("a", up: .seconds(1))))
+            #expect(script.barred == [0])
+            let survey = script.survey(.look([key]))
+            script.serve(0)
+            let found = try reports(script, survey)
+            #expect(found == [KeyReport(subscribers: 0)])
+        }
+    }
+
+    @Test("a question waits for the first connection, for the connect timeout at most")
+    func firstConnection() throws {
+        try play(connected: false) { script in
+            let survey = script.survey(.look([key]))
+            script.connected(0)
+            script.serve(0)
+            script.advance(by: .seconds(1))
+            let found = try reports(script, survey)
+            #expect(found == [KeyReport(subscribers: 0), nil, nil])
+        }
+    }
+
+    @Test("a lock is released by its token, and a successor keeps its keys")
+    func release() throws {
+        try play { script in
+            let first = script.acquire()
+            for node in 0..<3 { script.serve(node) }
+            let token = try #require(script.engine.token(of: first))
+            let survey = script.survey(.release(key: key, token))
+            for node in 0..<3 { script.serve(node) }
+            #expect(
+                try #require(script.answers(survey)).map(\.all)
+                    == Array(repeating: [.released], count: 3))
+            #expect(!script.hasKey(0))
+
+            // The holder learns of it with its next extension.
+            script.extend(first)
+            for node in 0..<3 { script.serve(node) }
+            #expect(script.news().contains { if case .lost = $0 { true } else { false } })
+            script.release(first)
+            for node in 0..<3 { script.serve(node) }
+
+            let second = script.acquire()
+            for node in 0..<3 { script.serve(node) }
+            let again = script.survey(.release(key: key, token))
+            for node in 0..<3 { script.serve(node) }
+            #expect(
+                try #require(script.answers(again)).map(\.all) == [[.missing], [.missing], [.missing]])
+            #expect((0..<3).allSatisfy { script.hasKey($0) })
+            script.release(second)
+            for node in 0..<3 { script.serve(node) }
+        }
+    }
+
+    @Test("a node that is away deletes the key when it is back")
+    func owedRelease() throws {
+        try play { script in
+            let lock = script.acquire()
+            for node in 0..<3 { script.serve(node) }
+            let token = try #require(script.engine.token(of: lock))
+            script.disconnect(2)
+            let survey = script.survey(.release(key: key, token))
+            for node in 0..<2 { script.serve(node) }
+            #expect(try #require(script.answers(survey)).map { $0.failure == nil } == [true, true, false])
+            #expect(script.hasKey(2))
+            while script.connection(2) == nil { script.advance(by: .milliseconds(1)) }
+            script.connected(2)
+            script.serve(2)
+            #expect(!script.hasKey(2))
+            script.release(lock)
+            for node in 0..<3 { script.serve(node) }
+        }
+    }
+
+    @Test("a question after the shutdown is answered")
+    func afterShutdown() throws {
+        try play { script in
+            let open = script.survey(.look([key]))
+            script.shutdown()
+            let ended = try #require(script.answers(open))
+            #expect(ended.allSatisfy { $0.failure != nil })
+            let late = script.survey(.look([key]))
+            let refused = try #require(script.answers(late))
+            #expect(refused.allSatisfy { $0.failure == .unreachable("shut down") })
+        }
+    }
+
+    @Test("A release that a node gets only after it has connected again does not count twice")
+    func lateRelease() {
+        play(nodes: 2) { script in
+            script.disconnect(0)
+            let survey = script.survey(.release(key: [1], Token(number: 1)))
+            while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
+            script.connected(0)
+            for node in 0..<2 { script.serve(node) }
+            #expect(script.answers(survey)?.map(\.all.count) == [0, 1])
+        }
+    }
+}

@@ -1,0 +1,467 @@
+import RedlockNodeModel
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockCore
+
+/// When a waiter tries again: after a notification, after the holder's keys expire, and after the fallback delay.
+@Suite struct WaitingTests {
+    private let contend = Command.Operation.verb(.take(milliseconds: 10_000, .contended))
+
+    private func attempts(_ script: Script) -> Int { script.asked[0] }
+
+    /// A waiter that was refused, has subscribed, and has asked once more. The holder's keys live for another minute.
+    private func waiting(
+        nodes: Int = 3, remaining: Int64 = 60_000, mode: Mode = .exclusive,
+        _ adjust: (inout Parameters) -> Void = { _ in },
+        _ body: (Script, LockID) throws -> Void
+    ) rethrows {
+        try play(nodes: nodes) {
+            ($0.hasQueues, $0.fallbackDelay, $0.retryDelay, $0.nodeTimeout) = (
+                true, .seconds(3_000), .seconds(1_000), .seconds(10)
+            )
+            adjust(&$0)
+        } script: { script in
+            let lock = script.acquire(wait: .seconds(100_000), mode: mode)
+            let refusal = Answer.refused(remaining: remaining < 0 ? .forever : .milliseconds(remaining))
+            for _ in 1...3 { script.refuseAll { _ in refusal } }
+            for node in 0..<nodes { script.listening(node) }
+            for _ in 1...4 { script.refuseAll { _ in refusal } }
+            try body(script, lock)
+        }
+    }
+
+    @Test("A first attempt that succeeds needs no subscription")
+    func firstAttempt() {
+        play(nodes: 3) { script in
+            _ = script.hold()
+            for node in 0..<3 { #expect(!script.isBeingListenedTo(node)) }
+        }
+    }
+
+    @Test("A request with a short wait does not subscribe")
+    func shortWait() {
+        play(nodes: 3) { script in
+            script.acquire(wait: Limits.shortestWatchedWait)
+            script.refuse(0...1)
+            for node in 0..<3 { #expect(!script.isBeingListenedTo(node)) }
+        }
+    }
+
+    @Test("A waiter sends nothing until the keys may have expired")
+    func quietWait() {
+        waiting { script, _ in
+            let before = attempts(script)
+            script.advance(by: .seconds(60))
+            #expect(attempts(script) == before)
+            script.advance(by: .seconds(1))
+            #expect(attempts(script) == before + 1, "then the keys can have expired")
+        }
+    }
+
+    @Test("A waiter asks all nodes at once when one notifies it, and not when another waiter is notified")
+    func notified() throws {
+        try waiting { script, lock in
+            let (before, order) = (script.asked, try #require(script.lastAcquire?.entry?.order))
+            script.tell(2, .turn(WaitQueue.Order(arrival: .seconds(1))))
+            #expect(script.asked == before)
+            script.tell(2, .turn(order))
+            #expect(script.asked == before.map { $0 + 1 } && script.lastAcquire?.entry?.order == order)
+            script.run()
+            #expect(script.isGranted(lock))
+        }
+    }
+
+    @Test("A waiter is not woken by a node that has granted its last attempt")
+    func ownRelease() {
+        waiting { script, _ in
+            script.tell(0)
+            for _ in 1...2 { script.refuseAll { $0 == 0 ? .granted : .refused(milliseconds: 60_000) } }
+            let before = script.asked
+            script.tell(0)
+            #expect(script.asked == before)
+        }
+    }
+
+    @Test("An entry lasts for two fallback delays and a margin, whatever the node timeout is")
+    func lifetime() {
+        waiting(remaining: 60_000, { $0.fallbackDelay = .seconds(1) }) { script, _ in
+            #expect(script.lastAcquire?.entry?.milliseconds == 2_500)
+        }
+    }
+
+    @Test("A waiter leaves the queues when it is cancelled, and during an outage", arguments: [true, false])
+    func leaves(isCancelled: Bool) throws {
+        try waiting { script, lock in
+            let order = try #require(script.lastAcquire?.entry?.order)
+            #expect(script.sent(0).last?.entry?.milliseconds != 0)
+            if isCancelled { script.cancel(lock) } else { script.tell(0) }
+            script.refuseAll { _ in .failed(.other, "down") }
+            #expect(
+                script.sent(0).last?.isRelease == true && script.sent(0).last?.entry == WaitQueue.Entry(order: order))
+        }
+    }
+
+    @Test("A reader that is granted leaves the queue of a node that has refused it")
+    func readerLeaves() {
+        waiting(mode: .shared) { script, lock in
+            script.tell(0)
+            script.refuseAll { $0 == 2 ? .refused(.waiter, milliseconds: 9, ahead: 1) : .granted }
+            #expect(script.isGranted(lock) && script.sent(2).last?.entry?.milliseconds == 0)
+            #expect(script.sent(2).last?.token != script.lastAcquire?.token && script.sent(0).last?.isTake == true)
+        }
+    }
+
+    @Test("A position is reported when it changes")
+    func position() {
+        waiting { script, _ in
+            for ahead in [2, 2, 1] {
+                script.tell(0)
+                for _ in 1...2 { script.refuseAll { _ in .refused(milliseconds: 60_000, ahead: ahead) } }
+            }
+            #expect(
+                script.reports.compactMap { if case .queued(_, let behind) = $0 { behind } else { nil } } == [1, 3, 2])
+        }
+    }
+
+    @Test("A request that does not wait repeats split votes, and then fails as unavailable")
+    func splitVotes() {
+        play { script in
+            let lock = script.acquire()
+            while script.refusal(of: lock) == nil {
+                script.refuseAll {
+                    $0 == 0 ? .granted : .refused(milliseconds: 60_000, owner: Token(number: UInt64($0)))
+                }
+                script.advance(by: .milliseconds(5))
+            }
+            #expect(
+                script.refusal(of: lock)?.reason == .unavailable
+                    && script.refusal(of: lock)?.attempts == Int(Limits.splitVotes))
+        }
+    }
+
+    @Test("A refusal says whether the lock is held, or reserved for a waiter", arguments: [Obstacle.holder, .waiter])
+    func trueRefusal(obstacle: Obstacle) {
+        play { script in
+            let lock = script.acquire()
+            for _ in 1...2 { script.refuseAll { _ in .refused(obstacle, milliseconds: 60_000, ahead: 1) } }
+            let refusal = script.refusal(of: lock)
+            #expect(
+                refusal?.reason == .heldByAnother && refusal?.attempts == 2
+                    && refusal?.isReserved == (obstacle == .waiter))
+        }
+    }
+
+    @Test("A request for a permit asks next for one that most nodes call free")
+    func freePermit() {
+        play { script in
+            script.acquire(mode: .permit(0, of: 200))
+            script.refuseAll { node in
+                .refused(.permitTaken(free: (0..<200).map { $0 == 7 || $0 == node }), milliseconds: 60_000)
+            }
+            #expect(script.asked[0] == 2 && script.lastAcquire?.mode == .permit(7, of: 200))
+        }
+    }
+
+    @Test("A semaphore is called held although its holders have different quorums")
+    func fullSemaphore() {
+        play { script in
+            let lock = script.acquire(mode: .permit(0, of: 2))
+            for _ in 1...2 {
+                guard case .permit(let permit, _) = script.lastAcquire?.mode else { return }
+                // Node 2 lacks permit 0, and node 0 lacks permit 1.
+                script.refuseAll { node in
+                    node == 2 - 2 * permit
+                        ? .granted
+                        : .refused(
+                            .permitTaken(free: [node == 2, node == 0]), milliseconds: 9_000, owner: Token(number: 1))
+                }
+            }
+            #expect(script.refusal(of: lock)?.reason == .heldByAnother)
+        }
+    }
+
+    @Test("A waiter on one node and a rival on another are no holder")
+    func staleEntry() {
+        play { script in
+            let lock = script.acquire(mode: .once)
+            script.refuseAll {
+                [.refused(.waiter, milliseconds: 900, ahead: 1), .refused(milliseconds: 9_000), .granted][$0]
+            }
+            #expect(script.refusal(of: lock) == nil && script.asked[0] == 2)
+        }
+    }
+
+    @Test("A request for several names that blocks a waiter goes to the end after 2 s, and then after 4 s")
+    func givesWay() {
+        play(nodes: 1) {
+            ($0.hasQueues, $0.fallbackDelay) = (true, .milliseconds(100))
+        } script: { script in
+            script.acquire(wait: .seconds(60), names: ["a", "b"])
+            var counts: [Int] = []
+            for _ in 1...7 {
+                for _ in 1...100 {
+                    script.refuseAll { _ in .refused(.name(0, blocksWaiter: true), milliseconds: 60_000) }
+                    script.advance(by: .milliseconds(10))
+                }
+                counts.append(Set(script.sent(0).compactMap(\.entry?.order)).subtracting([.last]).count)
+            }
+            #expect(counts == [1, 1, 2, 2, 2, 2, 3])
+        }
+    }
+
+    @Test("Only without queues, tasks that hand a lock on pause after the fallback delay", arguments: [true, false])
+    func pauseForOthers(hasQueues: Bool) {
+        play(nodes: 1) {
+            $0.hasQueues = hasQueues
+        } script: { script in
+            let locks = (1...3).map { _ in script.acquire(wait: .seconds(60)) }
+            script.run()
+            script.release(locks[0])
+            script.run(for: .seconds(1))
+            #expect(script.isGranted(locks[1]))
+            script.release(locks[1])
+            script.run()
+            #expect(script.isGranted(locks[2]) == hasQueues)
+            script.run(for: .milliseconds(200))
+            #expect(script.isGranted(locks[2]))
+        }
+    }
+
+    @Test("A leader steps down only if the request names its lease")
+    func stepsDown() throws {
+        try play(nodes: 1) { script in
+            let lock = script.acquire(stepsDown: true)
+            script.run()
+            script.listening(0)
+            script.tell(0, .stepDown(Token(number: 1)))
+            #expect(script.steppingDown.isEmpty)
+            script.tell(0, .stepDown(try #require(script.engine.token(of: lock))))
+            #expect(script.steppingDown == [lock] && script.machine(of: lock).isHeld)
+        }
+    }
+
+    @Test("A release that is announced during an attempt causes another attempt")
+    func releaseDuringVotes() {
+        waiting { script, _ in
+            for node in 0..<3 { script.tell(node) }
+            script.advance(by: .milliseconds(500))
+            let before = attempts(script)
+            // Another client was faster and has already released: the messages arrive before the votes.
+            script.advance(by: .milliseconds(1))
+            for node in 0..<3 { script.tell(node) }
+            script.refuse(0...2)
+            script.advance(by: .milliseconds(500))
+            #expect(attempts(script) == before + 1)
+        }
+    }
+
+    @Test("A waiter tries again when a quorum of keys may have expired")
+    func expiry() {
+        waiting(nodes: 3, remaining: 2_000) { script, _ in
+            let before = attempts(script)
+            script.advance(by: .milliseconds(2_000))
+            #expect(attempts(script) == before)
+            script.advance(by: .milliseconds(500))
+            #expect(attempts(script) == before + 1)
+        }
+    }
+
+    @Test("If the keys have no expiry, a waiter tries again after each fallback delay")
+    func keyWithoutExpiry() {
+        waiting(nodes: 1, remaining: -1) {
+            $0.retryDelay = .seconds(2)
+            $0.retryJitter = .zero
+            $0.fallbackDelay = .seconds(10)
+        } _: { script, _ in
+            let start = attempts(script)
+            for _ in 0..<2_000 {
+                script.advance(by: .milliseconds(50))
+                while let command = script.unanswered(0).first {
+                    if command.isRelease { script.reply(0, .missing) } else { script.refuse(0, for: -1) }
+                }
+            }
+            // The attempts are 10 to 15 seconds apart, except the first ones.
+            #expect((6...13).contains(attempts(script) - start))
+        }
+    }
+
+    @Test("After all subscriptions were lost and restored, there is another attempt")
+    func lostSubscriptions() {
+        waiting { script, _ in
+            let before = attempts(script)
+            for node in 0..<3 { script.deafen(node) }
+            script.advance(by: .seconds(1))
+            for node in 0..<3 { script.listening(node) }
+            #expect(attempts(script) == before + 1)
+        }
+    }
+
+    @Test("A lost node connection closes the subscription connection, and a reconnect restores it")
+    func lostNode() {
+        waiting { script, _ in
+            script.disconnect(0)
+            #expect(!script.isBeingListenedTo(0))
+            script.advance(by: .milliseconds(100))
+            script.connected(0)
+            #expect(script.isBeingListenedTo(0))
+        }
+    }
+
+    @Test("Subscriptions end some time after the last waiter, and their connections later")
+    func linger() {
+        waiting { script, lock in
+            script.cancel(lock)
+            for node in 0..<script.nodeCount { script.serve(node) }
+            script.advance(by: Limits.contentionLinger - Nanoseconds(1))
+            #expect(script.subscriptions(0) == ["resource"])
+            script.advance(by: Nanoseconds(1))
+            #expect(script.subscriptions(0) == [])
+            script.advance(by: Limits.listenerLinger - Nanoseconds(1))
+            #expect(script.isBeingListenedTo(0))
+            script.advance(by: Nanoseconds(1))
+            #expect(!script.isBeingListenedTo(0) && script.isUp(0))
+        }
+    }
+
+    @Test("A node that denied a subscription is asked again on its next connection")
+    func deniedOnce() {
+        waiting { script, _ in
+            for isDenied in [true, false] {
+                script.deafen(0)
+                script.advance(by: .milliseconds(100))
+                script.listening(0, confirming: false)
+                #expect(script.subscriptions(0) == ["resource"])
+                if isDenied { script.push(0, .refused("NOPERM")) }
+            }
+        }
+    }
+
+    @Test("A message over a subscription connection that has ended is ignored")
+    func oldConnection() {
+        waiting { script, _ in
+            let before = attempts(script)
+            script.handle(.pushed(node: 0, ConnectionID(number: 0), .message(.free, key: [UInt8]("resource".utf8))))
+            script.advance(by: .milliseconds(100))
+            #expect(attempts(script) == before)
+        }
+    }
+
+    @Test("A new waiter reuses subscriptions that have not ended")
+    func reusedSubscription() {
+        waiting { script, lock in
+            script.cancel(lock)
+            script.advance(by: Limits.contentionLinger / 2)
+            script.acquire(wait: .seconds(60))
+            #expect(script.operations(0).last == contend, "there is contention: it learns for how long")
+            script.advance(by: Limits.contentionLinger)
+            #expect(script.subscriptions(0) == ["resource"])
+            #expect(script.unsubscriptions(0) == 0)
+        }
+    }
+
+    @Test("The number of subscribed resources is limited", .slow("65,536 requests wait"))
+    func subscriptionLimit() {
+        play(nodes: 1) { script in
+            for number in 0...Limits.watchedResources {
+                script.acquire("\(number)", wait: .seconds(60))
+                script.refuse(0)
+                while !script.unanswered(0).isEmpty { script.reply(0, .missing) }
+            }
+            #expect(script.engine.waiting.counts.listening == Limits.watchedResources)
+        }
+    }
+
+    @Test("A denied subscription is reported once, and the waiter retries by time")
+    func deniedSubscription() {
+        play(nodes: 1) {
+            $0.fallbackDelay = .milliseconds(60)
+        } script: { script in
+            script.acquire(wait: .seconds(60))
+            for _ in 1...3 { script.refuseAll() }
+            script.listening(0, confirming: false)
+            script.push(0, .refused("NOPERM"))
+            script.advance(by: .milliseconds(100))
+            #expect(attempts(script) == 3)
+            script.acquire("other", wait: .seconds(60))
+            while let command = script.unanswered(0).first {
+                if command.isRelease { script.reply(0, .released) } else { script.refuse(0) }
+            }
+            let denials = script.reports.count { if case .notificationsDenied(0, _) = $0 { true } else { false } }
+            #expect(denials == 1)
+            #expect(!script.subscriptions(0).contains("other"))
+        }
+    }
+
+    @Test("The source of the script is not sent for an attempt that has ended")
+    func unknownScript() {
+        waiting(nodes: 3) { script, _ in
+            for node in 0..<3 { script.tell(node) }
+            script.advance(by: .milliseconds(500))
+            script.refuse(0...1)
+            // The release is in flight, so a key that is set after it would stay.
+            let sent = script.sent(2).count
+            script.reply(2, .error("NOSCRIPT No matching script"))
+            #expect(script.sent(2).count == sent)
+        }
+    }
+
+    @Test(
+        "A payload that is no order, no owner ID and no known word is not a message",
+        arguments: ["", "x", "-1", "0x1", "released ", "Released"])
+    func invalidMessages(text: String) {
+        #expect(Channel.Message([UInt8](text.utf8)) == nil)
+    }
+
+    @Test("A channel name contains the key")
+    func channelName() {
+        let key: [UInt8] = [0, 255, 10]
+        #expect(Channel.key(of: Channel.name(of: key)) == key)
+        #expect(Channel.key(of: key) == nil)
+    }
+
+    @Test(
+        "Every message is read back from its payload",
+        arguments: [
+            Channel.Message.free, .stepDown(Token(number: 5)), .turn(WaitQueue.Order(arrival: .seconds(1))),
+        ])
+    func messageRoundTrip(message: Channel.Message) {
+        #expect(Channel.Message(message.payload) == message)
+    }
+
+    @Test("A request for several names still hears a name that another has stopped waiting for")
+    func sharedName() {
+        play(nodes: 1) { script in
+            func refuseAll() { while !script.unanswered(0).isEmpty { script.refuse(0) } }
+            script.sharesChannels = true
+            let first = script.acquire(wait: .seconds(60), names: ["a", "b"])
+            script.acquire(wait: .seconds(60), names: ["a", "c"])
+            refuseAll()
+            script.listening(0)
+            script.advance(by: .milliseconds(10))
+            refuseAll()
+            script.cancel(first)
+            while script.subscriptions(0).contains("b") {
+                script.advance(by: .milliseconds(10))
+                refuseAll()
+            }
+            #expect(script.subscriptions(0).contains("a"))
+            let before = script.asked[0]
+            script.tell(0, key: "a")
+            script.advance(by: .milliseconds(20))
+            #expect(script.asked[0] == before + 1)
+        }
+    }
+
+    @Test("A subscription that was never confirmed is ended too")
+    func unconfirmedIsEnded() {
+        play(nodes: 1) { script in
+            let lock = script.acquire(wait: .seconds(60))
+            while !script.unanswered(0).isEmpty { script.refuse(0) }
+            script.listening(0, confirming: false)
+            script.cancel(lock)
+            script.advance(by: .seconds(60))
+            #expect(script.unsubscriptions(0) == 1)
+        }
+    }
+}

@@ -1,1 +1,0 @@
-// Preloaded: it declares nothing for Swift. See hang.c.

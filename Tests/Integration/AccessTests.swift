@@ -1,0 +1,134 @@
+import Redlock
+import RedlockPlatform
+import RedlockServers
+import Testing
+
+/// The rights that docs/operations.md recommends: they are enough, and each one is needed.
+@Suite("Access rights")
+struct AccessTests {
+    /// The line of an ACL file, as the page shows it: `user redlock on >PASSWORD …`.
+    private static let rules: [String] = {
+        let page = TextFile.lines(of: "docs/operations.md")
+        let line = page.first { $0.hasPrefix("    user redlock ") } ?? ""
+        return line.split(separator: " ").dropFirst().map { $0 == ">PASSWORD" ? ">secret" : String($0) }
+    }()
+
+    private static let rights = rules.filter { $0.hasPrefix("+") }
+    /// The rights behind the announcements that wake waiters. Without them, waiters depend on the fallback delay.
+    private static let notifications = ["+publish", "+subscribe", "+unsubscribe", "+pubsub|numsub"]
+
+    private func cluster(_ rules: [String]) async throws -> (cluster: LocalCluster, urls: [String]) {
+        let cluster = try await startDeclaredCluster(nodes: 1)
+        #expect(cluster.nodes[0].command(["ACL", "SETUSER"] + rules) == .status("OK"))
+        return (cluster, cluster.nodes.map { "redis://redlock:secret@127.0.0.1:\($0.port)" })
+    }
+
+    /// Acquires, extends and releases as that user. Returns whether every step succeeded.
+    private func works(
+        _ cluster: LocalCluster, _ urls: [String], fencing: Bool = false, wait: Duration = .seconds(10)
+    ) async throws -> Bool {
+        let (redlock, events) = try Redlock.observed(urls) { ($0.quarantine, $0.fencing) = (.on, fencing) }
+        var didAll = true
+        do {
+            let lease = try await redlock.acquire("lock:r", ttl: .seconds(30), waitingUpTo: wait)
+            let before = lease.remaining
+            do { try await lease.extend(ttl: .seconds(60)) } catch { didAll = false }
+            didAll = didAll && lease.remaining > before
+            await lease.release()
+        } catch {
+            didAll = false
+        }
+        await redlock.shutdown()
+        // A denied question is reported, but the lock works without its answer.
+        let failed = events.events.contains {
+            $0.kind == .nodeUnverified || $0.votes.contains { $0.kind == .errorReply }
+        }
+        return didAll && !failed && !cluster.hasKey("lock:r")
+    }
+
+    /// Hands over inside a process, and wakes a waiter in another one, whose fallback delay is too long to help.
+    private func wakes(_ cluster: LocalCluster, _ urls: [String]) async throws -> Bool {
+        let (holder, holderEvents) = try Redlock.observed(urls)
+        let (waiter, events) = try Redlock.observed(urls) {
+            $0.fallbackDelay = .seconds(3_000)
+            $0.retryDelay = .seconds(60)
+        }
+        let lease = try await holder.acquire("lock:w", ttl: .seconds(60), waitingUpTo: .seconds(10))
+        let next = Task.immediate {
+            await (try holder.acquire("lock:w", ttl: .seconds(60), waitingUpTo: .seconds(3_000))).release()
+        }
+        let task = Task {
+            await (try waiter.acquire("lock:w", ttl: .seconds(60), waitingUpTo: .seconds(3_000))).release()
+        }
+        await events.wait { $0.kind == .retry && $0.attempt >= 2 }
+        await lease.release()
+        _ = try await (next.value, task.value)
+        await holder.shutdown()
+        await waiter.shutdown()
+        return !(events.events + holderEvents.events).contains { $0.kind == .notificationsDenied }
+    }
+
+    @Test("The rules of the page are enough, also with fencing", arguments: [false, true])
+    func enough(fencing: Bool) async throws {
+        #expect(Self.rights.count > 5)
+        let (cluster, urls) = try await cluster(Self.rules)
+        #expect(try await works(cluster, urls, fencing: fencing))
+        #expect(try await wakes(cluster, urls))
+        // The server refused nothing, not even inside scripts.
+        #expect(cluster.nodes[0].command("ACL", "LOG") == .array([]))
+    }
+
+    @Test("The user of the page may do all that the runbook does, and one healthy server is no warning")
+    func runbook() async throws {
+        let (cluster, urls) = try await cluster(Self.rules)
+        cluster.onAll("ACL", "SETUSER", "default", "off")
+        let job = try cluster.start(
+            """
+            export REDLOCK_NODES=\(urls[0]) REDLOCK_KEY_PREFIX=lock:
+            $R init $LOOK
+            $RUN --every 1d report -- sh -ec '
+                $R doctor $LOOK --node-timeout 1m --max-ttl 60s; $R list $LOOK | grep report@; $R status $LOOK report
+                owner=$($R status $LOOK --json report | grep -o "owner_id.:.[0-9a-f]*" | head -n 1 | cut -c 12-)
+                $R break $LOOK --owner $owner report@$REDLOCK_SLOT'
+            """)
+        await job.expect(exit: 0, ["is held by", "deleted on 1 of 1"])
+    }
+
+    /// Without PING and CLIENT SETNAME a node still counts as connected. Refused commands would only fill the node's log.
+    @Test(
+        "Each of the rights is needed",
+        arguments: rights.filter {
+            !["+ping", "+client|setname", "+config|get", "+scan", "+mget", "+exists"].contains($0)
+                && !$0.hasPrefix("+@")
+                && !notifications.contains($0)
+        })
+    func needed(_ right: String) async throws {
+        let (cluster, urls) = try await cluster(Self.rules + ["-" + right.dropFirst()])
+        #expect(try await !works(cluster, urls, wait: .seconds(1)), "it works without \(right)")
+    }
+
+    @Test("Readers need sorted sets , and exclusive locks do not", arguments: ["", "-@sortedset"])
+    func beside(rule: String) async throws {
+        let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
+        #expect(try await works(cluster, urls))
+        #expect(try await wakes(cluster, urls))
+        let redlock = try Redlock.patient(urls)
+        let reader = try? await redlock.acquire("lock:s", .shared, ttl: .seconds(30))
+        #expect((reader != nil) == rule.isEmpty)
+        await reader?.release()
+        await redlock.shutdown()
+    }
+
+    @Test("Keys outside the rules are refused")
+    func otherKeys() async throws {
+        let (cluster, urls) = try await cluster(Self.rules)
+        let redlock = try Redlock.patient(urls)
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.acquire("other:r", ttl: .seconds(30), waitingUpTo: .zero)
+        }
+        #expect(error?.code == .unavailable)
+        #expect(error?.votes.first?.detail.contains("NOPERM") == true, "\(error?.description ?? "")")
+        #expect(!cluster.hasKey("other:r"))
+        await redlock.shutdown()
+    }
+}

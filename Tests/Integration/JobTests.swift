@@ -1,0 +1,202 @@
+import Redlock
+import RedlockAdmin
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@Suite("Jobs: what counts as done, and what the nodes remember")
+struct JobTests {
+    @Test(
+        "A command that is asked to end and exits with 0 has not done its slot",
+        arguments: [SIGTERM, SIGINT, SIGQUIT, SIGHUP])
+    func interrupted(by signal: Int32) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start(
+            #"exec $RUN --once 2026-12-01 r -- sh -c 'trap "exit 0" TERM INT QUIT HUP; echo begins; read x; exit 0'"#)
+        await job.skip(to: "begins")
+        job.process.signal(signal)
+        await job.expect(exit: 128 + signal, ["'r@2026-12-01' is not done"])
+        #expect(!cluster.hasKey("r@2026-12-01"))
+    }
+
+    @Test(
+        "A body that returns because it is cancelled has not done its slot", arguments: ["caller", "shutdown", "loss"])
+    func cancelled(by cause: String) async throws {
+        let nodes = try await startNodes(3, on: .memory)
+        let (redlock, other) = (try nodes.patient(), try nodes.patient())
+        let (leases, began) = AsyncStream<Lease>.makeStream()
+        let call = Task {
+            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { lease in
+                began.yield(lease)
+                try? await Task.sleep(for: .seconds(600))
+            }
+        }
+        let lease = await leases.first { _ in true }
+        switch cause {
+        case "caller": call.cancel()
+        case "shutdown": await redlock.shutdown()
+        default:
+            try await nodes.takeAway("job@a")
+            _ = try? await lease?.extend()
+        }
+        let error = await #expect(throws: (any Error).self) { try await call.value }
+        #expect(cause == "caller" ? error is CancellationError : (error as? RedlockError)?.code == .lost)
+        #expect(try await other.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { _ in 7 } == 7)
+    }
+
+    @Test(
+        "Nodes that restart at the end of a job still get its marker or its minimum hold",
+        arguments: [("--once 2026-12-01", "r@2026-12-01"), ("--at-least 1h", "r")])
+    func restart(option: String, key: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN -v --ttl 60s \(option) r -- sh -c 'read x'")
+        await job.skip(to: "command started")
+        cluster.nodes[0].kill()
+        job.write("end")
+        await job.skip(to: "command ended")
+        try await TestNodes(cluster)[0].start()
+        await job.expect(exit: 0)
+        #expect(TestNodes(cluster)[0].lifetime(of: key) > .seconds(1_800))
+    }
+
+    @Test("If the lease was lost, the exit code is 76 unless a quorum took the marker")
+    func lost() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = "$RUN --ttl 60s --once 2026-12-01"
+        try await cluster.expect(
+            "\(job) a -- redis-cli -u $REDLOCK_NODES SET a@2026-12-01 other", exits: 76, saying: "lost 'a@2026-12-01'")
+        try await cluster.expect("\(job) b -- redis-cli -u $REDLOCK_NODES DEL b@2026-12-01")
+        try await cluster.expect("\(job) b -- true", exits: 77)
+    }
+
+    @Test(
+        "A slot is not done if a signal that was passed on kills a worker that outlived the command",
+        arguments: ["-v r", "r -- $RUN -v inner"])
+    func worker(rest: String) async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN --once 2026-12-01 \(rest) -- sh -c 'sleep 600 &'")
+        await job.skip(to: "command ended")
+        job.process.signal(SIGUSR1)
+        await job.expect(exit: 128 + SIGUSR1, ["is not done"])
+    }
+
+    @Test("The token of a lease does not break the marker that it has left meanwhile")
+    func lateBreak() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let value = try await cluster.expect(
+            "$RUN --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES GET r@2026-12-01")[0]
+        try await cluster.expect("$R break $LOOK --owner \(value.prefix(40)) r@2026-12-01", exits: 1, saying: "is done")
+        let marker = try #require(TestNodes(cluster)[0].value(of: "r@2026-12-01")).split(separator: " ")[1]
+        try await cluster.expect("$R break $LOOK --owner \(marker) r@2026-12-01", saying: "is free")
+    }
+
+    @Test("TERM ends the wait for nodes that are to take the marker", .slow("the line and the end take 3 s each"))
+    func impatient() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN --ttl 60s --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES SHUTDOWN")
+        await job.skip(to: "waiting up to")
+        job.process.signal(SIGTERM)
+        await job.expect(exit: 76, ["no quorum of nodes has noted"])
+    }
+
+    @Test("Work is done only under a valid lease, and is remembered until the next slot is due")
+    func memory() async throws {
+        let nodes = try await startNodes(1, on: .memory)
+        let (redlock, slot) = (try nodes.patient(), try ScheduledRun.due(every: .seconds(86_400)))
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.once("job", run: slot, ttl: .seconds(60)) { await $0.release() }
+        }
+        #expect(error?.message.contains("the lease was not valid") == true)
+        try await redlock.once("job", run: slot, ttl: .seconds(60), rememberedFor: .seconds(1)) { _ in }
+        #expect(nodes[0].lifetime(of: "job@\(slot)") > .seconds(1_800))
+    }
+
+    @Test("A window that changes its size interrupts no slot")
+    func window() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let job = try cluster.start("exec $RUN -v --once 2026-12-01 r -- sh -c 'exec 3<&0; cat <&3 &'")
+        await job.skip(to: "command ended")
+        job.process.signal(SIGWINCH)
+        await job.expect(exit: 0)
+    }
+
+    @Test("A minimum hold needs a command that was started, but not one that succeeded")
+    func minimumHold() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect("$RUN --at-least 1h r -- /no/such", exits: 127)
+        try await cluster.expect("$RUN --at-least 1h -n r -- false", exits: 1)
+        try await cluster.expect("$RUN -n r -- true", exits: 75)
+    }
+
+    @Test("carry-over gives new nodes the done slots and the minimum holds, and no leases")
+    func carryOver() async throws {
+        let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
+        try await old.expect(
+            "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'{b\\xff}:fencing' -- true; $ACQUIRE --ttl 60s c")
+        old.onAll("SET", "d", String(repeating: "x", count: 300_000))
+        let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R admin carry-over $LOOK --max-ttl 60s"
+        TestNodes(new)[0].refuse(.outOfMemory)
+        try await old.expect(carry, exits: 69, saying: "2 could not be copied")
+        TestNodes(new)[0].accept()
+        try await old.expect("\(carry) a", saying: "new list: 1")
+        try await old.expect(carry, saying: "new list: 2")
+        #expect(TestNodes(new)[0].keyCount == 2)
+        try await new.expect("$RUN --once 2026-12-01 a -- true", exits: 77)
+        try await new.expect("$RUN -n $'{b\\xff}:fencing' -- true", exits: 75)
+        try await old.expect("$R admin carry-over", exits: 64)
+        try await old.expect("\(carry) ''", exits: 64)
+        try await old.expect("\(carry) --key-prefix p $(printf %01024d 0)", exits: 64, saying: "1025 bytes")
+        old.nodes[0].kill()
+        try await old.expect(carry, exits: 69, saying: "too few of the old nodes")
+    }
+
+    @Test("carry-over copies more slots than one of its steps takes")
+    func carryOverInSteps() async throws {
+        let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
+        try await old.expect("$RUN --once 2026-12-01 a -- true")
+        old.onAll(
+            "EVAL", "local slot=redis.call('keys','a@2*')[1] for i=1,200 do redis.call('copy',slot,i..slot) end", "0")
+        try await old.expect(
+            "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R admin carry-over $LOOK", saying: "new list: 201")
+        #expect(TestNodes(new)[0].keyCount == 201)
+    }
+
+    @Test("The crontab of the documentation works in cron's environment, in the time zone of TZ")
+    func crontab() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let folder = try TemporaryFolder()
+        try folder.write("REDLOCK_NODES=\(cluster.urls[0])\n", to: "conf")
+        let line = try #require(TextFile.lines(of: "docs/guides/jobs.md").first { $0.hasPrefix("    0 3 * * *") })
+        let job = line.dropFirst(14).replacing(
+            "/usr/local/bin/redlock run", with: "REDLOCK_CONFIG=\(folder.path)/conf $RUN"
+        )
+        .replacing("/usr/local/bin/report", with: "env")
+        let lines = try await cluster.expect("env -i TZ=AEST-10 \(job)", saying: "T17:00Z")
+        #expect(!lines.contains { $0.hasPrefix("REDLOCK_NODES") })
+        for zone in ["Australia/Sidney", "'CET 1'", "/etc/passwd"] {
+            try await cluster.expect("env -i TZ=\(zone) \(job)", exits: 64, saying: "no such time zone")
+        }
+        try folder.write("REDLOCK_NODES=redis://:secret@127.0.0.1:1", to: "conf")
+        try await cluster.expect(
+            "cd \(folder.path); chmod 644 conf; REDLOCK_NODES= $R status --config conf r", exits: 69,
+            saying: "chmod 600")
+        try await cluster.expect("$R status --config /dev/zero r", exits: 64, saying: "at most 65536 bytes")
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test("A wait says why there is no quorum, also without a terminal")
+    func notices() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let run = "exec $R run --node-timeout 10s --max-ttl 1h"
+        try await cluster.expect("\(run) -n r -- true", exits: 69, saying: "grant new ones in 3", "s or longer")
+        cluster.onAll("CONFIG", "SET", "requirepass", "right")
+        let wrong = cluster.urls[0].replacing("//", with: "//:wrong@")
+        for (url, reason) in [
+            (cluster.urls[0], "needs a password"), (wrong, "WRONGPASS"), ("redis://127.0.0.1:1", "refused"),
+        ] {
+            try await cluster.start("\(run) --forever --node \(url) r -- true").skip(to: reason)
+        }
+    }
+}

@@ -1,0 +1,271 @@
+import Redlock
+import RedlockHost
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+@Suite("A lock that is held for a minimum time, and work that is done once")
+struct OnceTests {
+    private struct Failure: Error {}
+
+    @Test("The release leaves the rest of the minimum hold, which keeps other clients out", arguments: Store.links)
+    func minimumHold(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let (one, other) = (try nodes.patient(), try nodes.patient())
+        try await one.withLock(
+            "job", .exclusive(holdingAtLeast: .seconds(600)), ttl: .seconds(5), waitingUpTo: .seconds(60)
+        ) { _ in
+        }
+        // The release is over when a quorum has confirmed it.
+        #expect(nodes.count { $0.lifetime(of: "job") > .seconds(300) } >= 2)
+        #expect(nodes.allSatisfy { $0.lifetime(of: "job") < .seconds(620) })
+        for redlock in [one, other] {
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("job", ttl: .seconds(5)) { _ in }
+            }
+            #expect(error?.code == .heldByAnother)
+        }
+        // A hold that was longer than the minimum leaves nothing.
+        try await one.withLock("other", .exclusive(holdingAtLeast: .zero), ttl: .seconds(5)) { _ in }
+        #expect(nodes.values(of: "other").count { $0 == nil } >= 2)
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @Test("A minimum hold that is over lets a waiting client in", arguments: Store.all)
+    func minimumHoldEnds(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let (one, other) = (try nodes.patient(), try nodes.patient())
+        try await one.withLock(
+            "job", .exclusive(holdingAtLeast: .milliseconds(600)), ttl: .seconds(5), waitingUpTo: .seconds(60)
+        ) { _ in }
+        try await other.withLock("job", ttl: .seconds(5), waitingUpTo: .seconds(60)) { _ in }
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @Test(
+        "A slot is done once: later calls return nil, and a failure leaves it to the next", arguments: Store.all)
+    func once(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let (one, other) = (try nodes.patient(), try nodes.patient())
+        let slot = ScheduledRun("2026-12-01")
+        await #expect(throws: Failure.self) {
+            try await one.once("job", run: slot, ttl: .seconds(5)) { _ in throw Failure() }
+        }
+        #expect(try await other.once("job", run: slot, ttl: .seconds(5)) { _ in 7 } == 7)
+        for redlock in [one, other] {
+            let value = try await redlock.once("job", run: slot, ttl: .seconds(5), waitingUpTo: .seconds(3_600)) { _ in
+                Issue.record("the work was done again")
+            }
+            #expect(value == nil)
+        }
+        // Neither another slot nor the job's own name is concerned.
+        #expect(try await one.once("job", run: ScheduledRun("2026-12-02"), ttl: .seconds(5)) { _ in 8 } == 8)
+        try await one.withLock("job", ttl: .seconds(5)) { _ in }
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @Test("A client that waits takes over if the work fails, and ends if it is done", arguments: Store.all)
+    func takesOver(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let (one, other) = (try nodes.patient(), try nodes.observed())
+        for fails in [true, false] {
+            let slot = ScheduledRun("fails: \(fails)")
+            let waiting = Locked<Task<Int?, any Error>?>(nil)
+            let result = await Task {
+                try await one.once("job", run: slot, ttl: .seconds(5)) { _ in
+                    let task = Task {
+                        try await other.redlock.once("job", run: slot, ttl: .seconds(5), waitingUpTo: .seconds(60)) {
+                            _ in
+                            2
+                        }
+                    }
+                    waiting.withLock { $0 = task }
+                    await other.events.wait {
+                        $0.kind == .retry && $0.resource?.description.contains(slot.name) == true
+                    }
+                    if fails { throw Failure() }
+                    return 1
+                }
+            }.result
+            #expect((try? result.get()) == (fails ? nil : 1))
+            #expect(try await waiting.withLock { $0 }?.value == (fails ? 2 : nil))
+        }
+        await one.shutdown()
+        await other.redlock.shutdown()
+    }
+
+    @Test(
+        "If others have the lock when the work is done, the error says so", arguments: Store.all)
+    func notRemembered(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let redlock = try nodes.patient()
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(30)) { _ in
+                try await nodes.waitUntilAllHave("job@a")
+                for node in nodes.prefix(2) {
+                    node.delete("job@a")
+                    node.occupy("job@a", for: .seconds(600))
+                }
+            }
+        }
+        #expect(error?.code == .lost)
+        await redlock.shutdown()
+    }
+
+    @Test("A node that forgot a slot is told again by the next client that asks", arguments: Store.all)
+    func toldAgain(store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let redlock = try nodes.patient()
+        let name = "job@a"
+        _ = try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in }
+        try await eventually("all markers") { nodes.allSatisfy { $0.lifetime(of: name) > .seconds(3_600) } }
+        nodes[0].delete(name)
+        #expect(try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in } == nil)
+        await redlock.shutdown()
+        #expect(nodes[0].lifetime(of: name) > .seconds(3_600))
+    }
+
+    @Test("A client of the documentation's algorithm is kept out by a marker, and cannot delete it")
+    func foreign() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let redlock = try Redlock.patient(cluster.urls)
+        _ = try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in }
+        // The release is over when a quorum has confirmed it.
+        var markers = 0
+        for node in cluster.nodes {
+            guard case .string(let value) = node.command("GET", "job@a"), value.hasPrefix("redlock:done ") else {
+                continue
+            }
+            #expect(node.command("SET", "job@a", "other", "NX", "PX", "1000") == .null)
+            markers += 1
+        }
+        #expect(markers >= 2)
+        await redlock.shutdown()
+    }
+
+    @Test("Arguments out of their range are refused")
+    func ranges() async throws {
+        let redlock = try Redlock(nodes: ["redis://127.0.0.1:1"])
+        for body in [
+            { _ = try await redlock.once("a", run: ScheduledRun(""), ttl: .seconds(5)) { _ in } },
+            {
+                _ = try await redlock.once("a", run: ScheduledRun("b"), ttl: .seconds(5), rememberedFor: .zero) { _ in }
+            },
+            { try await redlock.withLock("a", .exclusive(holdingAtLeast: .seconds(-1)), ttl: .seconds(5)) { _ in } },
+        ] as [@Sendable () async throws -> Void] {
+            let error = await #expect(throws: RedlockError.self) { try await body() }
+            #expect(error?.code == .invalidArgument)
+        }
+        await redlock.shutdown()
+    }
+}
+
+@Suite("redlock run for a slot, for a minimum time, and forever")
+struct OnceCommandTests {
+    private static func run(_ cluster: LocalCluster?, _ words: [String]) async throws -> Programs.Outcome {
+        let nodes = cluster?.urls.flatMap { ["--node", $0] } ?? []
+        return try await Programs.run([Programs.redlock, "run"] + nodes + words)
+    }
+
+    @Test("--once runs the command once for a slot; then the exit code is 77, or 0 with --once-ok")
+    func once() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let job = ["job", "--", "sh", "-c", "echo $REDLOCK_RESOURCE $REDLOCK_SLOT; exit $CODE"]
+        let slot = ["--once", "2026-12-01T03:00"]
+        func run(_ options: [String], exiting code: Int = 0) async throws -> Programs.Outcome {
+            let nodes = cluster.urls.flatMap { ["--node", $0] }
+            return try await Programs.run(["env", "CODE=\(code)", Programs.redlock, "run"] + nodes + options + job)
+        }
+        #expect(try await run(slot, exiting: 3).status == .exited(3))
+        let first = try await run(slot)
+        #expect(first.status == .exited(0) && first.lines == ["job 2026-12-01T03:00"], "\(first.lines)")
+        let second = try await run(slot)
+        #expect(second.status == .exited(77) && second.lines.isEmpty, "\(second.lines)")
+        #expect(try await run(slot + ["--once-ok"]).status == .exited(0))
+        #expect(try await run(slot + ["--json"]).lines.last?.contains(#""event":"alreadyDone""#) == true)
+        #expect(try await run(["--once", "2026-12-02"]).lines == ["job 2026-12-02"])
+    }
+
+    @Test("Of twenty commands for one slot, one succeeds, while nodes are killed and started")
+    func many() async throws {
+        let cluster = try await startCluster(nodes: 5)
+        for slot in ["2026-12-01", "2026-12-02", "2026-12-03"] {
+            let faults = Task {
+                for node in cluster.nodes.prefix(2) {
+                    node.kill()
+                    try? await Task.sleep(for: .milliseconds(100))
+                    try await onOwnThread { try node.start() }
+                }
+            }
+            let statuses = try await withThrowingTaskGroup(of: Programs.Outcome.self) { group in
+                for number in 0..<20 {
+                    group.addTask {
+                        // Every third command fails, and another takes over.
+                        try await Self.run(
+                            cluster,
+                            [
+                                "--ttl", "5s", "--wait", "60s", "--node-timeout", "5s", "--once", slot, "job", "--",
+                                "sh",
+                                "-c", "exit \(number % 3 == 0 ? 9 : 0)",
+                            ])
+                    }
+                }
+                return try await group.reduce(into: []) { $0.append($1.status) }
+            }
+            try await faults.value
+            #expect(statuses.count { $0 == .exited(0) } == 1, "\(statuses)")
+            #expect(statuses.allSatisfy { [.exited(0), .exited(9), .exited(77)].contains($0) }, "\(statuses)")
+        }
+    }
+
+    @Test("--every takes the slot from the clock; --at-least leaves the lock behind")
+    func every() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let daily = ["--every", "1d+\(time(nil) % 86_400)s", "job", "--", "sh", "-c", "echo $REDLOCK_SLOT"]
+        let first = try await Self.run(cluster, daily)
+        #expect(first.status == .exited(0) && first.lines.first?.hasSuffix("Z") == true, "\(first.lines)")
+        #expect(try await Self.run(cluster, daily).status == .exited(77))
+        #expect(try await Self.run(cluster, ["--at-least", "10m", "r", "--", "true"]).status == .exited(0))
+        #expect(try await Self.run(cluster, ["-n", "r", "--", "true"]).status == .exited(75))
+    }
+
+    @Test("--forever starts the command again, with the lock released in between, until a signal ends it")
+    func forever() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let nodes = cluster.urls.flatMap { ["--node", $0] }
+        let script = "echo begins; read line || sleep 600; exit 3"
+        let service = try Conversation(
+            [Programs.redlock, "run"] + nodes + ["--forever", "service", "--", "sh", "-c", script])
+        await service.expect("begins")
+        service.write("end")
+        let restart = await service.readLine()
+        #expect(restart?.contains("exit code 3; it starts again") == true)
+        await service.expect("begins")
+        #expect(cluster.hasKey("service"))
+        service.process.signal(SIGTERM)
+        #expect(await service.finish().status == .exited(128 + SIGTERM))
+        #expect(!cluster.hasKey("service"))
+    }
+
+    @Test(
+        "Wrong arguments exit with 64, and the message says what is right",
+        arguments: [
+            (["--once", ""], "needs a name"), (["--every", "0s"], "from 1 second to 366 days"),
+            (["--every", "15m+"], "is not a period"), (["--every", "15m+15m"], "less than the period"),
+            (["--once", "2026-12-01", "--every", "1d"], "give either --once or --every"),
+            (["--once-ok"], "need --once"), (["--once-for", "1d"], "need --once"),
+            (["--once-for", "0s", "--once", "2026-12-01"], "it must be from 1s"),
+            (["--once", "2026-12-01", "--at-least", "1m"], "--at-least does not go with a job"),
+            (["--forever", "--wait", "3s"], "--wait does not go with --forever"),
+            (["--forever", "--every", "1d"], "--every does not go with --forever"),
+        ])
+    func usage(_ options: [String], _ words: String) async throws {
+        let outcome = try await Self.run(nil, options + ["r", "--", "true"])
+        #expect(outcome.status == .exited(64))
+        #expect(outcome.lines[0].contains(words), "\(outcome.lines)")
+    }
+}

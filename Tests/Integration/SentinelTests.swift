@@ -1,0 +1,127 @@
+import Redlock
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+extension LocalSentinels {
+    static func start(downAfter: Int = 600_000) async throws -> LocalSentinels {
+        let set = try await onOwnThread { try LocalSentinels(downAfter: downAfter) }
+        set.servers.nodes[0].declareEmpty()
+        return set
+    }
+
+    /// Runs a line of bash with the Sentinels in REDLOCK_NODES.
+    func expect(
+        _ script: String, exits code: Int32 = 0, saying parts: String...,
+        sourceLocation: SourceLocation = #_sourceLocation
+    )
+        async throws
+    {
+        try await servers.start("REDLOCK_NODES=\(url); \(script)").expect(
+            exit: code, parts, sourceLocation: sourceLocation)
+    }
+}
+
+@Suite("A set of Sentinels as one node", .timeLimit(.minutes(5)))
+struct SentinelTests {
+    private static let hour = Duration.seconds(3_600)
+
+    @Test("The subcommands work on the primary that the Sentinels name")
+    func subcommands() async throws {
+        let set = try await LocalSentinels.start()
+        try await set.expect(
+            "set -e; $R init; t=$($ACQUIRE --fencing held); $R status $LOOK --prefix h; $R break $LOOK -y --owner ${t:9:8} held; "
+                + "$R admin forget-counters --older-than 1h; $R doctor --timeout 60s || test $? = 1",
+            saying: "held", "1 numbers", "a set of Sentinels",
+            "down-after-milliseconds")
+    }
+
+    /// Slow: Sentinels find each other by messages every 2 s.
+    @Test(
+        "A holder follows a failover, and reclaims a lock that the replica never got",
+        arguments: ["planned", "killed", "hung"])
+    func failover(how: String) async throws {
+        let set = try await LocalSentinels.start(downAfter: how == "planned" ? 600_000 : 2_000)
+        try await onOwnThread { try set.waitUntilWatched() }
+        let (primary, replica) = (set.servers.nodes[0], set.servers.nodes[1])
+        let (redlock, events) = try Redlock.guarded([set.url])
+        let lease = try await redlock.acquire("r", ttl: Self.hour, autoRenew: false)
+        try await eventually("the replica has the key") { replica.command("EXISTS", "r") == .integer(1) }
+        replica.command("CONFIG", "SET", "replica-read-only", "no")
+        replica.command("DEL", "r")
+        switch how {
+        case "killed": primary.kill()
+        case "hung": primary.pause()
+        default: try await onOwnThread { try set.failOver() }
+        }
+        await events.wait(for: .nodeQuarantined)
+        try await eventually("the key is back") { replica.command("EXISTS", "r") == .integer(1) }
+        try await eventually("the holder renews") { (try? await lease.extend()) != nil }
+        #expect(try await Redlock.firstAnswer(of: set.url).hasPrefix("quarantined"))
+        await lease.release()
+        await redlock.shutdown()
+    }
+
+    @Test("A client that holds nothing leaves the primary when a Sentinel announces another")
+    func announcement() async throws {
+        let set = try await LocalSentinels.start()
+        try await onOwnThread { try set.waitUntilWatched() }
+        let (redlock, events) = try Redlock.observed([set.url])
+        await events.nodesConnected(1)
+        try await onOwnThread { try set.failOver() }
+        await events.wait(for: .nodeDisconnected)
+        #expect(events.events.contains { $0.reason.contains("as the new primary") })
+        await redlock.shutdown()
+    }
+
+    @Test(
+        "One Sentinel that is down, hung or out of date delays nobody; two stop the node",
+        arguments: ["down", "hung", "wrong"])
+    func minority(how: String) async throws {
+        let set = try await LocalSentinels.start()
+        let stranger = try await startCluster(nodes: 2)
+        func spoil(_ index: Int) {
+            let sentinel = set.sentinels.nodes[index]
+            if how == "down" { sentinel.kill() } else if how == "hung" { sentinel.pause() }
+            guard how == "wrong" else { return }
+            sentinel.command("SENTINEL", "REMOVE", "main")
+            sentinel.command("SENTINEL", "MONITOR", "main", "127.0.0.1", "\(stranger.nodes[index].port)", "2")
+        }
+        spoil(0)
+        try await set.expect("$ACQUIRE -n r")
+        #expect(set.servers.hasKey("r") && !stranger.hasKey("r"))
+        spoil(1)
+        try await set.expect("$R run -n s -- true", exits: 69)
+    }
+
+    @Test("Sentinels have no password, that of the primary, or their own")
+    func passwords() async throws {
+        let set = try await LocalSentinels.start()
+        set.servers.nodes[0].command("CONFIG", "SET", "requirepass", "data")
+        let url = "valkey+sentinel://:data@\(set.hosts)/main/2"
+        try await set.expect("$RUN --node \(url) r -- true")
+        set.sentinels.onAll("ACL", "SETUSER", "own", "on", ">other", "+@all", "&*")
+        set.sentinels.onAll("ACL", "SETUSER", "default", ">data")
+        try await set.expect("$RUN --node \(url) r -- true")
+        for node in set.sentinels.nodes {
+            let client = try BlockingClient(port: node.port)
+            _ = [["AUTH", "data"], ["ACL", "SETUSER", "default", "resetpass", ">third"]].map(client.command)
+        }
+        try await set.expect("$RUN --node \(url) -n r -- true", exits: 69, saying: "?sentinel-password=")
+        try await set.expect("$RUN --node '\(url)?sentinel-password=third' r -- true")
+        try await set.expect("$RUN --node '\(url)?sentinel-user=own&sentinel-password=other' r -- true")
+    }
+
+    @Test("A URL that does not fit the servers is answered with the right one")
+    func mistakes() async throws {
+        let set = try await LocalSentinels.start()
+        for (url, advice) in [
+            (set.sentinels.urls[0], "write redis+sentinel://"),
+            ("redis+sentinel://\(set.hosts)/other", "knows no primary with the name 'other'"),
+            ("redis+sentinel://127.0.0.1:\(set.servers.nodes[0].port)/main", "for a server, write redis://"),
+            ("redis+cluster://127.0.0.1:\(set.servers.nodes[0].port)", "cluster support disabled"),
+        ] {
+            try await set.expect("$RUN --node \(url) -n r -- true", exits: 69, saying: advice)
+        }
+    }
+}

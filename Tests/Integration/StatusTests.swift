@@ -1,0 +1,267 @@
+import FoundationEssentials
+import Redlock
+import RedlockAdmin
+import RedlockHost
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+/// `redlock.status(of:)` and `redlock status`.
+@Suite("Who holds a lock")
+struct StatusTests {
+    @Test("a held lock has a holder, a time, a fencing token and waiters on every node", arguments: Store.links)
+    func held(on store: Store) async throws {
+        let nodes = try await startNodes(5, on: store)
+        let (holder, connections) = try nodes.observed {
+            $0.holder = .process(adding: "nightly")
+            $0.fencing = true
+        }
+        await connections.nodesConnected(5)
+        let (waiter, events) = try nodes.observed { $0.fallbackDelay = .seconds(3_600) }
+        let lease = try await holder.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(10))
+        try await nodes.waitUntilAllHave("r")
+        let waiting = Task { try await waiter.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(600)) }
+        await events.wait(for: .retry)
+        try await eventually("the waiter is subscribed") { nodes.allSatisfy { $0.subscribers(to: "r") != 0 } }
+
+        let status = try await waiter.status(of: "r")
+        #expect(status.state == .held)
+        #expect(status.owner?.name.hasSuffix(" nightly") == true)
+        #expect(status.owner?.id.count == 40)
+        #expect(status.keys == 5)
+        #expect(status.answers == 5)
+        #expect(status.fencingToken == lease.fencingTokenIfAny)
+        #expect(status.waiting == (nodes[0].subscribers(to: "r") ?? 0))
+        let remaining = try #require(status.remaining)
+        #expect(remaining > .seconds(5) && remaining <= .seconds(31))
+        #expect(status.nodes.map(\.node) == nodes.map(\.name))
+        #expect(status.description.hasPrefix("'r' is held by "))
+
+        await lease.release()
+        await (try await waiting.value).release()
+        try await nodes.waitUntilNoneHas("r")
+        #expect(try await waiter.status(of: "r").state == .free)
+        await holder.shutdown()
+        await waiter.shutdown()
+    }
+
+    @Test("readers, permits and work that is done are named as such", arguments: Store.all)
+    func kinds(on store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let (one, other) = (try nodes.patient(), try nodes.patient())
+        func read(_ redlock: Redlock) async throws -> Lease {
+            var wait = redlock.wait(upTo: .seconds(60))
+            return try await redlock.acquire("r", .shared, ttl: .seconds(60), &wait, autoRenew: false)
+        }
+        let (first, second) = (try await read(one), try await read(other))
+        try await eventually("both are known") { try await one.status(of: "r").holders.count == 2 }
+        let status = try await one.status(of: "r")
+        #expect(status.state == .held && status.kind == .shared && status.permits == nil)
+        #expect(Set(status.holders.map { String($0.id.prefix(12)) }) == [first.id, second.id])
+        #expect(status.description.hasPrefix("'r' is held by 2 readers: "), "\(status)")
+        #expect(try await one.breakLock("r", ownerID: first.id) >= 2)
+        try await eventually("one is left") {
+            try await one.status(of: "r").holders.map { String($0.id.prefix(12)) } == [second.id]
+        }
+        await first.release()
+        await second.release()
+        try await one.withLock("p", .permit(of: 10), ttl: .seconds(30), waitingUpTo: .seconds(60)) { lease in
+            let status = try await one.status(of: "p")
+            #expect(status.kind == .semaphore && status.permits == 10)
+            #expect(status.holders.map { String($0.id.prefix(12)) } == [lease.id])
+            #expect(status.description.hasPrefix("'p' is held by 1 of 10 permits: "), "\(status)")
+        }
+        try await one.once("job", run: ScheduledRun("1"), ttl: .seconds(30), waitingUpTo: .seconds(60)) { _ in }
+        let done = try await one.status(of: "job@1")
+        #expect(done.kind == .done && done.state == .held)
+        #expect(done.description.hasPrefix("the work of 'job@1' is done, by "), "\(done)")
+        await one.shutdown()
+        await other.shutdown()
+    }
+
+    @Test("one call tells of many locks, and of clients of other libraries")
+    func many() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        let redlock = try Redlock.patient(cluster.urls)
+        for node in cluster.nodes { node.command("SET", "foreign", "somebody", "PX", "60000") }
+        cluster.nodes[0].command("SET", "leftover", "somebody", "PX", "60000")
+        for (index, node) in cluster.nodes.enumerated() { node.command("SET", "split", "\(index)", "PX", "60000") }
+        for node in cluster.nodes { node.command("SET", "stuck", "somebody") }
+        let statuses = try await redlock.statuses(of: ["foreign", "leftover", "split", "stuck", "free"])
+        #expect(statuses.map(\.state) == [.held, .leftover, .split, .held, .free])
+        #expect(statuses[0].owner?.isForeign == true)
+        #expect(statuses[0].owner?.id == "somebody")
+        #expect(statuses[3].remaining == nil)
+        #expect(statuses[3].description.contains("no expiry"))
+        #expect(try await redlock.statuses(of: []).isEmpty)
+        let error = await #expect(throws: RedlockError.self) { try await redlock.status(of: "") }
+        #expect(error?.code == .invalidArgument)
+        await redlock.shutdown()
+    }
+
+    @Test("nodes that do not answer are named, and too few answers are no verdict", arguments: Store.links)
+    func silence(on store: Store) async throws {
+        let nodes = try await startNodes(3, on: store)
+        let (redlock, events) = try nodes.observed { $0.nodeTimeout = .seconds(2) }
+        await events.nodesConnected(3)
+        nodes[0].kill()
+        await events.wait(for: .nodeDisconnected)
+        let one = try await redlock.status(of: "r")
+        #expect(one.state == .free)
+        #expect(one.nodes[0].failure?.kind == .unreachable)
+        nodes[1].pause()
+        let two = try await redlock.status(of: "r")
+        #expect(two.state == .unclear)
+        #expect(two.nodes[1].failure?.kind == .timedOut)
+        nodes[1].resume()
+        await redlock.shutdown()
+    }
+
+    @Test("the right to read is enough, and nothing is written")
+    func rights() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        node.command("SET", "lock:r", "somebody", "PX", "60000")
+        #expect(
+            node.command("ACL", "SETUSER", "looker", "on", ">p", "~lock:*", "~{lock:*", "&*", "+get", "+pttl", "+ping")
+                == .status("OK"))
+        node.command("CONFIG", "RESETSTAT")
+        let redlock = try Redlock.patient(["redis://looker:p@127.0.0.1:\(node.port)"])
+        let status = try await redlock.status(of: "lock:r")
+        #expect(status.state == .held)
+        #expect(status.waiting == 0)
+        await redlock.shutdown()
+        guard case .string(let commands) = node.command("INFO", "commandstats") else { return }
+        for command in ["set", "eval", "evalsha", "del", "pexpire", "publish"] {
+            #expect(
+                !commands.contains("cmdstat_\(command):") || commands.contains("cmdstat_\(command):calls=0,"),
+                "\(command)")
+        }
+        // Without that right, the node says so.
+        node.command("ACL", "SETUSER", "looker", "-get")
+        let blind = try Redlock.patient(["redis://looker:p@127.0.0.1:\(node.port)"])
+        let failure = try await blind.status(of: "lock:r").nodes[0].failure
+        #expect(failure?.kind == .errorReply)
+        #expect(failure?.detail.contains("NOPERM") == true)
+        await blind.shutdown()
+    }
+}
+
+@Suite("redlock status")
+struct StatusCommandTests {
+    private func status(_ cluster: LocalCluster, _ words: String...) async throws -> Programs.Outcome {
+        try await Programs.run(
+            [Programs.redlock, "status", "--timeout", "30s"] + cluster.urls.flatMap { ["--node", $0] } + words)
+    }
+
+    private func set(_ cluster: LocalCluster, _ key: String, _ values: [String]) {
+        for (node, value) in zip(cluster.nodes, values) { node.command("SET", key, value, "PX", "600000") }
+    }
+
+    private static let token = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
+
+    private struct Line: Decodable {
+        struct Node: Decodable {
+            let node: String
+            let owner_id: String?
+            let remaining_us: Int?
+        }
+        let schema: String
+        let resource: String
+        let state: String
+        let exit_code: Int32
+        let owner_id: String?
+        let holder: String?
+        let keys: Int
+        let nodes: [Node]
+    }
+
+    @Test("the exit code and the JSON say who holds each lock")
+    func exitCodes() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        set(cluster, "held", Array(repeating: "\(Self.token) web-3 pid=7", count: 3))
+        set(cluster, "split", ["a", "b", "c"])
+        for (name, code) in [("held", 0), ("free", 1), ("split", 2)] as [(String, Int32)] {
+            let (lines, status) = try await status(cluster, "--json", name)
+            #expect(status == .exited(code), "\(lines)")
+            let line = try JSONDecoder().decode(Line.self, from: Data(try #require(lines.first).utf8))
+            #expect(line.schema == "redlock-status" && line.resource == name && line.state == name)
+            #expect(line.exit_code == code)
+            #expect(line.nodes.count == 3)
+            guard name == "held" else { continue }
+            #expect(line.owner_id == Self.token && line.holder == "web-3 pid=7" && line.keys == 3)
+            #expect(line.nodes.allSatisfy { $0.owner_id == Self.token && $0.remaining_us ?? 0 > 0 })
+        }
+        #expect(try await status(cluster, "held", "free", "split").status == .exited(2), "the highest code")
+        for node in cluster.nodes[1...] { node.kill() }
+        #expect(try await status(cluster, "held").status == .exited(69))
+    }
+
+    @Test("people get a table: a line for each node of one lock, or for each of several locks")
+    func table() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        set(cluster, "one", Array(repeating: "\(Self.token) web-3 pid=7", count: 3))
+        let page = try await status(cluster, "one").lines
+        #expect(page.count == 6, "\(page)")
+        #expect(page[1].contains("9f86d081884c  web-3 pid=7"))
+        #expect(page[5].hasPrefix("'one' is held by web-3 pid=7 (owner 9f86d081884c) for another "))
+        #expect(page[5].hasSuffix(", on 3 of 3 nodes."))
+        let table = try await status(cluster, "one", "two").lines
+        #expect(table.count == 3)
+        #expect(table[1].hasPrefix("one") && table[1].contains("held") && table[1].hasSuffix("web-3 pid=7"))
+        #expect(table[2].hasPrefix("two") && table[2].contains("free"))
+    }
+
+    @Test("--prefix finds locks by their names, on any node, and takes the prefix as it is")
+    func prefix() async throws {
+        let cluster = try await startCluster(nodes: 3)
+        set(cluster, "lock:a", ["x", "x", "x"])
+        cluster.nodes[2].command("SET", "lock:b", "y", "PX", "600000")
+        set(cluster, "{lock:a}:fencing", ["1", "1", "1"])
+        set(cluster, "other", ["x", "x", "x"])
+        set(cluster, "l*ck:c", ["x", "x", "x"])
+        func names(_ words: String...) async throws -> [String] {
+            try await Programs.run(
+                [Programs.redlock, "status", "--json", "--timeout", "30s"] + cluster.urls.flatMap { ["--node", $0] }
+                    + words
+            ).lines.map { try JSONDecoder().decode(Line.self, from: Data($0.utf8)).resource }
+        }
+        #expect(try await names("--prefix", "lock:") == ["lock:a", "lock:b"])
+        #expect(try await names("--prefix", "l*") == ["l*ck:c"])
+        #expect(try await names("--key-prefix", "lock:", "--prefix", "") == ["a", "b"])
+        let none = try await status(cluster, "--prefix", "nothing:")
+        #expect(none.status == .exited(1) && none.lines == ["no key has this prefix"])
+    }
+
+    @Test("--watch prints a line for each change")
+    func watch() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let program = try Conversation([
+            Programs.redlock, "status", "--watch", "--interval", "100ms", "--timeout", "30s", "--node", cluster.urls[0],
+            "r",
+        ])
+        #expect(await program.readLine()?.hasSuffix(" 'r' is free") == true)
+        cluster.nodes[0].command("SET", "r", "somebody", "PX", "600000")
+        #expect(await program.readLine()?.contains(" 'r' is held by another client (somebody)") == true)
+        cluster.nodes[0].command("DEL", "r")
+        #expect(await program.readLine()?.hasSuffix(" 'r' is free") == true)
+        program.process.signal(2)
+        #expect(await program.finish().status == .exited(130))
+    }
+
+    @Test(
+        "wrong arguments exit with 64 and one clear line",
+        arguments: [
+            ([], "name a resource, or give --prefix TEXT"),
+            (["r", "--prefix", "x"], "give either resources or --prefix"),
+            (["r", "--interval", "1s"], "--interval is for --watch"),
+            ([String(repeating: "x", count: 1_025)], "the resource name has 1025 bytes"),
+            ([""], "the resource name is empty"),
+        ])
+    func mistakes(words: [String], message: String) async throws {
+        let (lines, status) = try await Programs.run(
+            [Programs.redlock, "status", "--node", "redis://127.0.0.1:1"] + words)
+        #expect(status == .exited(64))
+        #expect(lines.first?.contains(message) == true, "\(lines)")
+    }
+}

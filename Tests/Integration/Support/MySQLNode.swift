@@ -1,0 +1,83 @@
+#if MySQL
+import RedlockServers
+import RedlockTestSupport
+
+extension MySQLServer: SQLTestServer {
+    static func start(
+        _ product: Product, keepsKeys: Bool = true, settings: [String] = []
+    ) async throws -> MySQLServer {
+        try await onOwnThread {
+            Result { try MySQLServer.started(product, keepsKeys: keepsKeys, settings: settings) }
+        }.get()
+    }
+
+    /// Both begin with the data of the template.
+    func standby() async throws -> any SQLTestServer {
+        let server = try await Self.start(product, settings: ["--read-only"])
+        try server.administrate(
+            product(
+                mariaDB: """
+                    CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = \(port), MASTER_USER = 'admin',
+                    MASTER_PASSWORD = 'secret'; START SLAVE
+                    """,
+                mySQL: """
+                    CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = \(port), SOURCE_USER = 'admin',
+                    SOURCE_PASSWORD = 'secret', GET_SOURCE_PUBLIC_KEY = 1; START REPLICA
+                    """))
+        return server
+    }
+
+    func promote() throws {
+        try administrate("STOP \(product(mariaDB: "SLAVE", mySQL: "REPLICA")); SET GLOBAL read_only = 0")
+    }
+
+    static func literal(_ key: String) -> String {
+        "x'" + key.utf8.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() + "'"
+    }
+
+    func lifetime(of key: String) -> Duration {
+        let time = value("TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), expires)", of: key).flatMap { Int64($0) }
+        return .microseconds(time ?? 0)
+    }
+
+    @discardableResult
+    func occupy(_ key: String, for time: Duration) -> String {
+        _ = try? administrate(
+            """
+            INSERT INTO redlock (resource, token, expires) VALUES (\(Self.literal(key)), 'other',
+            UTC_TIMESTAMP(6) + INTERVAL \(Int64(time / .microseconds(1))) MICROSECOND)
+            ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), token),
+            expires = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(expires), redlock.expires)
+            """)
+        return "other"
+    }
+
+    func setFencingNumber(of key: String, to number: Int64) {
+        _ = try? administrate(
+            """
+            INSERT INTO redlock (resource, token, expires, number) VALUES (\(Self.literal(key)), '', '1970-01-01', \(number))
+            ON DUPLICATE KEY UPDATE number = VALUES(number)
+            """)
+    }
+
+    func subscribers(to key: String) -> Int? { nil }
+
+    func transactionCount() throws -> Int64? {
+        let row = try administrate("SHOW GLOBAL STATUS LIKE 'Com_commit'")
+        return row.split(separator: "\t").last.flatMap { Int64($0) }
+    }
+
+    func refuse(_ refusal: Refusal) {
+        switch refusal {
+        case .readOnly: _ = try? administrate("SET GLOBAL read_only = 1")
+        case .outOfMemory, .tooFewReplicas:
+            _ = try? administrate("REVOKE INSERT, UPDATE ON redlock FROM client@'%'")
+        }
+    }
+
+    func accept() {
+        _ = try? administrate("SET GLOBAL read_only = 0")
+        _ = try? administrate("GRANT INSERT, UPDATE ON redlock TO client@'%'")
+    }
+}
+#endif

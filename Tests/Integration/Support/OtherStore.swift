@@ -1,0 +1,63 @@
+#if PostgreSQL || MySQL || Etcd
+import RedlockServers
+import Testing
+
+/// The stores of this build other than Redis.
+enum OtherStore: Sendable, CustomTestStringConvertible {
+    #if PostgreSQL || MySQL
+    case sql(SQLStore)
+    #endif
+    #if Etcd
+    case etcd
+    #endif
+
+    static let all: [OtherStore] = {
+        var all: [OtherStore] = []
+        #if PostgreSQL || MySQL
+        all += SQLStore.allCases.map { .sql($0) }
+        #endif
+        #if Etcd
+        all.append(.etcd)
+        #endif
+        return all
+    }()
+
+    var testDescription: String {
+        switch self {
+        #if PostgreSQL || MySQL
+        case .sql(let store): return store.testDescription
+        #endif
+        #if Etcd
+        case .etcd: return "on etcd"
+        #endif
+        }
+    }
+
+    /// Starts a server that speaks TLS.
+    func start(certificate: String, key: String) async throws -> any StoreServer {
+        switch self {
+        #if PostgreSQL || MySQL
+        case .sql(let store):
+            return try await store.start(
+                settings: store(
+                    postgreSQL: ["-c", "ssl=on", "-c", "ssl_cert_file=\(certificate)", "-c", "ssl_key_file=\(key)"],
+                    mariaDB: ["--ssl-cert=\(certificate)", "--ssl-key=\(key)"]))
+        #endif
+        #if Etcd
+        case .etcd: return try await EtcdServer.start(settings: ["--cert-file=\(certificate)", "--key-file=\(key)"])
+        #endif
+        }
+    }
+
+    func start() async throws -> any StoreServer {
+        switch self {
+        #if PostgreSQL || MySQL
+        case .sql(let store): return try await store.start()
+        #endif
+        #if Etcd
+        case .etcd: return try await EtcdServer.start()
+        #endif
+        }
+    }
+}
+#endif

@@ -1,0 +1,185 @@
+import Redlock
+import RedlockPlatform
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+/// Starts servers for one test. Starting them blocks, so it runs off the threads that tasks share.
+func startCluster(
+    nodes: Int = 5, persistence: LocalNode.Persistence = .everyWrite, options: [String] = [], by wire: Wire = .plain
+) async throws -> LocalCluster {
+    try await onOwnThread {
+        try LocalCluster(nodes: nodes, persistence: persistence, options: options, tls: wire.certificates)
+    }
+}
+
+/// Starts servers that grant at once with the quarantine on, as after `redlock init`.
+func startDeclaredCluster(nodes: Int, persistence: LocalNode.Persistence = .everyWrite) async throws -> LocalCluster {
+    let cluster = try await startCluster(
+        nodes: nodes, persistence: persistence, options: ["--repl-diskless-sync-delay", "0"])
+    for node in cluster.nodes { node.declareEmpty() }
+    return cluster
+}
+
+extension LocalNode {
+    /// Makes this server a replica, and waits until it has the primary's data.
+    func follow(_ primary: LocalNode) async throws {
+        command("REPLICAOF", "127.0.0.1", "\(primary.port)")
+        try await eventually("the replica is in step") {
+            guard case .string(let text) = self.command("INFO", "replication") else { return false }
+            return text.contains("master_link_status:up")
+        }
+    }
+}
+
+enum Faults {
+    /// How many faults a test causes. `REDLOCK_FAULTS=60` makes it run for a minute or more.
+    static let count = unsafe getenv("REDLOCK_FAULTS").flatMap { unsafe Int(String(cString: $0)) } ?? 6
+}
+
+/// Records the events of a coordinator, and lets a test wait for one.
+final class EventRecorder: Sendable {
+    private struct State {
+        var events: [Redlock.Event] = []
+        var waiting: [(condition: @Sendable (Redlock.Event) -> Bool, continuation: CheckedContinuation<Void, Never>)] =
+            []
+    }
+
+    private let state = Locked(State())
+
+    var events: [Redlock.Event] { state.withLock { $0.events } }
+
+    func record(_ event: Redlock.Event) {
+        let ready = state.withLock { state in
+            state.events.append(event)
+            let ready = state.waiting.filter { $0.condition(event) }
+            state.waiting.removeAll { $0.condition(event) }
+            return ready
+        }
+        for waiter in ready { waiter.continuation.resume() }
+    }
+
+    /// Returns once such an event has happened, or at once if it already has.
+    func wait(for condition: @escaping @Sendable (Redlock.Event) -> Bool) async {
+        await withCheckedContinuation { continuation in
+            let hasHappened = state.withLock { state in
+                if state.events.contains(where: condition) { return true }
+                state.waiting.append((condition, continuation))
+                return false
+            }
+            if hasHappened { continuation.resume() }
+        }
+    }
+
+    func wait(for kind: Redlock.Event.Kind) async {
+        await wait { $0.kind == kind }
+    }
+
+    func nodesConnected(_ count: Int) async {
+        let seen = Locked<Set<String>>([])
+        await wait { event in
+            guard event.kind == .nodeConnected, let node = event.node else { return false }
+            return seen.withLock { seen in
+                seen.insert(node)
+                return seen.count == count
+            }
+        }
+    }
+}
+
+extension Redlock.Configuration {
+    /// Settings for servers that just started, with timeouts so long that a busy machine does not make a healthy
+    /// node look faulty.
+    static var patient: Self {
+        var configuration = Self()
+        configuration.nodeTimeout = .seconds(10)
+        configuration.connectTimeout = .seconds(10)
+        configuration.quarantine = .off
+        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
+        return configuration
+    }
+
+    /// Settings for tests, with a recorder of the events.
+    static func observed(_ adjust: (inout Self) -> Void) -> (configuration: Self, events: EventRecorder) {
+        let events = EventRecorder()
+        var configuration = patient
+        configuration.observe { events.record($0) }
+        // So long that no quarantine ends during a test, however slow the machine is.
+        configuration.ttlLimits = .milliseconds(10) ... .seconds(86_400)
+        adjust(&configuration)
+        return (configuration, events)
+    }
+}
+
+extension Redlock {
+    /// The default settings, for servers that just started.
+    static func trusting(_ nodes: [String]) throws -> Redlock {
+        var configuration = Configuration()
+        configuration.quarantine = .off
+        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
+        return try Redlock(nodes: nodes, configuration: configuration)
+    }
+
+    static func patient(_ nodes: [String]) throws -> Redlock {
+        try Redlock(nodes: nodes, configuration: .patient)
+    }
+
+    /// A coordinator for tests with the quarantine on, and a recorder of its events.
+    static func guarded(_ nodes: [String], maximumTTL: Duration = .seconds(86_400)) throws -> (
+        redlock: Redlock, events: EventRecorder
+    ) {
+        try observed(nodes) { ($0.quarantine, $0.ttlLimits) = (.on, .milliseconds(10)...maximumTTL) }
+    }
+
+    /// A coordinator for tests, with a recorder of its events.
+    static func observed(
+        _ nodes: [String], _ adjust: (inout Configuration) -> Void = { _ in }
+    ) throws -> (redlock: Redlock, events: EventRecorder) {
+        let (configuration, events) = Configuration.observed(adjust)
+        return (try Redlock(nodes: nodes, configuration: configuration), events)
+    }
+}
+
+extension Redlock {
+    /// What a new client is told: "granted", or the vote of the only node.
+    static func firstAnswer(of url: String, maximumTTL: Duration = .seconds(86_400)) async throws -> String {
+        let (redlock, _) = try guarded([url], maximumTTL: maximumTTL)
+        let answer = await redlock.answer(ttl: min(maximumTTL, .seconds(60)))
+        await redlock.shutdown()
+        return answer
+    }
+
+    /// "granted", or the vote of the only node.
+    func answer(ttl: Duration = .seconds(60)) async -> String {
+        do {
+            await (try acquire("resource", ttl: ttl)).release()
+            return "granted"
+        } catch {
+            return (error as? RedlockError)?.votes.first.map { "\($0.kind.rawValue) \($0.detail)" } ?? "\(error)"
+        }
+    }
+}
+
+extension LocalCluster {
+    /// The value of a key on each node; nil if there is none, or if the node does not answer.
+    func values(of key: String) -> [String?] {
+        nodes.map { node in
+            guard case .string(let value) = node.command("GET", key) else { return nil }
+            return value
+        }
+    }
+
+    /// Waits until the remaining time of a key rises on the first node.
+    func waitForExtension(of key: String) async throws {
+        var last = Duration.zero
+        try await eventually("the lock is extended") {
+            let left = RedisNode(server: nodes[0]).lifetime(of: key)
+            defer { last = left }
+            return last > .zero && left > last
+        }
+    }
+
+    func hasKey(_ key: String) -> Bool {
+        values(of: key).contains { $0 != nil }
+    }
+}

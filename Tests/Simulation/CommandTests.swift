@@ -1,0 +1,102 @@
+import RedlockHost
+import RedlockPlatform
+import RedlockTestSupport
+import Testing
+
+@Suite("The command")
+struct CommandTests {
+    private static let program = "\(buildFolder)/redlock-sim"
+
+    private static func run(_ words: [String]) throws -> ChildProcess.Status {
+        try ChildProcess([program] + words).wait()
+    }
+
+    /// Slow in a debug build: its commands run and shrink whole worlds.
+    @Test(
+        "returns the outcome as its exit code",
+        arguments: [
+            ("help", 0), ("scenario run happy-path", 0), ("sweep --seeds 10 --regressions none", 0),
+            ("determinism --seeds 3", 0), ("search --seeds 8 --rounds 1", 0), ("explore plain-3 --traces 1", 0),
+            ("sweep --guided --seeds 6 --regressions none", 0),
+            // 1: a rule is broken, and that endangers the lock.
+            ("run --seed 0 --mutant delete-without-check", 1), ("mutants --budget 1 no-jitter", 1),
+            ("sweep --seeds 10 --mutant quorum-half --regressions none", 1),
+            ("search --seeds 10 --mutant quorum-half", 1), ("explore --states plain-2 --mutant quorum-half", 1),
+            // 2: the search is not complete.
+            ("explore --states plain-3 --time-limit 1ms", 2),
+            // 3: a rule is broken, and that costs progress.
+            ("run --seed 2 --mutant release-where-granted", 3),
+            ("sweep --seeds 4 --mutant release-where-granted --regressions none", 3),
+            // 64: invalid arguments.
+            ("", 64), ("dance", 64), ("run --seed -1", 64), ("run --profile calm", 64), ("run --mutant none", 64),
+            ("run --fault nodes=0", 64), ("sweep", 64), ("sweep --seeds 0", 64), ("search", 64),
+            ("search --seeds 4 --rounds -1", 64), ("replay", 64), ("replay /nowhere/at-all.json", 64),
+            ("shrink SCENARIO", 64), ("scenario run nonsense", 64),
+            ("explore nonsense", 64), ("explore --depth 0", 64), ("mutate --count 0", 64),
+            ("explore --states nonsense", 64), ("explore --states --depth 5", 64), ("explore --traces 1", 64),
+            ("explore --first 1", 64), ("explore plain-2 --traces 1", 64),
+        ] as [(String, Int32)])
+    func exitCodes(line: String, expected: Int32) throws {
+        try check(line, expected)
+    }
+
+    @Test(
+        "returns 2 if an assumption was broken first", .slow("it looks for a smaller schedule that fails"),
+        arguments: ["run --schedule SCENARIO", "replay SCENARIO"])
+    func inconclusive(line: String) throws { try check(line, 2) }
+
+    private func check(_ line: String, _ expected: Int32) throws {
+        let folder = try TemporaryFolder()
+        let scenario = folder.path + "/scenario.json"
+        if line.contains("SCENARIO") {
+            #expect(
+                try Self.run(["scenario", "run", "clock-jump-forward-three-of-five", "--save", scenario]) == .exited(0))
+        }
+        let words = line.split(separator: " ").map { $0 == "SCENARIO" ? scenario : String($0) }
+        #expect(try Self.run(words) == .exited(expected), "redlock-sim \(line)")
+    }
+
+    @Test(
+        "writes nothing if the input is invalid",
+        arguments: [
+            "", "{", "[]", #"{"schema": "redlock-sim/schedule", "version": 99}"#, "\u{0}\u{1}\u{2}",
+            #"{"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "world": {"nodes": 1000000, "clients": 2}, "#
+                + #""heal_us": 1, "end_us": 2, "faults": []}"#,
+        ])
+    func nothingWritten(content: String) throws {
+        let folder = try TemporaryFolder()
+        let input = folder.path + "/in.json"
+        try folder.write(content, to: "in.json")
+        let output = folder.path + "/out"
+        for words in [
+            ["run", "--schedule", input, "--json", output, "--trace", output, "--html", output, "--save", output],
+            ["replay", input, "--json", output, "--html", output, "--trace", output], ["shrink", input, "-o", output],
+        ] {
+            #expect(try Self.run(words) == .exited(64), "\(words[0])")
+            #expect(folder.names == ["in.json"], "\(words[0])")
+        }
+    }
+
+    @Test("leaves no temporary file if an output cannot be replaced")
+    func unwritable() throws {
+        let folder = try TemporaryFolder()
+        // A file cannot replace a folder.
+        let output = folder.path + "/out"
+        #expect(unsafe mkdir(output, 0o755) == 0)
+        for option in ["--json", "--trace", "--html", "--save"] {
+            #expect(try Self.run(["run", "--seed", "1", option, output]) == .exited(64), "\(option)")
+            #expect(folder.names == ["out"], "\(option)")
+        }
+    }
+
+    @Test("checks before a long run that its outputs are writable")
+    func unwritableNoticedFirst() throws {
+        // Hours of work, if the run started.
+        let long = ["sweep", "--seeds", "1000000000", "--regressions", "none"]
+        for output in [
+            ["--json", "/no/such/file"], ["--junit", "/"], ["--save", "/no/such/folder"], ["--json", ""],
+        ] {
+            #expect(try Self.run(long + output) == .exited(64), "\(output)")
+        }
+    }
+}

@@ -1,0 +1,49 @@
+import RedlockJSON
+import RedlockSimulation
+import Testing
+
+@Suite("Exploration of small worlds")
+struct ExplorationTests {
+    private func root(_ name: String, mutant: String? = nil) throws -> Branch {
+        Branch(try #require(SmallWorld.all.first { $0.name == name }), mutant: mutant)
+    }
+
+    @Test("each world does what its name says, without a deviation", arguments: SmallWorld.all.map(\.name))
+    func natural(name: String) throws {
+        let outcome = try root(name).run()
+        #expect(outcome.verdict == .held)
+        #expect(outcome.grantsPerClient.allSatisfy { $0 > 0 })
+        #expect((outcome.raises > 0) == name.hasPrefix("fencing"))
+        #expect((outcome.extensions > 0) == name.hasPrefix("extension"))
+    }
+
+    @Test("a walk runs each branch once, and does not follow a history twice")
+    func walk() throws {
+        let branch = try #require(try root("plain-2").visit().branches.last)
+        var exploration = Exploration()
+        exploration.explore(branch, depth: 1)
+        let runs = 1 + branch.visit().branches.count
+        #expect(exploration.runs == runs && exploration.merged == 0 && exploration.failure == nil)
+        exploration.explore(branch, depth: 1)
+        #expect(exploration.runs == runs + 1 && exploration.merged == 1)
+    }
+
+    @Test("a walk that is stopped says so")
+    func stopped() throws {
+        var exploration = Exploration()
+        exploration.explore(try root("plain-2"), depth: 2) { true }
+        #expect(exploration.isCut && exploration.runs == 1)
+    }
+
+    @Test("a broken rule that needs one deviation is found, and its schedule fails again when it is read from a file")
+    func counterexample() throws {
+        let broken = try root("plain-2", mutant: "validity-ignores-elapsed")
+        #expect(broken.run().verdict == .held)
+        var exploration = Exploration()
+        exploration.explore(broken, depth: 1)
+        let failure = try #require(exploration.failure)
+        #expect(failure.schedule.faults.count == 1)
+        var world = World(try Schedule(json: JSON(parsing: failure.schedule.json.pretty)))
+        #expect(world.run().worst?.at == failure.violation.at)
+    }
+}

@@ -1,0 +1,137 @@
+import RedlockCore
+import RedlockJSON
+import Testing
+
+@testable import RedlockSimulation
+
+@Suite("Random schedules")
+struct FidelityTests {
+    private static let seeds: Range<UInt64> = 0..<400
+
+    private static func faults(_ profile: Profile) -> [Fault] {
+        seeds.flatMap { Schedule(random: $0, profile).faults }
+    }
+
+    @Test("the chaos profile draws each kind of fault, each eviction policy and each greeting defect")
+    func chaosDrawsAll() {
+        let faults = Self.faults(.chaos)
+        for kind in Fault.Kind.allCases where kind != .clientBreak {
+            #expect(faults.contains { $0.kind == kind }, "\(kind.rawValue)")
+        }
+        let texts = Set(faults.map(\.text))
+        for policy in Fault.EvictionPolicy.allCases { #expect(texts.contains(policy.rawValue), "\(policy)") }
+        for defect in Fault.GreetingDefect.allCases { #expect(texts.contains(defect.rawValue), "\(defect)") }
+    }
+
+    @Test("tolerated schedules evict nothing, stop no machine, and report no false uptime")
+    func toleratedContract() {
+        let faults = Self.faults(.tolerated)
+        #expect(!faults.contains { $0.kind == .clientStop || $0.kind == .nodeRestore })
+        let policies = Set(faults.filter { $0.kind == .nodeMemory }.map(\.text))
+        #expect(policies == [Fault.EvictionPolicy.noEviction.rawValue])
+        #expect(!faults.contains { $0.text == Fault.GreetingDefect.longUptime.rawValue })
+        #expect(faults.contains { $0.kind == .nodeGreeting })
+    }
+
+    @Test("variants of a tolerated schedule stay within the limits of the profile")
+    func variants() {
+        var random = Randomness(seed: 1, .search)
+        var schedule = Schedule(random: 1, .chaos)
+        for _ in 0..<300 {
+            schedule = schedule.varied(.tolerated, &random)
+            #expect(!schedule.faults.contains { $0.text == Fault.GreetingDefect.longUptime.rawValue })
+            #expect(schedule.options.shortSighted.isEmpty)
+        }
+    }
+
+    @Test("client settings are drawn, and only forgetful profiles draw a longest ttl that is too short")
+    func settings() {
+        var drawn = 0
+        var shortSighted = 0
+        for seed in Self.seeds {
+            let tolerated = Schedule(random: seed, .tolerated).options
+            drawn += tolerated.clientSettings.isEmpty ? 0 : 1
+            #expect(tolerated.shortSighted.isEmpty, "seed \(seed)")
+            for client in 0..<tolerated.clients {
+                #expect(tolerated.ttl(of: client) <= tolerated.ttl)
+                #expect(tolerated.drift(of: client) >= tolerated.driftPartsPerMillion)
+            }
+            shortSighted += Schedule(random: seed, .amnesia).options.shortSighted.isEmpty ? 0 : 1
+        }
+        #expect(drawn > 80)
+        #expect(shortSighted > 5)
+    }
+
+    @Test("maximum holds, maximum attempts, other extensions and bodies are drawn, and take effect")
+    func limits() {
+        let schedules = (0..<60).map { Schedule(random: $0, .tolerated) }
+        func marks(_ schedule: Schedule) -> Marks {
+            var world = World(schedule)
+            return world.run().marks
+        }
+        #expect(schedules.contains { $0.options.maximumHolds > 0 && marks($0).contains(.lossByMaximumHold) })
+        #expect(schedules.contains { $0.options.maximumAttempts > 0 && marks($0).contains(.attemptsSpent) })
+        #expect(schedules.count { $0.options.otherExtensions > 0 } > 10)
+    }
+
+    @Test("an explanation names the settings of a client and the limits of requests")
+    func explanation() throws {
+        let settings = try #require(Scenario.named("settings-short-quarantine")).schedule
+        #expect(Explanation.lines(settings).contains("Client 1 has a ttl of 200 ms, a longest ttl of 200 ms."))
+        var schedule = try #require(Scenario.named("maximum-hold")).schedule
+        schedule.options.otherExtensions = 300
+        let lines = Explanation.lines(schedule)
+        #expect(lines.contains("Of 1000 extensions by hand, 300 are by another ttl."))
+        #expect(lines.contains { $0.contains("it may hold for 4000 ms") })
+    }
+
+    @Test("a schedule without the newer members keeps its meaning")
+    func defaults() throws {
+        let text = """
+            {"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "world": {"nodes": 3, "clients": 2},
+             "heal_us": 1000, "end_us": 2000, "faults": []}
+            """
+        let options = try Schedule(json: JSON(parsing: text)).options
+        #expect(
+            options
+                == {
+                    var plain = WorldOptions(); plain.nodes = 3; plain.clients = 2; return plain
+                }())
+        #expect(options.maximumHolds + options.maximumAttempts + options.otherExtensions + options.bodies == 0)
+        #expect(options.clientSettings.isEmpty && options.logTime == 0)
+    }
+}
+
+@Suite("A simulated node that is short of memory")
+struct MemoryTests {
+    private static func node() -> SimulatedNode {
+        var node = SimulatedNode(clock: Clock(reading: 0), resources: 2)
+        var generator: any RandomNumberGenerator = Randomness(seed: 1, .engine)
+        for (resource, milliseconds) in [(0, 9_000), (1, 3_000)] as [(Int, Int64)] {
+            var command = Command(
+                .verb(.take(milliseconds: milliseconds, .numbered(5))), key: SimulatedNode.key(of: resource),
+                token: Token(using: &generator))
+            command.spelling = .source
+            _ = node.execute(command, attempt: 0, connection: 0, at: 0)
+        }
+        return node
+    }
+
+    @Test("volatile eviction policies do not evict fencing numbers", arguments: Fault.EvictionPolicy.allCases)
+    func policies(policy: Fault.EvictionPolicy) {
+        var node = Self.node()
+        for victim in node.evictable(policy) { node.evict(victim, at: 1) }
+        #expect(node.numbers == (policy.evictsNumbers ? [0, 0] : [5, 5]))
+        #expect(node.keys.allSatisfy { ($0 == nil) == (policy != .noEviction) })
+    }
+
+    @Test("volatile-ttl evicts the key with the nearest expiry first")
+    func nearestExpiry() throws {
+        let node = Self.node()
+        let first = try #require(node.evictable(.volatileTTL).min { node.expiry(of: $0) < node.expiry(of: $1) })
+        guard case .key(1) = first else {
+            Issue.record("evicted \(first)")
+            return
+        }
+    }
+}

@@ -1,0 +1,26 @@
+#if PostgreSQL && MySQL && Etcd
+import RedlockHost
+import RedlockTestSupport
+import Testing
+
+/// Live runs on real servers of other stores, which are killed and paused. On a machine that is too busy, a run is inconclusive.
+@Suite("redlock-sim live --store", .slow("faults in real time, and the time until all leases are over"))
+struct StoreLiveTests {
+    @Test("keeps its promises on a quorum of different stores")
+    func mixed() async throws {
+        let words = ["live", "--duration", "4s", "--clients", "4", "--resources", "2", "--seed", "3"]
+        let stores = ["redis", "postgresql", "mariadb", "etcd"].flatMap { ["--store", $0] }
+        let outcome = try await onOwnThread { try ChildProcess.run([Workplace.program] + words + stores) }
+        #expect(outcome.status == .exited(0) || outcome.status == .exited(2), "\(outcome.text)")
+        #expect(outcome.text.contains("broken promises: none"), "\(outcome.text)")
+    }
+
+    @Test("runs the scenario of a mixed quorum as the simulator does")
+    func scenario() async throws {
+        let outcome = try await onOwnThread {
+            try ChildProcess.run([Workplace.program, "scenario", "run", "mixed-quorum", "--live"])
+        }
+        #expect(outcome.status == .exited(0) || outcome.status == .exited(2), "\(outcome.text)")
+    }
+}
+#endif

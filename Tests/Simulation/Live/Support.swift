@@ -1,0 +1,30 @@
+import RedlockHost
+import RedlockSimulation
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockLive
+
+typealias WorldOptions = RedlockSimulation.WorldOptions
+typealias WorldPersistence = WorldOptions.Persistence
+
+struct Unexpected: Error, CustomStringConvertible {
+    let description: String
+
+    init(_ description: String) {
+        self.description = description
+    }
+}
+
+enum Workplace {
+    /// Sanitizers must be loaded first. If the shim is in front of them, a server does not start.
+    static let canPreload = ClockShim.isThere && !Sanitizer.isActive
+
+    static let program = "\(buildFolder)/redlock-sim"
+
+    /// The folder of old failures, wherever the package was checked out.
+    static let regressions: String = {
+        let parts = #filePath.split(separator: "/").dropLast(3)
+        return "/" + parts.joined(separator: "/") + "/Simulation/Regressions"
+    }()
+}

@@ -1,0 +1,26 @@
+import RedlockHost
+import RedlockTestSupport
+import Testing
+
+/// Live runs whose clients connect by TLS. On a machine that is too busy, a run is inconclusive: exit code 2.
+@Suite("redlock-sim live --tls", .enabled(if: Workplace.canPreload))
+struct TLSLiveTests {
+    #if TLS
+    @Test("live scenarios end by TLS as they do without", .slow("three scenarios in real time"))
+    func scenarios() async throws {
+        let status = try await onOwnThread {
+            let words = ["scenario", "run", "happy-path", "majority-partition", "crash-amnesia", "--live", "--tls"]
+            return try ChildProcess([Workplace.program] + words).wait()
+        }
+        #expect(status == .exited(0) || status == .exited(2))
+    }
+    #else
+    @Test("a build without TLS says so")
+    func missing() async throws {
+        let outcome = try await onOwnThread {
+            try ChildProcess.run([Workplace.program, "live", "--tls", "--scenario", "happy-path"])
+        }
+        #expect(outcome.status != .exited(0) && outcome.text.contains("no TLS"))
+    }
+    #endif
+}

@@ -1,0 +1,87 @@
+import RedlockTestSupport
+import Testing
+
+@testable import RedlockSimulation
+
+/// Slow in a debug build: each seed is a whole world. `make sim` runs many more seeds, in an optimised build.
+@Suite("The world")
+struct WorldTests {
+    @Test("repeats every draw and every event for the same schedule", arguments: Profile.allCases)
+    func isDeterministic(profile: Profile) {
+        for seed in seeds(0..<2, quick: 1) {
+            var one = World(Schedule(random: seed, profile))
+            var other = World(Schedule(random: seed, profile))
+            #expect(one.run().hash == other.run().hash, "seed \(seed)")
+        }
+    }
+
+    @Test("behaves the same with and without tracing")
+    func tracingChangesNothing() {
+        for seed in seeds(0..<6, quick: 1) {
+            var quiet = World(Schedule(random: seed, .chaos))
+            var traced = World(Schedule(random: seed, .chaos), tracing: true)
+            #expect(quiet.run().hash == traced.run().hash, "seed \(seed)")
+            #expect(!traced.trace.isEmpty)
+        }
+    }
+
+    @Test("holds with tolerated seeds, and grants locks in them")
+    func smallSweep() {
+        var tally = Tally()
+        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, .tolerated), into: &tally) }
+        #expect(
+            tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
+        // If a node forgets its numbers after its locks have expired, no lock is at fault.
+        #expect(tally.inconclusive.allSatisfy { $0.violation.excuse?.assumption == .numbers })
+        #expect(!tally.isVacuous)
+    }
+
+    @Test("has no violation without a broken assumption", arguments: Profile.allCases)
+    func everyProfile(profile: Profile) {
+        var tally = Tally()
+        for seed in seeds(1_000..<1_002, quick: 1) { Sweep.run(Schedule(random: seed, profile), into: &tally) }
+        #expect(
+            tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
+    }
+
+    @Test("shows overlaps if assumptions are broken, and names the assumption")
+    func chaosBreaks() {
+        var tally = Tally()
+        for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, .chaos), into: &tally) }
+        #expect(!tally.inconclusive.isEmpty)
+        #expect(tally.inconclusive.allSatisfy { $0.violation.excuse != nil })
+    }
+}
+
+@Suite("Clocks")
+struct ClockTests {
+    @Test(
+        "the time of a reading is the first at which the clock shows it",
+        arguments: [0, 1, -1, 5_000_000, -5_000_000, 999_999_999])
+    func inverse(rate: Int64) {
+        var clock = Clock(reading: 1_700_000_000_123_456_789, rate: rate)
+        var random = Randomness(seed: 7, .test)
+        var time: Int64 = 0
+        for _ in 0..<500 {
+            time += random.within(1...2_000_000_000)
+            if random.chance(perMille: 100) { clock.jump(by: random.within(-1_000_000...1_000_000), at: time) }
+            if random.chance(perMille: 100) { clock.setRate(random.within(-9_000_000...9_000_000), at: time) }
+            let reading = clock.reading(at: time) + random.below(3_000_000_000)
+            let moment = clock.time(of: reading)
+            #expect(clock.reading(at: moment) >= reading)
+            #expect(clock.reading(at: moment - 1) < reading || moment == time)
+        }
+    }
+
+    @Test("events come out in order of time, and equal times in order of insertion")
+    func queueOrder() {
+        var queue = EventQueue()
+        var random = Randomness(seed: 3, .test)
+        for number in 0..<2_000 { queue.add(.work, number, at: random.below(50)) }
+        var last: EventQueue.Item?
+        while let item = queue.popFirst() {
+            if let last { #expect(last.precedes(item)) }
+            last = item
+        }
+    }
+}

@@ -1,0 +1,257 @@
+import Redlock
+import RedlockCore
+import RedlockIO
+import RedlockNodeModel
+import RedlockPlatform
+import RedlockRedis
+import RedlockSimulation
+import Testing
+
+/// Sends the same commands to a server and to the model, and throws at the first difference. It blocks.
+///
+/// The model reads its clock just before a command is sent. If a key ends while the command is under way, both answers are right,
+/// and another story begins. So a busy machine makes the test slower, and never fails it.
+final class Comparison {
+    struct Difference: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    private let subject: Subject
+    private var random: SplitMix64
+    /// Two clients that send commands, and one that listens.
+    private var links: [BlockingLink] = []
+    private var skew = Nanoseconds.zero
+
+    private var story: Story
+    private var stories = 0
+    private var log: [String] = []
+    private var storyBegan = Nanoseconds.zero
+    /// The longest round trip of this story.
+    private var slowest = Nanoseconds.zero
+    /// The latest expiry that has passed in this story.
+    private var lastExpiry = Nanoseconds.zero
+
+    /// The names of the operations and answers that were compared, as in `take granted`.
+    private(set) var seen: Set<String> = []
+
+    init(_ subject: Subject, seed: UInt64) throws {
+        self.subject = subject
+        random = SplitMix64(seed: seed)
+        story = Story(number: 0, subject.capabilities, server: StoredKeys())
+        try connect()
+        try beginStory()
+    }
+
+    deinit { for link in links { link.end() } }
+
+    private var wall: Nanoseconds { .microseconds(WallClock.microseconds) + skew }
+
+    /// How much longer than the model the server may keep a key. etcd shares a lease between keys, and ends it late.
+    private var overtime: Nanoseconds { subject.capabilities == .etcd ? .seconds(4) : .zero }
+
+    private func require(_ condition: Bool, _ what: @autoclosure () -> String) throws {
+        guard condition else { throw Difference(description: "\(what()), after:\n\(log.joined(separator: "\n"))") }
+    }
+
+    /// Compares this many batches of commands, with faults and passing time between them.
+    func run(batches: Int) throws {
+        var left = batches
+        for _ in 0..<20 * batches where left > 0 {
+            if log.count > 60 { try beginStory() }
+            switch Int.random(in: 0..<40, using: &random) {
+            case 0, 1: setClock(by: .seconds(random.choose([1, 4, 7, 25, 25, 700])))
+            case 2: setClock(by: .seconds(random.choose([-1, -10])))
+            case 3: setOutOfMemory(true)
+            case 4..<10: setOutOfMemory(false)
+            default: break
+            }
+            if try compare(nextBatch()) { left -= 1 } else { try beginStory() }
+        }
+        try require(left == 0, "the machine is too busy to compare anything")
+    }
+
+    /// One to three commands. Their tokens differ, because a link may skip a take whose release is in the same batch.
+    private func nextBatch() -> [Command] {
+        guard random.next() % 30 > 0 else { return [Command(asking: .clock)] }
+        var tokens: Set<Token> = []
+        return (0..<random.choose([1, 1, 2, 3])).map { _ in story.nextCommand(&random) }.filter {
+            tokens.insert($0.token).inserted
+        }
+    }
+
+    /// Returns false if a key may have ended meanwhile, so that nothing could be compared.
+    private func compare(_ commands: [Command]) throws -> Bool {
+        let (before, expiries) = (wall, story.expiries)
+        let client = random.choose(0..<2)
+        let commands = commands.map { story.send($0, from: client) }
+        let answers = try ask(commands, over: links[client])
+        let after = wall
+        let expected = commands.map { story.execute($0, needsScript: true, at: before) }
+        slowest = max(slowest, after - before)
+        let slack = slowest * 2 + .milliseconds(3)
+        for expiry in (expiries + story.expiries).map(Nanoseconds.milliseconds) where expiry <= after + slack {
+            guard expiry + slack + overtime < before else { return false }
+            lastExpiry = max(lastExpiry, expiry)
+        }
+        // An extension or a restart renews a lease of etcd for its whole time, even if less was asked for.
+        let renewal = overtime > .zero ? after - storyBegan : .zero
+        for (command, (real, model)) in zip(commands, zip(answers, expected.map(\.answer))) {
+            let names = command.names.map { String(decoding: $0, as: UTF8.self) }
+            let words =
+                "\(command.operation) \(command.mode) \(command.entry.map { "\($0)" } ?? "") \(names) \(command.token.description.dropFirst(16).prefix(4))"
+            // A key of etcd may get a lease that is a second old.
+            let earliest = model.time - slack - min(overtime, .seconds(1))
+            let isInTime = (earliest...model.time + slack + overtime + renewal).contains(real.time)
+            try require(
+                real.comparable == model.comparable && isInTime,
+                "\(words): the server says \(real), and the model \(model)")
+            log.append("\(words): \(real.comparable)")
+            let name = command.verb.map { "\($0)" } ?? "\(command.operation)"
+            if case .refused(let obstacle, _, _, _) = real { seen.insert(String("\(obstacle)".prefix { $0 != "(" })) }
+            seen.insert("\(name.prefix { $0 != "(" }) \(real.comparable.prefix { $0 != "(" })")
+        }
+        try hear(expected.flatMap(\.messages))
+        return true
+    }
+
+    private func beginStory(names: Int = 3) throws {
+        stories += 1
+        story = Story(number: stories, names: names, subject.capabilities, server: story.model)
+        (log, storyBegan, slowest, lastExpiry) = ([], wall, .zero, .zero)
+        try subscribe()
+    }
+}
+
+// MARK: - Many names at once
+
+extension Comparison {
+    /// Compares large batches of plain locks, which links send as few scripts or statements. No key expires meanwhile.
+    func runCrowds(batches: Int) throws {
+        setOutOfMemory(false)
+        try beginStory(names: 90)
+        for _ in 0..<batches {
+            let client = random.choose(0..<2)
+            var open = story.nextCrowd(&random).map { story.send($0, from: client) }
+            while !open.isEmpty {
+                let (before, answers) = (wall, try ask(open, over: links[client]))
+                var again: [Command] = []
+                for (var command, real) in zip(open, answers) {
+                    guard real.errorKind != .unknownScript || command.spelling == .source else {
+                        command.spelling = .source
+                        again.append(command)
+                        continue
+                    }
+                    let model = story.execute(command, needsScript: false, at: before)
+                    try require(real.comparable == model.answer.comparable, "\(command): \(real), not \(model.answer)")
+                    let tolerance = wall - storyBegan + overtime + .seconds(1)
+                    try require(abs((real.time - model.answer.time).count) <= tolerance.count, "\(command): \(real)")
+                    try hear(model.messages)
+                }
+                open = again
+            }
+        }
+    }
+}
+
+// MARK: - Time and faults
+
+extension Comparison {
+    /// The clock is never set back across an expiry. Whether such a key returns depends on when the server last cleaned up.
+    private func setClock(by amount: Nanoseconds) {
+        guard let setClock = subject.setClock, wall + amount > lastExpiry + slowest * 2 + .seconds(1) else { return }
+        let expiries = story.expiries.map(Nanoseconds.milliseconds)
+        guard amount > .zero || expiries.allSatisfy({ $0 > wall + .seconds(1) }) else { return }
+        // An entry counts again when the clock reaches the time at which it was written. That must not be in doubt.
+        guard amount != .seconds(-1) || story.model.queues.allSatisfy(\.entries.isEmpty) else { return }
+        skew = skew + amount
+        setClock(amount)
+        log.append("the clock is set by \(amount.millisecondsRoundedUp) ms")
+    }
+
+    private func setOutOfMemory(_ isOut: Bool) {
+        guard let set = subject.setOutOfMemory, story.model.isOutOfMemory != isOut else { return }
+        set(isOut)
+        story.model.isOutOfMemory = isOut
+        log.append("out of memory: \(isOut)")
+    }
+
+    /// Restarts the server with one key that has expired, and one that has not.
+    func restart() throws {
+        setOutOfMemory(false)
+        try beginStory()
+        let takes = zip(story.names, [Int64(600_000), 5_000]).map { name, ttl in
+            var command = Command(
+                .verb(.take(milliseconds: ttl, .numbered(5))), key: name, token: Token(number: random.next()))
+            command.spelling = .source
+            return command
+        }
+        if try !compare(takes) { try beginStory() }
+        let time = .seconds(6) + overtime + slowest * 2
+        if subject.setClock == nil { sleep(UInt32(time.secondsRoundedUp)) } else { setClock(by: time) }
+        try subject.restart()
+        story.model.forgetScripts()
+        log.append("the server is restarted")
+        try connect()
+        try subscribe()
+        if try !compare(story.names.map { Command(asking: .key, key: $0) }) { try beginStory() }
+    }
+}
+
+// MARK: - Links
+
+extension Comparison {
+    private func next(of link: BlockingLink) throws -> LinkEvent {
+        let event = link.next(until: BootClock.nanoseconds + 60_000_000_000)
+        if case .closed(let reason, _) = event { try require(false, "the link ended: \(reason)") }
+        try require(event != nil, "the server says nothing on link \(links.firstIndex { $0 === link } ?? -1)")
+        return event!
+    }
+
+    private func connect() throws {
+        for link in links { link.end() }
+        links = try [Redlock.Configuration().holder.identity, .anonymous, .anonymous].enumerated().map {
+            index, identity in
+            try BlockingLink(isListener: index == 2) { subject.makeLinks($0, identity) }
+        }
+        guard case .connected(.server(let facts)) = try links.map(next)[0],
+            case .identity(.server(let again)) = try ask([Command(asking: .identity)], over: links[1])[0]
+        else { return try require(false, "the server does not say what it is") }
+        try require(
+            again.name == facts.name && again.incarnation == facts.incarnation && again.incarnation != nil
+                && !again.isReplica,
+            "\(facts), and then \(again)")
+    }
+
+    private func ask(_ commands: [Command], over link: BlockingLink) throws -> [Answer] {
+        link.send(commands)
+        var answers: [Answer] = []
+        while answers.count < commands.count {
+            if case .answers(let more) = try next(of: link) { answers += more }
+        }
+        try require(answers.count == commands.count, "\(answers.count) answers to \(commands.count) commands")
+        return answers
+    }
+
+    private func subscribe() throws {
+        guard subject.capabilities.hasChannels else { return }
+        // Redis 8.8 takes no subscription while it is out of memory.
+        setOutOfMemory(false)
+        links[2].subscribe(to: story.names[0])
+        while true {
+            if case .pushes(let pushes) = try next(of: links[2]), pushes.contains(.subscribed) { return }
+        }
+    }
+
+    /// Waits for the messages of one batch. One that should not have been sent shows with the next.
+    private func hear(_ messages: [Channel.Message]) throws {
+        // PostgreSQL sends equal messages of one transaction once.
+        var distinct: Set<Channel.Message> = []
+        let expected = messages.filter { distinct.insert($0).inserted || subject.capabilities != .postgreSQL }
+        var heard: [Channel.Message] = []
+        while heard.count < expected.count {
+            guard case .pushes(let pushes) = try next(of: links[2]) else { continue }
+            for case .message(let message, story.names[0]) in pushes { heard.append(message) }
+        }
+        try require(heard == expected, "the subscriber hears \(heard), and by the model \(expected)")
+    }
+}

@@ -1,0 +1,39 @@
+import RedlockCore
+import RedlockTestSupport
+import Testing
+
+/// The simulator runs on the node model. This suite is why its results hold for real servers.
+@Suite(
+    "Every store against the node model",
+    .enabled(if: !Sanitizer.isActive, "servers cannot preload a sanitized clock shim"))
+struct ContractTests {
+    /// Every answer that the contract allows for each verb.
+    private static let answers: Set = [
+        "take granted", "take tooLow", "take refused", "take failed", "extend granted", "extend refused",
+        "extend missing",
+        "repair granted", "repair refused", "raise granted", "raise tooLow", "raise refused", "raise missing",
+        "release released", "release granted", "release refused", "release missing", "ask key",
+    ]
+
+    /// Every reason for a refusal, on stores that have all kinds of locks.
+    private static let obstacles: Set = ["holder", "name", "done", "otherPermits", "permitTaken", "readers", "line"]
+
+    /// Slow with the package traits: each store starts twice, and a key of etcd takes 10 s to expire.
+    @Test(
+        "Two clients get the model's answers and messages, while the clock is set and after a restart",
+        arguments: Product.installed)
+    func sameAnswers(product: Product) async throws {
+        let missing = try await onOwnThread {
+            let subject = try product.start()
+            let comparison = try Comparison(subject, seed: isThorough ? 2 : 1)
+            let batches = subject.capabilities.hasAllModes ? (isThorough ? 4_000 : 1_500) : 500
+            try comparison.run(batches: batches)
+            try comparison.restart()
+            try comparison.run(batches: batches)
+            try comparison.runCrowds(batches: 40)
+            return Self.answers.union(subject.capabilities.hasAllModes ? Self.obstacles : []).subtracting(
+                comparison.seen)
+        }
+        #expect(missing == [])
+    }
+}

@@ -1,0 +1,153 @@
+import RedlockCore
+import RedlockNodeModel
+import RedlockSimulation
+
+/// Random commands on names that the server has not seen before, and what the model answers.
+struct Story {
+    /// A third client is subscribed to the first.
+    let names: [[UInt8]]
+    var model: StoredKeys
+    private let store: Capabilities
+    /// The commands that took a key, or tried to.
+    private var takes: [Command] = []
+    /// The clients that may have set a key with each token. Their labels differ.
+    private var setters: [Token: Set<Int>] = [:]
+
+    /// - Parameter server: A model with the scripts and the memory that the server has now.
+    init(number: Int, names count: Int = 3, _ store: Capabilities, server: StoredKeys) {
+        names = (0..<count).map { [UInt8]("\(number):\($0)".utf8) }
+        self.store = store
+        model = server.emptied()
+        for _ in names { _ = model.addResource() }
+    }
+
+    /// When keys, shared holders and entries of queues end, in milliseconds of the server's clock.
+    var expiries: [Int64] {
+        let queued: [Int64] = model.queues.flatMap { $0.entries.map(\.expiresAt) + [$0.expiresAt] }
+        return model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt) + queued.filter { $0 > 0 }
+    }
+
+    /// Returns the command as this client sends it.
+    mutating func send(_ command: Command, from client: Int) -> Command {
+        var command = command
+        if command.setsKey { setters[command.token, default: []].insert(client) }
+        command.isForeign = setters[command.token] != [client]
+        return command
+    }
+
+    /// Returns the model's answer, and the messages that the subscriber gets.
+    mutating func execute(_ command: Command, needsScript: Bool, at wall: Nanoseconds) -> (
+        answer: Answer, messages: [Channel.Message]
+    ) {
+        (model.hasScripts, model.hasQueues) = (store == .redis && needsScript, store == .redis)
+        if let refusal = store.refusal(of: command) { return (refusal, []) }
+        let command = store.received(command)
+        let resources = command.names.map { names.firstIndex(of: $0) ?? -1 }
+        model.forgetMessages()
+        var (answer, _) =
+            command.mode == .several
+            ? model.execute(command, on: resources, at: wall.count)
+            : model.execute(command, on: resources[0], at: wall.count)
+        if case .key(var report) = answer {
+            report.subscribers = resources == [0] ? 1 : 0
+            answer = .key(report)
+        }
+        let messages = model.published.filter { $0.resource == 0 && store.hasChannels }.map(\.message)
+        return (store.reported(answer, to: command), messages)
+    }
+}
+
+// MARK: - Random commands
+
+extension Story {
+    mutating func nextCommand(_ random: inout SplitMix64) -> Command {
+        let ttl: Int64 = random.choose(store.hasWallClock ? [2_000, 5_000, 20_000, 600_000] : [5_000, 600_000])
+        let number = Int64.random(in: 1...12, using: &random)
+        let choice = Int.random(in: 0..<20, using: &random)
+        guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
+        var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
+        if Bool.random(using: &random) { command.spelling = .source }
+        if command.isTake || command.verb == .release() { command.entry = entry(&random) }
+        return command
+    }
+
+    /// A command for most names, with long rows of one kind. Most tokens are those of the holders.
+    mutating func nextCrowd(_ random: inout SplitMix64) -> [Command] {
+        let verbs: [Verb] = [
+            .take(milliseconds: 600_000), .take(milliseconds: 600_000), .extend(milliseconds: 900_000), .release(),
+            .release(),
+        ]
+        var (verb, entry) = (verbs[0], WaitQueue.Entry?.none)
+        return names.indices.compactMap { index in
+            if index == 0 || random.next() % 25 == 0 {
+                verb = random.choose(verbs)
+                entry = verb == .release() ? random.choose([nil, WaitQueue.Entry()]) : nil
+            }
+            let fresh = Token(number: random.next())
+            var command = Command(.verb(verb), key: names[index], token: fresh, entry: entry)
+            switch random.next() % 60 {
+            case 0...3: return nil
+            case 4...5: return Command(asking: .key, key: names[index])
+            case 6 where store.hasAllModes && model.keys[index]?.form == .lock:
+                command = Command(.verb(.take(milliseconds: 600_000, .contended)), key: names[index], token: fresh)
+                command.entry = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 600_000)
+            case 15... where !command.isTake && model.keys[index]?.form == .lock:
+                command.token = model.keys[index]?.token ?? fresh
+            default: break
+            }
+            return command
+        }
+    }
+
+    /// One of a few orders, so that requests come again.
+    private func entry(_ random: inout SplitMix64) -> WaitQueue.Entry? {
+        let number = Int64.random(in: 0..<8, using: &random)
+        guard number > 1 else { return number == 0 ? nil : WaitQueue.Entry() }
+        return WaitQueue.Entry(
+            order: WaitQueue.Order(arrival: .seconds(number)), milliseconds: random.choose([0, 6_500, 30_500, 30_500]))
+    }
+
+    /// A take has a fresh token, as each attempt has.
+    private mutating func take(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
+        let others: [Mode] = [
+            .once, .once, .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .several, .several,
+        ]
+        let mode = random.choose(others + Array(repeating: .exclusive, count: store.hasAllModes ? 5 : 60))
+        let ways: [Verb.Take] = [.contended, .numbered(number), .plain]
+        let take = random.choose(ways.prefix(mode == .exclusive ? 3 : mode == .several ? 2 : 1))
+        let key =
+            mode == .several
+            ? NameList.joined(Array(random.choose([names[...1], names[1...], names[...]]))) : random.choose(names)
+        let verb = Verb.take(milliseconds: number == 1 ? 4_999 : ttl, take)
+        takes.append(
+            Command(
+                .verb(verb), key: key, token: Token(number: random.next()),
+                mode: mode))
+        return takes[takes.count - 1]
+    }
+
+    /// A command with the token of an earlier take, most often of one that has its key.
+    private func followUp(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
+        let tokens = model.keys.compactMap { $0?.token } + model.rows.joined().map(\.token)
+        let holders = takes.filter { tokens.contains($0.token) }
+        let take = random.choose(holders + holders + takes.suffix(3))
+        var verbs: [Verb] = [.extend(milliseconds: ttl), .extend(milliseconds: ttl), .repair(milliseconds: ttl)]
+        verbs += Array(repeating: .release(), count: 4)
+        if take.mode == .exclusive || take.mode == .several { verbs += [.raise(to: number), .raise(to: number)] }
+        if take.mode == .exclusive || take.mode == .once {
+            let remains: [Remains] = [.lock(milliseconds: ttl), .marker(milliseconds: ttl), .marker(milliseconds: 0)]
+            verbs += remains.map { .release(leaving: $0) }
+        }
+        let operation = random.choose(
+            verbs.map { .verb($0) } + (take.mode.hasRows ? [] : [Command.Operation.requestHandOver]))
+        return Command(
+            operation, key: take.key, token: take.token,
+            mode: take.mode)
+    }
+}
+
+extension SplitMix64 {
+    mutating func choose<Element>(_ elements: some Collection<Element>) -> Element {
+        elements.randomElement(using: &self)!
+    }
+}

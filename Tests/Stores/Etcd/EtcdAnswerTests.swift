@@ -1,0 +1,127 @@
+import RedlockCore
+import RedlockIO
+import RedlockJSON
+import Testing
+
+@testable import RedlockEtcd
+
+/// What comes over the network may come from any program.
+@Suite("Answers of etcd")
+struct EtcdAnswerTests {
+    @Test("The range of a prefix that ends with the highest byte ends after the byte before")
+    func endOfRange() { #expect(EtcdKeys.end(of: [1, 2, 0xff]) == [1, 3]) }
+
+    @Test("Base64 has the examples of RFC 4648, and gives back all bytes")
+    func base64() {
+        for (text, encoded) in [
+            ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="),
+            ("foobar", "Zm9vYmFy"),
+        ] {
+            #expect(Base64.encode(text.utf8) == encoded)
+            #expect(Base64.decode(encoded) == [UInt8](text.utf8))
+        }
+        let bytes = (0...255).map { UInt8($0) }
+        #expect(Base64.decode(Base64.encode(bytes)) == bytes)
+    }
+
+    @Test(
+        "Text that is not Base64 is refused", arguments: ["Zg", "Zg=", "Zg==Zg==", "====", "Z===", "Zm9_", "Zm 9", "é"])
+    func notBase64(text: String) {
+        #expect(Base64.decode(text) == nil)
+    }
+
+    @Test(
+        "What is not an answer of the gateway ends the link",
+        arguments: [
+            "", "null", "[]", "7", "{", "not found", "<html>", #"{"a":1}{"a":2}"#, #"{"a":1.5}"#, "{\"a\":\"\u{1}\"}",
+            String(repeating: "[", count: 100_000), #"{"a":"\ud800"}"#,
+            "{" + (0...1_000).map { "\"\($0)\":0" }.joined(separator: ",") + "}",
+        ])
+    func garbage(text: String) {
+        guard case .failure(let failure) = EtcdAnswer.read([UInt8](text.utf8), status: 200) else {
+            Issue.record("it was read")
+            return
+        }
+        #expect(failure.errorKind == nil)
+        #expect(failure.text.contains("not the JSON gateway"))
+    }
+
+    @Test("An error says what to do, in the words of every version")
+    func errors() {
+        func failure(_ text: String, status: Int = 400) -> EtcdFailure? {
+            if case .failure(let failure) = EtcdAnswer.read([UInt8](text.utf8), status: status) { failure } else { nil }
+        }
+        let denied = failure(
+            #"{"error":"etcdserver: permission denied","message":"etcdserver: permission denied","code":7}"#)
+        #expect(denied?.errorKind == .denied)
+        #expect(denied?.text.contains("readwrite for the prefix redlock/") == true)
+        #expect(
+            failure(#"{"code":5,"message":"etcdserver: requested lease not found","details":[]}"#)?.isLeaseMissing
+                == true)
+        #expect(failure(#"{"code":16,"message":"etcdserver: invalid auth token"}"#)?.isSignedOut == true)
+        #expect(failure(#"{"code":14,"message":"etcdserver: no leader"}"#)?.kind == .notReady)
+        #expect(failure(#"{"error":{"grpc_code":14,"message":"no leader"}}"#, status: 200)?.kind == .notReady)
+        #expect(failure("{}", status: 302)?.text == "its error has no message")
+        #expect(failure(#"{"code":2,"message":"\u001b[2J"}"#)?.text.contains("\u{1b}") == false)
+    }
+
+    private static let token = Token(number: 7)
+
+    private static let operations: [Command.Operation] = [
+        .verb(.take(milliseconds: 9_000)), .verb(.take(milliseconds: 9_000, .contended)),
+        .verb(.take(milliseconds: 9_000, .numbered(5))),
+        .verb(.raise(to: 5)), .verb(.extend(milliseconds: 9_000)), .verb(.repair(milliseconds: 9_000)),
+        .verb(.release()),
+        .verb(.release(leaving: .lock(milliseconds: 9_000))), .ask(.clock), .ask(.identity),
+    ]
+
+    /// Answers that lack what a transaction has, or have it in another form.
+    private static let strange: [JSON] = [
+        .null, .object([]), .record(["succeeded": "true"]), .record(["succeeded": 1]),
+        .record(["responses": .array([.null, 3, "x"])]), .record(["responses": "none"]),
+        .record(["responses": .array([.record(["response_range": .record(["kvs": .array([.record(["key": "?"])])])])])]
+        ),
+        .record(["succeeded": false, "responses": .array([.record(["response_txn": .null])])]),
+    ]
+
+    @Test("A strange result of a transaction grants nothing", arguments: operations)
+    func strangeResults(operation: Command.Operation) {
+        let script = EtcdScript(Command(operation, key: [1], token: Self.token))
+        for result in Self.strange {
+            guard case .answer(let answer) = script.outcome(result, 0) else { continue }
+            #expect(answer.vote != .granted, "\(result.compact)")
+        }
+    }
+
+    @Test("A lease ID says the ttl of its keys, and IDs of a longer ttl are greater")
+    func leases() {
+        var generator = SystemRandomNumberGenerator()
+        for seconds: Int64 in [1, 5, 60, 86_400] {
+            let id = EtcdLease.makeID(seconds: seconds, using: &generator)
+            #expect(EtcdLease.seconds(of: id) == seconds)
+            #expect(id > EtcdLease.firstID(seconds: seconds))
+            #expect(id < EtcdLease.firstID(seconds: seconds + 1))
+        }
+        #expect(EtcdLease.makeID(seconds: .max, using: &generator) > 0)
+    }
+
+    @Test("The doctor hears of a database that is nearly full or never compacted")
+    func remarks() {
+        func seen(_ size: Int64, hasAllHistory: Bool = false) -> String {
+            EtcdCluster.remarks(status: .record(["dbSize": .number(size << 20)]), hasAllHistory: hasAllHistory).map(
+                \.seen
+            ).joined()
+        }
+        #expect(seen(1_536) == "")
+        #expect(seen(1_537).contains("1537 MiB"))
+        #expect(seen(1, hasAllHistory: true).contains("never compacted"))
+    }
+
+    @Test("The gateway's refusal of a certificate with a common name says what to do")
+    func commonName() {
+        let body = "CommonName of client sending a request against gateway will be ignored and not used as expected\n"
+        #expect(throws: EtcdFailure.self) { try EtcdAnswer.read([UInt8](body.utf8), status: 400).get() }
+        guard case .failure(let failure) = EtcdAnswer.read([UInt8](body.utf8), status: 400) else { return }
+        #expect(failure.text.contains("make one without"))
+    }
+}

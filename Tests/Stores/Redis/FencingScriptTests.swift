@@ -1,0 +1,212 @@
+import RedlockCore
+import RedlockServers
+import Testing
+
+@testable import RedlockRedis
+
+/// The effects and replies of the fencing scripts on a real server.
+@Suite struct FencingScriptTests {
+    private func run(_ cluster: LocalCluster, _ operation: Command.Operation, token: UInt64 = 1) -> Answer {
+        cluster.answer(to: Command(operation, key: [UInt8]("k".utf8), token: Token(number: token)))
+    }
+
+    private func acquire(_ cluster: LocalCluster, _ number: Int64, token: UInt64 = 1) -> Answer {
+        run(cluster, .verb(.take(milliseconds: 60_000, .numbered(number))), token: token)
+    }
+
+    @Test("A number has no expiry, and loses one that an older version set")
+    func noExpiry() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        #expect(acquire(cluster, 100) == .granted)
+        #expect(node.command("GET", "{k}:fencing") == .string("100"))
+        #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
+        node.command("PEXPIRE", "{k}:fencing", "1000000")
+        #expect(run(cluster, .verb(.raise(to: 101))) == .granted)
+        #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
+        node.command("PEXPIRE", "{k}:fencing", "1000000")
+        node.command("DEL", "k")
+        #expect(acquire(cluster, 102) == .granted)
+        #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
+    }
+
+    @Test("The floor replaces a missing number")
+    func floorReplacesNumber() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        node.command("SET", Command.floorKey, "500")
+        #expect(acquire(cluster, 500) == .tooLow(500))
+        #expect(run(cluster, .verb(.raise(to: 500))) == .tooLow(500))
+        #expect(node.command("EXISTS", "{k}:fencing") == .integer(0))
+        #expect(run(cluster, .verb(.raise(to: 501))) == .granted)
+        // An existing number counts, whatever the floor is.
+        node.command("SET", Command.floorKey, "900")
+        #expect(run(cluster, .verb(.raise(to: 502))) == .granted)
+        #expect(node.command("GET", Command.floorKey) == .string("900"))
+    }
+
+    @Test("A floor that is not a number is an error, and nothing is set", arguments: ["x", "-1", "6755399441055744"])
+    func invalidFloorCases(value: String) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        cluster.nodes[0].command("SET", Command.floorKey, value)
+        guard case .failed(let error) = acquire(cluster, 100), case let text = error.text else {
+            throw CancellationError()
+        }
+        #expect(text.hasPrefix("FENCING the key of the floor (redlock:fencing-floor) holds no whole number below"))
+        #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
+        // The script reads the floor only if the number is missing.
+        cluster.nodes[0].command("SET", "{k}:fencing", "99")
+        #expect(acquire(cluster, 100) == .granted)
+    }
+
+    // MARK: Forgetting numbers
+
+    private func forget(
+        _ cluster: LocalCluster, cutoff: Int64, age: Int64 = 0, dry: Bool = false
+    ) -> [BlockingClient.Answer] {
+        let keys = [Command.floorKey] + ["a", "b", "c", "d", "e", "g"].map { "\($0):fencing" }
+        let answer = cluster.nodes[0].command(
+            ["EVAL", Script.forgetNumbers.source, "7"] + keys + [String(cutoff), String(age), dry ? "1" : "0"])
+        guard case .array(let elements) = answer else {
+            Issue.record("\(String(describing: answer))")
+            return []
+        }
+        return elements
+    }
+
+    private func counts(
+        floor: Int64, _ seen: Int64, _ deleted: Int64, _ bad: Int64 = 0, _ others: Int64 = 0
+    ) -> [BlockingClient.Answer] {
+        [.string(String(floor))]
+            + [seen, deleted, bad, others].map { BlockingClient.Answer.integer($0) }
+    }
+
+    @Test("Forgetting raises the floor and deletes all numbers up to it")
+    func forgetting() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        for (key, value) in [
+            ("a:fencing", "99"), ("b:fencing", "100"), ("c:fencing", "101"), ("d:fencing", "4503599627370497"),
+            ("e:fencing", "word"), ("f", "1"),
+        ] { node.command("SET", key, value) }
+        node.command("RPUSH", "g:fencing", "1")
+        #expect(forget(cluster, cutoff: 100, dry: true) == counts(floor: 100, 4, 2, 1, 2))
+        #expect(node.command("DBSIZE") == .integer(7))
+        #expect(forget(cluster, cutoff: 100) == counts(floor: 100, 4, 2, 1, 2))
+        #expect(node.command("GET", Command.floorKey) == .string("100"))
+        #expect(node.command("PTTL", Command.floorKey) == .integer(-1))
+        #expect(node.command("EXISTS", "a:fencing", "b:fencing") == .integer(0))
+        #expect(node.command("EXISTS", "c:fencing", "d:fencing", "e:fencing", "f", "g:fencing") == .integer(5))
+        // A second run with a lower cutoff deletes nothing more, and never lowers the floor.
+        #expect(forget(cluster, cutoff: 50) == counts(floor: 100, 2, 0, 1, 2))
+        #expect(node.command("GET", Command.floorKey) == .string("100"))
+    }
+
+    @Test("Forgetting is limited by the node's clock")
+    func forgettingLimits() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        let node = cluster.nodes[0]
+        // The caller's clock is far ahead.
+        let day: Int64 = 86_400_000_000
+        guard case .string(let text)? = forget(cluster, cutoff: Limits.fencingProposal, age: day).first,
+            let floor = Int64(text), case .array(let time) = node.command("TIME"), case .string(let seconds) = time[0]
+        else { throw CancellationError() }
+        #expect(floor <= (Int64(seconds) ?? 0) * 1_000_000 + 1_000_000 - day)
+    }
+
+    @Test(
+        "A floor that clients may refuse stops forgetting",
+        arguments: [("SET", "word"), ("SET", "4503599627370497"), ("RPUSH", "1")])
+    func invalidFloor(verb: String, value: String) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        cluster.nodes[0].command(verb, Command.floorKey, value)
+        cluster.nodes[0].command("SET", "a:fencing", "1")
+        guard
+            case .error(let text) = cluster.nodes[0].command(
+                "EVAL", Script.forgetNumbers.source, "1", Command.floorKey, "100", "0", "0")
+        else { throw CancellationError() }
+        #expect(text.hasPrefix("FENCING the floor of the fencing numbers is not a whole number"))
+        #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))
+    }
+
+    // MARK: Which numbers are accepted
+
+    @Test("Only a higher number is accepted")
+    func higherOnly() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        cluster.nodes[0].command("SET", "{k}:fencing", "100")
+        #expect(acquire(cluster, 100) == .tooLow(100))
+        #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(1))
+        #expect(run(cluster, .verb(.raise(to: 100))) == .tooLow(100))
+        #expect(run(cluster, .verb(.raise(to: 99))) == .tooLow(100))
+        #expect(run(cluster, .verb(.raise(to: 101))) == .granted)
+        #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("101"))
+    }
+
+    @Test("A lock that another client holds is unchanged, and so is its number")
+    func heldByAnother() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        #expect(acquire(cluster, 100, token: 2) == .granted)
+        guard case .refused(_, let left?, Token(number: 2), 0) = acquire(cluster, 200) else {
+            throw CancellationError()
+        }
+        #expect((1...60_000).contains(left.millisecondsRoundedUp))
+        guard case .refused = run(cluster, .verb(.raise(to: 300))) else { throw CancellationError() }
+        #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))
+        // A key without a ttl, or one that is not a string, also counts as another client's.
+        cluster.nodes[0].command("SET", "k", "foreign")
+        #expect(acquire(cluster, 200) == .refused(remaining: .forever))
+        cluster.nodes[0].command("DEL", "k")
+        cluster.nodes[0].command("RPUSH", "k", "x")
+        #expect(acquire(cluster, 200) == .refused(remaining: .forever))
+        cluster.nodes[0].command("DEL", "k")
+        #expect(run(cluster, .verb(.raise(to: 300))) == .missing)
+        #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))
+    }
+
+    @Test(
+        "A stored value that is not a number is an error, and nothing is set",
+        arguments: [
+            "", "no number", "-1", "1.5", "1e3", "0x10", " 7", "nan", "inf", "6755399441055744", "9007199254740990",
+            "9007199254740991", "9007199254740992", "9223372036854775807", "99999999999999999999999",
+        ])
+    func invalidNumber(value: String) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        cluster.nodes[0].command("SET", "{k}:fencing", value)
+        let error = Answer.failed(
+            .other,
+            "FENCING the key of the number holds no whole number below 6755399441055744. "
+                + "Mend it: redlock doctor --resource")
+        #expect(acquire(cluster, 100) == error)
+        #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
+        cluster.nodes[0].command("SET", "k", "0000000000000000000000000000000100000000")
+        #expect(run(cluster, .verb(.raise(to: 100))) == error)
+        #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string(value))
+    }
+
+    @Test("A number key of another type is an error, and the lock is not set")
+    func wrongType() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        cluster.nodes[0].command("RPUSH", "{k}:fencing", "1")
+        guard case .failed(let error) = acquire(cluster, 100), case let text = error.text else {
+            throw CancellationError()
+        }
+        #expect(text.hasPrefix("FENCING the key of the number: WRONGTYPE"))
+        #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
+    }
+
+    @Test("Numbers up to the highest are stored exactly, and higher ones are refused")
+    func highestNumber() throws {
+        let cluster = try LocalCluster(nodes: 1)
+        #expect(acquire(cluster, Limits.fencingNumber - 2) == .granted)
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .granted)
+        #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("6755399441055743"))
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .tooLow(Limits.fencingNumber - 1))
+        let error = Answer.failed(.other, "FENCING the number offered is too high")
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber + 1))) == error)
+        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber))) == .granted)
+        cluster.nodes[0].command("DEL", "k", "{k}:fencing")
+        #expect(acquire(cluster, Limits.fencingNumber + 1) == error)
+        #expect(cluster.nodes[0].command("EXISTS", "k", "{k}:fencing") == .integer(0))
+    }
+}

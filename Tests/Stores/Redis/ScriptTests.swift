@@ -1,0 +1,52 @@
+import RedlockCore
+import RedlockServers
+import Testing
+
+@testable import RedlockRedis
+
+/// What the scripts do about states that the node model does not have. Tests/NodeContract has the rest.
+@Suite struct ScriptTests {
+    private func acquirePermit(_ cluster: LocalCluster, _ permit: UInt16, owner: UInt64) -> Answer {
+        cluster.answer(
+            to: Command(
+                .verb(.take(milliseconds: 60_000, .contended)), key: [0x6b], token: Token(number: owner),
+                mode: .permit(permit, of: 2)))
+    }
+
+    @Test("Redis computes the same digests", arguments: [Script.release, .extend, .acquire, .acquireShared, .raise])
+    func digests(script: Script) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        #expect(cluster.nodes[0].command("SCRIPT", "LOAD", script.source) == .string(script.digest))
+    }
+
+    @Test("No permit is leaked if one of the keys of a semaphore is evicted", arguments: ["k", "k{k}:redlock-holders"])
+    func evicted(key: String) throws {
+        let cluster = try LocalCluster(nodes: 1)
+        #expect(acquirePermit(cluster, 0, owner: 1) == .granted)
+        #expect(cluster.nodes[0].command("DEL", key) == .integer(1))
+        // What is left lasts as long as the holder could have.
+        cluster.nodes[0].command("PEXPIRE", "k", "0")
+        #expect([0, 1].map { acquirePermit(cluster, $0, owner: 2 + UInt64($0)) } == [.granted, .granted])
+        #expect(acquirePermit(cluster, 0, owner: 4).vote == .heldByAnother)
+    }
+}
+
+extension LocalCluster {
+    /// What the first node answers to a command that changes a lock.
+    func answer(to command: Command) -> Answer {
+        func reply(_ answer: BlockingClient.Answer?) -> Reply {
+            switch answer {
+            case .array(let elements): .list(elements.map(reply))
+            case .error(let text): .error(text)
+            case .integer(let number): .integer(number)
+            case .string(let text): .text(text)
+            case .status("OK"): .ok
+            default: .unexpected("\(String(describing: answer))")
+            }
+        }
+        var (command, formatter) = (command, CommandFormatter())
+        command.spelling = .source
+        let client = try? BlockingClient(port: nodes[0].port)
+        return Answer(reply(client?.send(formatted: formatter.format(command).bytes)), to: command.verb!)
+    }
+}

@@ -1,0 +1,150 @@
+import RedlockCore
+import RedlockIO
+import Testing
+
+@testable import RedlockSQL
+
+/// Commands that share a transaction, and what becomes of each.
+@Suite("A batch of commands for a SQL server")
+struct SQLBatchTests {
+    private static let token = Token(number: 7)
+
+    private static func script(_ operation: Command.Operation, _ key: String) -> SQLScript {
+        SQLScript(
+            Command(operation, key: [UInt8](key.utf8), token: token), of: .postgreSQL)
+    }
+
+    /// Results of statements: rows that were changed, or the values of a row.
+    private static let changed = SQLResult(row: ["1"], changed: 1)
+    private static let none = SQLResult()
+    private static func held(_ milliseconds: Int) -> SQLResult { SQLResult(row: ["0", "\(milliseconds)", "0"]) }
+
+    /// The keys of each statement.
+    private static func keys(_ batch: SQLBatch) -> [String] {
+        batch.statements.compactMap {
+            switch $0 {
+            case .take(let key, _, _, _, _), .free(let key, _): String(decoding: key, as: UTF8.self)
+            case .together(let changes): String(decoding: changes.flatMap(\.key), as: UTF8.self)
+            default: nil
+            }
+        }
+    }
+
+    /// Takes whose common statement has failed.
+    private static func apart(_ keys: [String]) -> SQLBatch {
+        var batch = SQLBatch(keys.map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        #expect(Self.keys(batch) == [keys.joined()])
+        batch.failed(SQLFailure(scope: .statement, statement: 0, reason: "one of them"))
+        #expect(Self.keys(batch) == keys)
+        return batch
+    }
+
+    @Test("Statements are sorted by key, neighbours are joined, and a release still follows its SET")
+    func order() {
+        var batch = SQLBatch([
+            Self.script(.verb(.take(milliseconds: 9)), "b"), Self.script(.verb(.release()), "b"),
+            Self.script(.verb(.take(milliseconds: 9)), "a"),
+        ])
+        #expect(Self.keys(batch) == ["ab", "b"])
+        let holders = ["62", "\(Self.token)", "0", "61", "\(Token(number: 8))", "0"]
+        batch.succeeded([SQLResult(row: holders), SQLResult(row: ["0"], changed: 1)])
+        #expect(Self.keys(batch) == ["a"], "only a second transaction asks why a key was refused")
+        batch.succeeded([Self.none, Self.held(5)])
+        #expect(batch.result == [.granted, .released, .refused()], "in the order of the commands")
+    }
+
+    @Test("No statement is joined across another one")
+    func neighbours() {
+        let verbs: [Verb] = [.release(), .take(milliseconds: 9), .take(milliseconds: 9, .contended), .release()]
+        let batch = SQLBatch(zip(verbs, ["a", "b", "c", "d"]).map { Self.script(.verb($0), $1) })
+        #expect(Self.keys(batch) == ["ab", "c", "d"])
+    }
+
+    @Test("If a statement fails, its command gets the error, and the others are carried out")
+    func failure() {
+        var batch = Self.apart(["a", "b", "c"])
+        batch.failed(SQLFailure(scope: .statement, statement: 1, reason: "ERR no"))
+        #expect(Self.keys(batch) == ["a", "c"])
+        batch.succeeded([Self.changed, Self.changed])
+        #expect(batch.result == [.granted, .failed(.other, "ERR no"), .granted])
+    }
+
+    @Test("A deadlock is repeated three times, then its statement counts as failed")
+    func deadlock() {
+        var batch = Self.apart(["a", "b"])
+        let failure = SQLFailure(scope: .passing, statement: 0, reason: "ERR deadlock")
+        for _ in 1...3 {
+            batch.failed(failure)
+            #expect(Self.keys(batch) == ["a", "b"])
+        }
+        batch.failed(failure)
+        #expect(Self.keys(batch) == ["b"])
+    }
+
+    @Test("A release waits for a locked row three more times, and other commands do not")
+    func lockedRow() {
+        let failure = SQLFailure(scope: .briefWait, statement: 0, reason: "locked")
+        var batch = SQLBatch([Self.script(.verb(.release()), "a")])
+        for _ in 1...3 {
+            batch.failed(failure)
+            #expect(Self.keys(batch) == ["a"])
+        }
+        batch.failed(failure)
+        #expect(batch.result == [.failed(.other, "locked")])
+        batch = SQLBatch([Self.script(.verb(.extend(milliseconds: 9)), "a")])
+        batch.failed(failure)
+        #expect(batch.result == [.failed(.other, "locked")])
+    }
+
+    @Test(
+        "A key that is ours counts as extended only if it was changed, or lasts long enough",
+        arguments: [Verb.extend(milliseconds: 9), .repair(milliseconds: 9)])
+    func notExtended(_ verb: Verb) {
+        func results(_ update: SQLResult, left: Int) -> [SQLResult] {
+            (verb == .extend(milliseconds: 9) ? [] : [Self.none]) + [
+                update, SQLResult(row: ["\(Self.token)", "\(left)", "0"]),
+            ]
+        }
+        let fresh = SQLBatch([Self.script(.verb(verb), "a")])
+        var batch = fresh
+        batch.succeeded(results(Self.none, left: 9))
+        #expect(batch.statements == fresh.statements)
+        batch.succeeded(results(Self.changed, left: 9))
+        #expect(batch.result == [.granted])
+        batch = fresh
+        batch.succeeded(results(Self.none, left: 10))
+        #expect(batch.result == [.granted])
+        batch = fresh
+        for _ in 0...SQLBatch.repetitions { batch.succeeded(results(Self.none, left: 9)) }
+        #expect(batch.result == [.failed(.other, "another process was extending the key")])
+    }
+
+    @Test("If the server can carry out nothing, all commands get the error")
+    func server() {
+        var batch = Self.apart(["a", "b"])
+        batch.failed(SQLFailure(scope: .server, statement: 0, reason: "READONLY no"))
+        #expect(batch.result == [.failed(.other, "READONLY no"), .failed(.other, "READONLY no")])
+    }
+
+    @Test("A key that another client is taking is asked for again, and then counts as held for 5 ms")
+    func undecided() {
+        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.take(milliseconds: 9, .contended)), $0) })
+        batch.succeeded([Self.none, Self.none, Self.changed, Self.none])
+        for _ in 1...2 {
+            #expect(Self.keys(batch) == ["a"])
+            batch.succeeded([Self.none, Self.none])
+        }
+        #expect(Self.keys(batch) == ["a"])
+        batch.succeeded([Self.none, Self.none])
+        #expect(batch.result == [.refused(milliseconds: 5), .granted])
+    }
+
+    @Test("A key whose release is in the same batch is not asked for again, because nobody would release it")
+    func undecidedAndReleased() {
+        var batch = SQLBatch([
+            Self.script(.verb(.take(milliseconds: 9, .contended)), "a"), Self.script(.verb(.release()), "a"),
+        ])
+        batch.succeeded([Self.none, Self.none, Self.none])
+        #expect(batch.result == [.refused(milliseconds: 5), .missing])
+    }
+}

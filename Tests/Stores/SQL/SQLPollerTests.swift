@@ -1,0 +1,91 @@
+import RedlockCore
+import RedlockIO
+import Testing
+
+@testable import RedlockSQL
+
+/// How releases are noticed on a store that tells nobody of them.
+@Suite("Reading keys again and again in place of messages")
+struct SQLPollerTests {
+    private final class Pushes {
+        var all: [Push] = []
+
+        func take() -> [Push] {
+            defer { all = [] }
+            return all
+        }
+    }
+
+    private static func make() -> (SQLPoller, Pushes) {
+        let pushes = Pushes()
+        let poller = SQLPoller { event in
+            guard case .pushes(let more) = event else { return }
+            pushes.all += more
+        }
+        return (poller, pushes)
+    }
+
+    private static func key(_ name: String) -> [UInt8] { [UInt8](name.utf8) }
+    private static let held = Answer.key(KeyReport(remaining: .seconds(60)))
+
+    @Test("A key is read at once and then every 100 ms, and its release is a message")
+    func release() {
+        let (poller, pushes) = Self.make()
+        #expect(poller.deadline == nil)
+        poller.subscribe(true, to: Self.key("a"))
+        #expect(poller.questions(at: 5).count == 1)
+        #expect(poller.deadline == nil, "one read at a time")
+        poller.handle(.answers([Self.held]))
+        #expect(pushes.take() == [.subscribed])
+        #expect(poller.deadline == Int64(100_000_005))
+        #expect(poller.questions(at: 6).isEmpty)
+        for _ in 1...2 {
+            #expect(poller.questions(at: poller.deadline ?? 0).count == 1)
+            poller.handle(.answers([.key(KeyReport())]))
+        }
+        #expect(pushes.take() == [.message(.free, key: Self.key("a"))], "once")
+    }
+
+    @Test("After an attempt, a free key is a message, although no read saw it held")
+    func betweenReads() {
+        let (poller, pushes) = Self.make()
+        func read() -> [Push] {
+            poller.handle(.answers(poller.questions(at: poller.deadline ?? 0).map { _ in .key(KeyReport()) }))
+            return pushes.take()
+        }
+        for name in ["a", "b"] { poller.subscribe(true, to: Self.key(name)) }
+        poller.assumeHeld(Self.key("a"))
+        #expect(read() == [.subscribed, .subscribed])
+        poller.assumeHeld(Self.key("a"))
+        #expect(read() == [.message(.free, key: Self.key("a"))])
+        #expect(read() == [])
+    }
+
+    @Test("Subscriptions are answered in their order, also if one ended meanwhile or the server fails")
+    func order() {
+        let (poller, pushes) = Self.make()
+        for name in ["a", "b"] { poller.subscribe(true, to: Self.key(name)) }
+        #expect(poller.questions(at: 1).count == 2)
+        poller.subscribe(false, to: Self.key("a"))
+        poller.subscribe(true, to: Self.key("c"))
+        poller.handle(.answers([.failed(.other, "ERR no"), .failed(.other, "ERR no")]))
+        #expect(pushes.take() == [.subscribed, .subscribed])
+        #expect(poller.questions(at: 2).count == 2, "the new key is read at once")
+        poller.handle(.answers([Self.held, Self.held]))
+        #expect(pushes.take() == [.subscribed])
+        for name in ["b", "c"] { poller.subscribe(false, to: Self.key(name)) }
+        #expect(poller.questions(at: .max / 2).isEmpty)
+        #expect(poller.deadline == nil)
+    }
+
+    @Test("A client reads 100 keys at most")
+    func limit() {
+        let (poller, pushes) = Self.make()
+        for number in 0...SQLPoller.keys { poller.subscribe(true, to: Self.key("\(number)")) }
+        let questions = poller.questions(at: 1)
+        poller.handle(.answers(questions.map { _ in Self.held }))
+        #expect(pushes.all.last == .refused("more than 100 subscriptions"))
+        #expect(pushes.take().count == 101)
+        #expect(poller.questions(at: .max / 2).count == 100)
+    }
+}
