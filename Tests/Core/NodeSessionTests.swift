@@ -283,7 +283,7 @@ import Testing
     func closed() {
         let moment = Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 2)))
         var session = NodeSession()
-        session.twin = Twin(first: 1, until: moment.now)
+        session.alias = Alias(first: 1, until: moment.now)
         session.close()
         let isDue = session.onTimer(at: moment, isHolding: false) != nil
         let isDialled = session.connect(ConnectionID(number: 1), at: moment)

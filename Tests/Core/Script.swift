@@ -399,14 +399,14 @@ extension Script {
         gathered = []
         body()
         var inputs = gathered.take()!
-        var twin = engine
+        var alias = engine
         var chance = generator
         var apart: [Directive] = []
-        for input in inputs.flatMap(pieces) { twin.handle(input, at: now, using: &chance, into: &apart) }
+        for input in inputs.flatMap(pieces) { alias.handle(input, at: now, using: &chance, into: &apart) }
         var together: [Directive] = []
         engine.handle(&inputs, at: now, using: &generator, into: &together)
         check()
-        if words(together) != words(apart) || engine.nextDeadline != twin.nextDeadline {
+        if words(together) != words(apart) || engine.nextDeadline != alias.nextDeadline {
             complain("together: \(words(together)); apart: \(words(apart))")
         }
         for directive in together { carryOut(directive) }

@@ -109,12 +109,12 @@ struct TurnedAwayTests {
             _ = try await redlock.acquire("resource", ttl: .seconds(60))
         }
         #expect(error?.code == .unavailable)
-        let twins = error?.votes.filter { $0.kind == .sameServer } ?? []
-        #expect(twins.count == 2)
+        let aliases = error?.votes.filter { $0.kind == .sameServer } ?? []
+        #expect(aliases.count == 2)
         let told = events.events.filter { $0.kind == .sameServer }
-        #expect(told.compactMap(\.node).sorted() == twins.map(\.node).sorted())
+        #expect(told.compactMap(\.node).sorted() == aliases.map(\.node).sorted())
         let first = try #require(error?.votes.first { $0.kind != .sameServer }).node
-        #expect(twins.allSatisfy { $0.detail == "the same server as \(first)" })
+        #expect(aliases.allSatisfy { $0.detail == "the same server as \(first)" })
         #expect(
             told.allSatisfy { $0.reason.hasPrefix("it is the same server as \(first), so its vote does not count") })
         await redlock.shutdown()

@@ -33,7 +33,7 @@ extension NodeSession {
     /// Why the node's grant of this order would not count; nil if it would. Inlined, because a call would copy the session.
     @inline(__always)
     func doubt(about order: Order, at now: Instant, _ rules: Rules) -> Vote.Failure? {
-        if let twin { return .sameServer(as: twin.first) }
+        if let alias { return .sameServer(as: alias.first) }
         guard let end = quarantineEnd, now < end else { return nil }
         guard order.isRenewal, rules.defect != .renewalsQuarantined else {
             return quarantine(at: now).map { .quarantined($0, at: now) }
@@ -47,7 +47,7 @@ extension NodeSession {
     /// lost only a key of ours is given it again, so that no other client gets it there. But a node that lost its data gets no
     /// repair: the next renewal would count that key, although the node may have forgotten its grant to another client.
     func isSentInDoubt(_ order: Order, at now: Instant) -> Bool {
-        guard twin == nil else { return false }
+        guard alias == nil else { return false }
         if order.isRenewal || order.command.operation == .ask(.key) { return true }
         guard order.command.isRepair, case .keyGone = distrust?.reason else { return false }
         return memory.quarantine.map { $0.until <= now } ?? true
@@ -62,7 +62,7 @@ extension NodeSession {
         guard answer.fits(operation) else { return .failed(.protocolViolation("the answer to another command")) }
         let vote = answer.vote
         // The server confirms the release under its other name.
-        if case .verb(.release) = operation { return twin.map { .failed(.sameServer(as: $0.first)) } ?? vote }
+        if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
         guard let failure = doubt(about: order, at: moment.now, moment.rules), vote.isOurs else { return vote }
         return .failed(failure)
     }

@@ -83,7 +83,7 @@ struct NodeSession: Sendable {
     /// The servers that its address led to lately.
     var names = ServerNames()
     /// The node that has this server's vote, if it is another node.
-    var twin: Twin?
+    var alias: Alias?
     private var lastHeard = Instant(nanoseconds: 0)
     private(set) var dialledAt = Instant(nanoseconds: 0)
     private var connectedAt = Instant(nanoseconds: 0)
@@ -130,12 +130,12 @@ struct NodeSession: Sendable {
     /// Whether it is connected and not stalled, and its votes count.
     func isUsable(at now: Instant) -> Bool {
         guard case .ready = phase else { return false }
-        return !isStalled && twin == nil && quarantineEnd ?? now <= now
+        return !isStalled && alias == nil && quarantineEnd ?? now <= now
     }
 
     /// Whether it is connected and not stalled, and its answer to a release counts.
     var isResponsive: Bool {
-        if case .ready = phase { !isStalled && twin == nil } else { false }
+        if case .ready = phase { !isStalled && alias == nil } else { false }
     }
 
     var connection: ConnectionID? {
@@ -196,7 +196,7 @@ extension NodeSession {
         guard waitingCount < limit else { return .overloaded }
         switch phase {
         case .ready:
-            guard twin != nil || !isStalled else { return .stalled }
+            guard alias != nil || !isStalled else { return .stalled }
             return barrier(to: order, at: now, rules)
         case .connecting:
             return order.command.isRepair ? .unreachable("not connected") : nil
@@ -524,7 +524,7 @@ extension NodeSession {
         }
         if timedOut < unanswered.count { deadline = min(deadline, unanswered.look(at: timedOut) { $0.deadline }) }
         if !queued.isEmpty { deadline = min(deadline, queued.look(at: 0) { $0.deadline }) }
-        if let twin { deadline = min(deadline, twin.until) }
+        if let alias { deadline = min(deadline, alias.until) }
         if let quarantineEnd { deadline = min(deadline, quarantineEnd) }
         deadline = min(deadline, confirmation.timeout(policy))
         if isHolding || hasQueued { deadline = min(deadline, confirmationDeadline(policy)) }
@@ -553,7 +553,7 @@ extension NodeSession {
         }
         if confirmation.timeout(moment.policy) <= heardUntil { return .confirmationTimedOut }
         if isHolding || hasQueued, confirmationDeadline(moment.policy) <= moment.now { return .beginConfirmation }
-        if phase != .closed, let twin, twin.until <= moment.now { return .appoint }
+        if phase != .closed, let alias, alias.until <= moment.now { return .appoint }
         if isHolding, let command = sampleIfDue(at: moment) { return .send(command) }
         if isHolding, let command = probeIfDue(at: moment) { return .send(command) }
         switch phase {

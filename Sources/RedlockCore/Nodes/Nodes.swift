@@ -104,7 +104,7 @@ extension Nodes {
     }
 
     /// All nodes but second names of a server.
-    var distinct: NodeSet { all.filter { sessions[$0].twin == nil } }
+    var distinct: NodeSet { all.filter { sessions[$0].alias == nil } }
 
     /// Whether a shutdown has to wait. A key that stays on a minority keeps nobody out, so late nodes are awaited only if the
     /// others make no quorum.
@@ -456,7 +456,7 @@ extension Nodes {
 
     /// Dials a subscription connection, if it is of use and the node's other connection is ready.
     private mutating func listen(_ node: Int, _ batch: inout Batch) {
-        guard subscriptions.areWanted, case .ready = sessions[node].phase, sessions[node].twin == nil,
+        guard subscriptions.areWanted, case .ready = sessions[node].phase, sessions[node].alias == nil,
             subscriptions[node].phase == .idle
         else { return }
         dialListener(node, &batch)

@@ -35,7 +35,7 @@ struct Window: Sendable {
 extension NodeSession {
     /// Whether its votes count, at least those on renewals: now, or after the handshake or the stall that is under way.
     var mayVoteSoon: Bool {
-        connection != nil && twin == nil && (quarantineEnd == nil || quarantineEnd != distrust?.until)
+        connection != nil && alias == nil && (quarantineEnd == nil || quarantineEnd != distrust?.until)
     }
 
     /// The vote of a command that was never sent, because too few nodes had room.

@@ -13,27 +13,27 @@ extension [NodeSession] {
         guard let name else { return }
         self[node].names.met(name, at: batch.now, remembering: batch.moment.parameters.maximumTTL)
         appoint(node, &batch)
-        updateTwins(at: batch.now)
+        updateAliases(at: batch.now)
     }
 
     /// Starts the time after which another name may get the vote of a node whose connection has ended.
     mutating func startHandover(of node: Int, at moment: borrowing Moment) {
         self[node].names.left(at: moment.now, remembering: moment.parameters.maximumTTL)
-        updateTwins(at: moment.now)
+        updateAliases(at: moment.now)
     }
 
     /// Checks again whether the server has its vote under another name.
     mutating func appoint(_ node: Int, _ batch: inout Batch) {
         let now = batch.now
-        let known = self[node].twin?.first
+        let known = self[node].alias?.first
         if let known, isShared(node, with: known, at: now) { return }
-        self[node].twin = nil
+        self[node].alias = nil
         let first = indices.first {
-            $0 != node && self[$0].twin == nil && isShared(node, with: $0, at: now)
+            $0 != node && self[$0].alias == nil && isShared(node, with: $0, at: now)
         }
         guard let first else { return }
-        self[node].twin = Twin(first: first, until: .distantFuture)
-        updateTwin(node, at: now)
+        self[node].alias = Alias(first: first, until: .distantFuture)
+        updateAlias(node, at: now)
         if first != known { batch.report(.sameServer(node: node, as: first)) }
     }
 
@@ -41,14 +41,14 @@ extension [NodeSession] {
         self[node].names.shared(with: self[other].names, at: now) != nil
     }
 
-    private mutating func updateTwins(at now: Instant) {
-        for node in indices { updateTwin(node, at: now) }
+    private mutating func updateAliases(at now: Instant) {
+        for node in indices { updateAlias(node, at: now) }
     }
 
-    private mutating func updateTwin(_ node: Int, at now: Instant) {
-        guard let first = self[node].twin?.first else { return }
+    private mutating func updateAlias(_ node: Int, at now: Instant) {
+        guard let first = self[node].alias?.first else { return }
         let until = self[node].names.shared(with: self[first].names, at: now)
-        self[node].twin = Twin(first: first, until: until ?? now)
+        self[node].alias = Alias(first: first, until: until ?? now)
     }
 }
 
@@ -93,7 +93,7 @@ struct ServerNames: Sendable {
 }
 
 /// Why a node has no vote: its server has one under the name of another node.
-struct Twin: Hashable, Sendable {
+struct Alias: Hashable, Sendable {
     /// The node that has the server's vote.
     var first: Int
     /// When to check this again; the distant future while both are connected.

@@ -3,15 +3,15 @@ import Testing
 @testable import RedlockCore
 
 /// Nodes that are different names of one server.
-@Suite("Twins") struct TwinTests {
+@Suite("Aliases") struct AliasTests {
     private static let longestTTL = Nanoseconds.seconds(60)
 
     /// Nodes 0 and 1 are one server, node 2 is another.
-    private static func play(nodes: Int = 3, twins: Bool = true, script: (Script) throws -> Void) rethrows {
+    private static func play(nodes: Int = 3, aliases: Bool = true, script: (Script) throws -> Void) rethrows {
         try RedlockCoreTests.play(nodes: nodes, connected: false) {
             $0.maximumTTL = longestTTL
         } script: { stage in
-            if twins { for node in 0..<nodes { stage.connected(node, server(node < 2 ? "a" : "\(node)")) } }
+            if aliases { for node in 0..<nodes { stage.connected(node, server(node < 2 ? "a" : "\(node)")) } }
             try script(stage)
         }
     }
@@ -46,7 +46,7 @@ import Testing
 
     @Test("three names of one server do not make a quorum")
     func threeNames() {
-        Self.play(twins: false) { script in
+        Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, Self.server("a")) }
             let lock = script.acquire()
             guard case .refused(lock, let refusal) = script.news().first else { return script.complain("not refused") }
@@ -58,7 +58,7 @@ import Testing
 
     @Test("an acquire that waits for the connection is not sent to a second name")
     func queued() {
-        Self.play(twins: false) { script in
+        Self.play(aliases: false) { script in
             let lock = script.acquire(attempts: 1)
             script.connected(1, Self.server("a"))
             script.connected(0, Self.server("a"))
@@ -98,7 +98,7 @@ import Testing
 
     @Test("two names of one server confirm a release only once")
     func release() {
-        Self.play(twins: false) { script in
+        Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, Self.server("\(node)")) }
             let lock = script.hold()
             Self.reconnect(script, 1, Self.server("0"))
@@ -186,7 +186,7 @@ import Testing
 
     @Test("if the first name is away, only one of several second names gets the vote")
     func oneSuccessor() {
-        Self.play(nodes: 5, twins: false) { script in
+        Self.play(nodes: 5, aliases: false) { script in
             for node in 0..<5 { script.connected(node, Self.server(node < 3 ? "a" : "\(node)")) }
             script.disconnect(0, "no such host")
             script.advance(by: Self.longestTTL)
@@ -234,7 +234,7 @@ import Testing
 
     @Test("nodes that do not identify their server keep their votes")
     func unknown() {
-        Self.play(twins: false) { script in
+        Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, .server(NodeFacts())) }
             script.advance(by: Self.longestTTL)
             script.acquire()
@@ -244,7 +244,7 @@ import Testing
 
     @Test("the vote moves on to a third name, if the second leads to another server too")
     func thirdName() {
-        Self.play(twins: false) { script in
+        Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, Self.server("a")) }
             Self.reconnect(script, 0, Self.server("b"))
             script.advance(by: .seconds(10))
@@ -273,10 +273,10 @@ import Testing
         var batch = Batch(moment: Moment(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
         var sessions = [NodeSession(), NodeSession()]
         for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, &batch) }
-        #expect(sessions[1].twin == Twin(first: 0, until: batch.now + Self.longestTTL))
+        #expect(sessions[1].alias == Alias(first: 0, until: batch.now + Self.longestTTL))
     }
 
-    @Test("Names that have swapped their servers are twins until both servers are forgotten")
+    @Test("Names that have swapped their servers are aliases until both servers are forgotten")
     func swappedServers() {
         let start = Instant(nanoseconds: 0)
         func names(_ first: String, _ second: String, after seconds: Int64) -> ServerNames {
