@@ -79,7 +79,7 @@ extension Fault {
         case .clientStop: "no boot clock can be stopped for one process"
         case .nodeDeposed: "the proxies of a real run end the connections of an old primary"
         case .clientBreak: "the history of a real run does not say who deleted a key"
-        case .nodeGreeting: "a server answers INFO by what it is"
+        case .nodeHandshake: "a server answers INFO by what it is"
         case .nodeRestore: "a process cannot go back to an earlier memory"
         case .nodeMemory where amount < 1_000:
             "a server that evicts some keys cannot be told how many commands find too little memory"

@@ -32,10 +32,10 @@ final class RecordEditor {
             StoreLinks.make(to: [address], loop: $0, identity: .anonymous, keys: keys, for: purpose)
         }
         do {
-            guard case .connected(let greeting) = try Self.next(of: link) else {
+            guard case .connected(let handshake) = try Self.next(of: link) else {
                 throw Failure(description: "it answered what was not asked")
             }
-            switch greeting.primary {
+            switch handshake.primary {
             case .failure(let error): throw Failure(description: error.text)
             case .success(let facts) where facts.clock == nil:
                 throw Failure(description: facts.hidden ?? "its record cannot be read")

@@ -116,8 +116,8 @@ extension Engine {
             requests.release(lock, remembered: policy.rules.isDone(end) ? time : nil, &nodes, &waiting, &batch)
         case .cancel(let lock): requests.abandon(lock, .cancelled, &nodes, waiting, &batch)
         case .survey(let id, let survey): requests.surveys.begin(survey, id, &nodes, &batch)
-        case .connected(let node, let connection, let greeting):
-            nodes.connected(node, connection, greeting, isWanted: { requests.isWanted($0) }, &batch)
+        case .connected(let node, let connection, let handshake):
+            nodes.connected(node, connection, handshake, isWanted: { requests.isWanted($0) }, &batch)
         case .complained(let node, let connection, let text): nodes.complained(node, connection, text)
         case .disconnected(let node, let connection, let reason, let kind):
             nodes.disconnected(node, connection, reason, kind, &batch)

@@ -22,9 +22,9 @@ package enum Input: Sendable {
     case cancel(LockID)
     /// Ask all nodes something that no lock request needs.
     case survey(SurveyID, Survey)
-    /// The node is dialled, authenticated and greeted.
-    indirect case connected(node: Int, ConnectionID, Greeting)
-    /// The node answered a part of the greeting with an error. That may be why it never answers the rest.
+    /// The node is dialled, authenticated and identified.
+    indirect case connected(node: Int, ConnectionID, Handshake)
+    /// The node answered a part of the handshake with an error. That may be why it never answers the rest.
     case complained(node: Int, ConnectionID, String)
     /// The connection ended, or could not be made.
     case disconnected(node: Int, ConnectionID, reason: String, kind: Outage = .unreachable)

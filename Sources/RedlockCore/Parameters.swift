@@ -11,7 +11,7 @@ package struct Parameters: Sendable {
     package var unpipelined = NodeSet()
     /// Whether every quorum has a node with a ``WaitQueue``.
     package var hasQueues = false
-    /// How long a node may take to be connected and greeted.
+    /// How long a node may take to be connected and identified.
     package var connectTimeout: Nanoseconds = .seconds(1)
     /// How long a connection with unanswered commands may stay silent before it is closed and dialled again.
     package var silenceTimeout: Nanoseconds = .seconds(2)

@@ -23,7 +23,7 @@ final class EtcdLink {
     private var queue = EtcdQueue(voteTime: nil, revision: 0)
     /// Whether the queue has changed since the last ``flush()``.
     private var hasChanged = false
-    /// The ID of the cluster that was greeted.
+    /// The ID of the cluster that was identified.
     private var cluster: String?
 
     init(_ search: EtcdSearch, loop: EventLoop, handler: @escaping (LinkEvent) -> Void) {
@@ -73,7 +73,7 @@ final class EtcdLink {
     }
 }
 
-// MARK: - Greeting
+// MARK: - Handshake
 
 extension EtcdLink {
     /// - Parameter timeLimit: How long a request may take if there is another member to go to.

@@ -25,7 +25,7 @@ package final class EtcdLinks: NodeLinks {
     /// - Parameters:
     ///   - addresses: Those of other stores are never used.
     ///   - nodeTimeout: A link leaves a member if its vote has timed out; nil to stay.
-    ///   - isOnlooker: Whether the client takes no locks. Its greetings have the remarks that cost a request.
+    ///   - isOnlooker: Whether the client takes no locks. Its handshakes have the remarks that cost a request.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
         nodeTimeout: Nanoseconds? = nil, isOnlooker: Bool = false

@@ -2,9 +2,9 @@ package import RedlockCore
 
 /// An event on a link to a node, delivered in a turn of the event loop.
 package enum LinkEvent {
-    /// The link is open. The node accepted the client and described itself in the greeting.
-    indirect case connected(Greeting)
-    /// The first error in reply to the greeting. The link may still open.
+    /// The link is open. The node accepted the client and described itself in the handshake.
+    indirect case connected(Handshake)
+    /// The first error in reply to the handshake. The link may still open.
     case complained(String)
     /// Answers to the oldest unanswered commands, in order: all that arrived together.
     case answers([Answer])
@@ -16,7 +16,7 @@ package enum LinkEvent {
 
 /// The links to all nodes of a lock: the seam between the driver, which knows no store, and a store.
 ///
-/// A link takes commands in order and answers them in the same order. It opens with a greeting and ends with one last
+/// A link takes commands in order and answers them in the same order. It opens with a handshake and ends with one last
 /// event. Bytes, TLS, statements and batches are details of the link. Each node has a link for commands, and a second
 /// one for subscriptions while clients wait.
 ///

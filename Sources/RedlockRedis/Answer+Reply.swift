@@ -51,7 +51,7 @@ extension Answer {
         case .clock: self = Self.clock(of: replies[0])
         case .key: self = Self.key(of: replies)
         case .identity:
-            do { self = .identity(try NodeFactsReader.greeting(replies)) } catch {
+            do { self = .identity(try NodeFactsReader.handshake(replies)) } catch {
                 self = .failed(.other, error.reason)
             }
         }

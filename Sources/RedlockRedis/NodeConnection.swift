@@ -7,7 +7,7 @@ internal import RedlockPlatform
 /// Use it only in turns of the event loop; it calls its handler there.
 final class NodeConnection {
     /// The replies to the handshake so far.
-    private struct Handshake {
+    private struct Opening {
         /// The names of the commands without a reply.
         var unanswered: ArraySlice<String> = []
         var facts: [Reply] = []
@@ -31,7 +31,7 @@ final class NodeConnection {
     private let isListener: Bool
     private var confirmedChannels = 0
     /// Nil once the connection takes commands.
-    private var handshake: Handshake? = Handshake()
+    private var opening: Opening? = Opening()
     /// Always empty. Kept for its capacity.
     private var spare: [Answer] = []
 
@@ -74,7 +74,7 @@ final class NodeConnection {
         socket.close(discardUnsent: discardUnsent)
     }
 
-    private var isOpen: Bool { handshake == nil && !socket.isClosed }
+    private var isOpen: Bool { opening == nil && !socket.isClosed }
 
     /// Adds the bytes of commands that several nodes share. Not for a cluster, whose keys are its own.
     func take(_ bytes: [UInt8], of operations: [AnswerReader.Expectation]) {
@@ -116,7 +116,7 @@ final class NodeConnection {
 extension NodeConnection {
     private func askInHandshake(_ commands: [[[UInt8]]]) {
         for command in commands { write(formatter.format(command)) }
-        handshake?.unanswered = commands.map { String(decoding: $0[0], as: UTF8.self) }[...]
+        opening?.unanswered = commands.map { String(decoding: $0[0], as: UTF8.self) }[...]
         flush()
     }
 
@@ -125,20 +125,20 @@ extension NodeConnection {
             return socket.end(
                 "protocol error: a reply of more than \(ReplyReader.maximumReplyBytes) bytes", .turnedAway)
         }
-        guard let command = handshake?.unanswered.popFirst() else { return }
+        guard let command = opening?.unanswered.popFirst() else { return }
         if case .error(let text) = reply { readError(text, to: command) }
-        if ["INFO", "TIME", "GET"].contains(command) { handshake?.facts.append(reply) }
-        guard !socket.isClosed, let handshake, handshake.unanswered.isEmpty else { return }
+        if ["INFO", "TIME", "GET"].contains(command) { opening?.facts.append(reply) }
+        guard !socket.isClosed, let opening, opening.unanswered.isEmpty else { return }
         // A client that took a member of a cluster for a single server would use other keys than the other clients. HELLO
         // needs no permission.
-        if command != "HELLO", !keys.isOnCluster, case .error(let text) = handshake.facts[0], text.hasPrefix("NOPERM") {
+        if command != "HELLO", !keys.isOnCluster, case .error(let text) = opening.facts[0], text.hasPrefix("NOPERM") {
             return askInHandshake([["HELLO", "2"].map { [UInt8]($0.utf8) }])
         }
-        isCluster = (handshake.facts + [reply]).contains(where: \.showsCluster)
+        isCluster = (opening.facts + [reply]).contains(where: \.showsCluster)
         do throws(NodeFactsReader.NotReady) {
-            let greeting = try NodeFactsReader.greeting(handshake.facts)
-            self.handshake = nil
-            handler(.connected(greeting))
+            let handshake = try NodeFactsReader.handshake(opening.facts)
+            self.opening = nil
+            handler(.connected(handshake))
         } catch {
             socket.end(error.reason, .notReady)
         }
@@ -157,8 +157,8 @@ extension NodeConnection {
         // The name only helps people who read the list of connections. If it is refused, nothing is lost.
         // An error in reply to PING also shows that the node is alive. If it cannot serve locks, its votes will
         // show that.
-        guard handshake?.complaint == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
-        handshake?.complaint = words
+        guard opening?.complaint == nil, command != "CLIENT", !Reply.error(text).showsCluster else { return }
+        opening?.complaint = words
         handler(.complained(words))
     }
 }
@@ -173,7 +173,7 @@ extension NodeConnection {
         var failure: ReplyReader.ProtocolError?
         do throws(ReplyReader.ProtocolError) {
             while !socket.isClosed, let reply = try source.next() {
-                if handshake != nil {
+                if opening != nil {
                     readHandshake(reply)
                 } else if isListener {
                     // A refusal would last as long as the connection. The next connection subscribes again.
@@ -201,11 +201,11 @@ extension NodeConnection {
 
     private func ended(_ reason: String, _ kind: Outage) {
         redirects?.close(discardUnsent: true)
-        guard let handshake, socket.wasOpen, kind == .unreachable else {
+        guard let opening, socket.wasOpen, kind == .unreachable else {
             return handler(.closed(reason: reason, kind: kind))
         }
         // The node replied with an error and closed the connection, so the error is the reason.
-        if let complaint = handshake.complaint { return handler(.closed(reason: complaint, kind: .turnedAway)) }
+        if let complaint = opening.complaint { return handler(.closed(reason: complaint, kind: .turnedAway)) }
         guard address.tls == nil, case .tcp = address.endpoint else {
             return handler(.closed(reason: reason, kind: kind))
         }

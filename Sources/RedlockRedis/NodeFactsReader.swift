@@ -34,7 +34,7 @@ package enum NodeFactsReader {
     }
 
     /// - Parameter replies: To a ``probe(recordKey:)`` or a ``handshake(recordKey:)``, in the same order.
-    package static func greeting(_ replies: [Reply]) throws(NotReady) -> Greeting {
+    package static func handshake(_ replies: [Reply]) throws(NotReady) -> Handshake {
         var info = InfoText("")
         for case .text(let text) in replies.prefix(2) + replies.dropFirst(probeReplies) { info.add(text) }
         guard info.mode != "sentinel" else { return .unfit("it is a Sentinel; write redis+sentinel://HOST:PORT/NAME") }

@@ -84,7 +84,7 @@ final class RedisLink {
     private func open(at server: NodeAddress, _ keys: KeySpace) {
         let connection = connect(server, keys) { [self] event in
             switch event {
-            case .connected(let greeting): connected(greeting)
+            case .connected(let handshake): connected(handshake)
             case .closed(let reason, let kind):
                 fail(LinkFailure(servers == nil ? reason : "its primary \(server): \(reason)", kind))
             case .complained, .answers, .pushes: handler?(event)
@@ -94,7 +94,7 @@ final class RedisLink {
         connection.open()
     }
 
-    private func connected(_ greeting: Greeting) {
+    private func connected(_ handshake: Handshake) {
         guard let connection, let handler else { return }
         if connection.isCluster, servers == nil {
             known.isCluster = true
@@ -102,19 +102,19 @@ final class RedisLink {
             return open(handler)
         }
         guard connection.keys.isOnCluster, known.partitionCheck != .passed else {
-            return handler(.connected(greeting))
+            return handler(.connected(handshake))
         }
-        checkPartitions(of: connection.keys, before: greeting)
+        checkPartitions(of: connection.keys, before: handshake)
     }
 
-    private func checkPartitions(of keys: KeySpace, before greeting: Greeting) {
-        let hasRecord = (try? greeting.primary.get())?.record != nil
+    private func checkPartitions(of keys: KeySpace, before handshake: Handshake) {
+        let hasRecord = (try? handshake.primary.get())?.record != nil
         func finish(_ verdict: PartitionCheck.Verdict) {
             switch verdict {
             case .unknown(let failure) where !hasRecord: fail(failure)
             case .same, .unknown:
                 known.partitionCheck = .passed
-                handler?(.connected(greeting))
+                handler?(.connected(handshake))
             case .other(let reason):
                 known.partitionCheck = .due
                 fail(LinkFailure(reason, .turnedAway))

@@ -1,7 +1,7 @@
 internal import RedlockCore
 internal import RedlockPlatform
 
-extension Greeting {
+extension Handshake {
     /// Reads what a SQL server and its table say about themselves. The columns of ``SQLStatement/facts`` are, in this order:
     ///
     /// 1. why the server gives no locks, with what to change; null if there is no such reason;

@@ -9,7 +9,7 @@ final class SQLLink {
     private enum Phase {
         case connecting
         /// Waiting for what the server says about itself.
-        case greeting
+        case handshake
         case idle
         case busy(SQLBatch)
         case cleaning
@@ -21,7 +21,7 @@ final class SQLLink {
     private let handler: (LinkEvent) -> Void
     private var phase = Phase.connecting
     private var queue: [SQLScript] = []
-    /// The server that was greeted.
+    /// The server that was identified.
     private var server: SQLResult?
     private var cleaning = Cleaning()
 
@@ -58,7 +58,7 @@ final class SQLLink {
     func take(_ script: SQLScript) {
         switch phase {
         case .idle, .busy, .cleaning: queue.append(script)
-        case .connecting, .greeting, .closed: break
+        case .connecting, .handshake, .closed: break
         }
     }
 
@@ -103,15 +103,15 @@ final class SQLLink {
         case (_, .closed):
             break
         case (.opened, _):
-            phase = .greeting
+            phase = .handshake
             connection.run([.facts])
         case (.committed(_, let server), _) where server != self.server ?? server:
             // Its answers must not count: nothing is known about that server.
             end("a proxy has led the connection to another server", .unreachable)
-        case (.committed(let results, let server), .greeting):
+        case (.committed(let results, let server), .handshake):
             self.server = server
-            greeted(Greeting(facts: results.last?.row ?? []))
-        case (.rolledBack(let failure), .greeting):
+            identified(Handshake(facts: results.last?.row ?? []))
+        case (.rolledBack(let failure), .handshake):
             end(failure.reason, .turnedAway)
         case (.committed(let results, _), .busy(var batch)):
             batch.succeeded(results)
@@ -141,10 +141,10 @@ final class SQLLink {
         }
     }
 
-    private func greeted(_ greeting: Greeting) {
-        if case .unfit(let reason) = greeting { return end(reason, .turnedAway) }
+    private func identified(_ handshake: Handshake) {
+        if case .unfit(let reason) = handshake { return end(reason, .turnedAway) }
         phase = .idle
-        handler(.connected(greeting))
+        handler(.connected(handshake))
     }
 
     private func end(_ reason: String, _ kind: Outage) {

@@ -146,7 +146,7 @@ extension SQLScript {
     /// Reads only the holder of a key, and its remaining time.
     static func holder(of key: [UInt8]) -> SQLScript { SQLScript(key, [.holder(key: key)]) { .key(report($0[0])) } }
 
-    static let facts = SQLScript(statements: [.facts]) { .identity(Greeting(facts: $0[0].row)) }
+    static let facts = SQLScript(statements: [.facts]) { .identity(Handshake(facts: $0[0].row)) }
 
     /// A subscription to the channel of a key, or its end. ``LinkEvent/ofListener`` reads the answer.
     static func subscription(_ isWanted: Bool, to key: [UInt8]) -> SQLScript {

@@ -31,7 +31,7 @@ enum SQLStatement: Hashable, Sendable {
     case subscribers(key: [UInt8])
     /// Reads the server's clock, in microseconds since 1970.
     case clock
-    /// Reads the columns of a ``Greeting``.
+    /// Reads the columns of a ``Handshake``.
     case facts
     /// Replaces the holder of the table's first line, if that is still the earlier one.
     case replaceRecord(String, insteadOf: String)

@@ -7,7 +7,7 @@ internal import RedlockPlatform
 /// The links of one `Redlock` to nodes in memory. Used in turns of its loop, but for ``nodesChanged()``.
 final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     fileprivate enum Request {
-        case greet
+        case shakeHands
         case command(Command, on: ResourceKey)
         case subscribe(Bool, channel: [UInt8])
     }
@@ -85,7 +85,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         }
         guard isRunning else { return handler(.closed(reason: "connection refused", kind: .refused)) }
         var link = Link(handler: handler, run: run)
-        link.requests.append((.greet, shared.time.nanoseconds + delay))
+        link.requests.append((.shakeHands, shared.time.nanoseconds + delay))
         isAnyDelayed = isAnyDelayed || delay > 0
         links[index(node, kind)] = link
         touched.insert(node)
@@ -156,7 +156,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     /// What a node has to say on one link.
     private struct Output {
         var isOver = false
-        var greeting: Greeting?
+        var handshake: Handshake?
         var answers: [Answer] = []
         var pushes: [Push] = []
         var messages: [(Channel.Message, [UInt8], [InMemoryLinks])] = []
@@ -188,11 +188,11 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
             guard requests[answered].due <= now.time else { break }
             state.changes += 1
             switch requests[answered].request {
-            case .greet:
-                output.greeting = state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)
+            case .shakeHands:
+                output.handshake = state.nodes[node].handshake(now, node, keepsKeys: shared.keepsKeys)
             case .command(let command, _) where command.operation == .ask(.identity):
                 output.answers.append(
-                    .identity(state.nodes[node].greeting(now, node, keepsKeys: shared.keepsKeys)))
+                    .identity(state.nodes[node].handshake(now, node, keepsKeys: shared.keepsKeys)))
             case .command(let command, let key):
                 var published: [(message: Channel.Message, name: [UInt8])] = []
                 let answer = state.nodes[node].execute(command, on: key, now, client: client) {
@@ -218,7 +218,7 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         guard let output else { return }
         defer { if output.hasWaiters { shared.checkWaiters() } }
         if output.isOver { return end(node, kind) }
-        if let greeting = output.greeting { opened(node, kind, greeting) }
+        if let handshake = output.handshake { opened(node, kind, handshake) }
         if !output.answers.isEmpty { links[index(node, kind)]?.handler(.answers(output.answers)) }
         if !output.pushes.isEmpty { links[index(node, kind)]?.handler(.pushes(output.pushes)) }
         for (message, name, listeners) in output.messages {
@@ -228,9 +228,9 @@ final class InMemoryLinks: NodeLinks, @unchecked Sendable {
         }
     }
 
-    private func opened(_ node: Int, _ kind: Kind, _ greeting: Greeting) {
+    private func opened(_ node: Int, _ kind: Kind, _ handshake: Handshake) {
         links[index(node, kind)]?.isOpen = true
-        links[index(node, kind)]?.handler(.connected(greeting))
+        links[index(node, kind)]?.handler(.connected(handshake))
     }
 
     private func end(_ node: Int, _ kind: Kind) {

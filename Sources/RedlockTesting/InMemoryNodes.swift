@@ -404,7 +404,7 @@ extension InMemoryNodes.Node {
         free = []
     }
 
-    func greeting(_ now: InMemoryNodes.Moment, _ index: Int, keepsKeys: Bool) -> Greeting {
+    func handshake(_ now: InMemoryNodes.Moment, _ index: Int, keepsKeys: Bool) -> Handshake {
         let (name, clock) = ("memory-\(index + 1)", Nanoseconds(now.wall + clockLead))
         guard !keepsKeys else {
             return .server(NodeFacts(name: name, durableAs: name, clock: clock, record: stored.record))

@@ -16,7 +16,7 @@ import Testing
         }
     }
 
-    private static func server(_ runID: String, up uptime: Nanoseconds = .seconds(5_000)) -> Greeting {
+    private static func server(_ runID: String, up uptime: Nanoseconds = .seconds(5_000)) -> Handshake {
         .server(NodeFacts(runID, up: uptime))
     }
 
@@ -24,10 +24,10 @@ import Testing
         script.reports.compactMap { if case .sameServer(let node, let first) = $0 { [node, first] } else { nil } }
     }
 
-    private static func reconnect(_ script: Script, _ node: Int, _ greeting: Greeting) {
+    private static func reconnect(_ script: Script, _ node: Int, _ handshake: Handshake) {
         script.disconnect(node)
         while script.connection(node) == nil { script.advance(to: script.nextDeadline) }
-        script.connected(node, greeting)
+        script.connected(node, handshake)
     }
 
     @Test("the second name of a server is not asked, and its vote refers to the first name")

@@ -60,7 +60,7 @@ struct FirstAndLastTests {
         }
     }
 
-    @Test("A shutdown ends although two nodes greet and hang, again and again, and never at the same time")
+    @Test("A shutdown ends although two nodes identify and hang, again and again, and never at the same time")
     func hangsInTurn() {
         play(nodes: 2) {
             $0.unpipelined = NodeSet(first: 2)

@@ -60,7 +60,7 @@ import Testing
         #expect(seen.count > 200, "the pauses are random")
     }
 
-    @Test("an error in answer to the greeting is reported at the connect timeout, not with the next connection")
+    @Test("an error in answer to the handshake is reported at the connect timeout, not with the next connection")
     func complaint() throws {
         try play(nodes: 1, connected: false) {
             $0.connectTimeout = .milliseconds(700)
@@ -179,8 +179,8 @@ import Testing
         }
     }
 
-    @Test("A reply before the end of the greeting is ignored")
-    func beforeGreeting() throws {
+    @Test("A reply before the end of the handshake is ignored")
+    func beforeHandshake() throws {
         try play(nodes: 1, connected: false) { script in
             script.acquire()
             script.handle(.answers(node: 0, try #require(script.connection(0)), [.granted]))

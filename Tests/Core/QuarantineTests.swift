@@ -8,7 +8,7 @@ struct QuarantineTests {
     /// The maximum TTL of 15 s, 5 s for a confirmation, and the drift of both.
     static let length = Nanoseconds.milliseconds(20_202)
 
-    /// Plays a script to a client that has not been greeted yet.
+    /// Plays a script to a client that has not been identified yet.
     static func play(nodes: Int = 1, _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void)
         rethrows
     {
@@ -191,7 +191,7 @@ struct QuarantineTests {
 
     @Test("A node that gives no locks is reported once, not asked, and dialled again", arguments: [false, true])
     func unfit(isReplica: Bool) {
-        let reason = isReplica ? Greeting.replica : "it has no table"
+        let reason = isReplica ? Handshake.replica : "it has no table"
         Self.play { script in
             let lock = script.acquire()
             for _ in 1...4 {

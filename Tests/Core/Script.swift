@@ -256,7 +256,7 @@ extension Script {
     func listening(_ node: Int, confirming: Bool = true) {
         guard let listener = nodes[node].listener, !nodes[node].isListening else { return }
         nodes[node].isListening = true
-        handle(.connected(node: node, listener, greeting(of: node)))
+        handle(.connected(node: node, listener, handshake(of: node)))
         if confirming { confirm(node) }
     }
 
@@ -297,16 +297,16 @@ extension Script {
         tell(node, message, key: String(decoding: command.key, as: UTF8.self))
     }
 
-    /// The node accepts the connection and greets. Without a greeting, it is the same server as before.
-    func connected(_ node: Int, _ greeting: Greeting? = nil) {
+    /// The node accepts the connection and identifies. Without a handshake, it is the same server as before.
+    func connected(_ node: Int, _ handshake: Handshake? = nil) {
         guard let connection = nodes[node].connection, !nodes[node].isUp else {
             return complain("node \(node) is not being dialled")
         }
         nodes[node].isUp = true
-        handle(.connected(node: node, connection, greeting ?? self.greeting(of: node)))
+        handle(.connected(node: node, connection, handshake ?? self.handshake(of: node)))
     }
 
-    func greeting(of node: Int) -> Greeting {
+    func handshake(of node: Int) -> Handshake {
         let server = nodes[node].server
         var facts = NodeFacts(
             name: server.name, incarnation: server.name.map { server.startedAt == nil ? $0 + "/promoted" : $0 },
@@ -323,10 +323,10 @@ extension Script {
 
     func isConfirming(_ node: Int) -> Bool { nodes[node].confirmation != nil }
 
-    /// The dial for a confirmation is greeted, by default by the same server.
-    func answerConfirmation(_ node: Int, _ greeting: Greeting? = nil) {
+    /// The dial for a confirmation is identified, by default by the same server.
+    func answerConfirmation(_ node: Int, _ handshake: Handshake? = nil) {
         guard let connection = nodes[node].confirmation else { return complain("node \(node) is not being confirmed") }
-        handle(.connected(node: node, connection, greeting ?? self.greeting(of: node)))
+        handle(.connected(node: node, connection, handshake ?? self.handshake(of: node)))
     }
 
     func refuseConfirmation(_ node: Int) {
@@ -475,7 +475,7 @@ extension Script {
             publish(command, .stepDown(command.token), on: node)
             return .granted
         case .note: return .granted
-        case .ask(.identity): return .identity(greeting(of: node))
+        case .ask(.identity): return .identity(handshake(of: node))
         case .replaceRecord(let text, let old):
             guard nodes[node].server.record == old else { return .refused() }
             nodes[node].server.record = text
@@ -805,7 +805,7 @@ extension NodeFacts {
 }
 
 extension NodeSession {
-    /// Greets a session that has no engine.
+    /// Identifies a session that has no engine.
     @discardableResult
     mutating func connected(_ connection: ConnectionID, _ facts: NodeFacts = NodeFacts(), at moment: consuming Moment)
         -> Arrival

@@ -163,7 +163,7 @@ struct ProcessTests {
 
     @Test(
         "A node that restarts 200 times under load leaks no descriptor and no memory",
-        .slow("a server starts and greets 275 times"),
+        .slow("a server starts and identifies 275 times"),
         .timeLimit(.minutes(5)))
     func churn() async throws {
         let cluster = try await startCluster(nodes: 3)

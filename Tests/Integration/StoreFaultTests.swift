@@ -95,8 +95,8 @@ struct SQLFaultTests {
         await redlock.shutdown()
 
         // A new client sees a server that has been running for a while.
-        let (newcomer, greetings) = try Redlock.guarded([standby.url])
-        await greetings.wait(for: .nodeQuarantined)
+        let (newcomer, handshakes) = try Redlock.guarded([standby.url])
+        await handshakes.wait(for: .nodeQuarantined)
         await newcomer.shutdown()
     }
 }

@@ -115,23 +115,23 @@ struct TLSWireTests {
         let worker = try Conversation([Programs.worker, "load", urls.joined(separator: ","), "resource", "0"])
         await worker.expect("started")
 
-        /// The numbers of the connections that have been greeted.
-        @Sendable func greeted() -> [Int] {
+        /// The numbers of the connections that have been identified.
+        @Sendable func identified() -> [Int] {
             guard case .string(let clients) = node.command("CLIENT", "LIST") else { return [] }
             return clients.split(separator: "\n").filter { !$0.contains("cmd=NULL") && !$0.contains("cmd=client") }
                 .compactMap { Int($0.dropFirst("id=".count).prefix { $0.isNumber }) }
         }
         func reconnect(_ times: Int) async throws -> (descriptors: Int, kibibytes: Int) {
             for _ in 0..<times {
-                let last = greeted().max() ?? 0
+                let last = identified().max() ?? 0
                 for link in 0..<names { proxy.reset(link) }
-                try await eventually("all are connected again") { greeted().count { $0 > last } == names }
+                try await eventually("all are connected again") { identified().count { $0 > last } == names }
             }
             let numbers = await worker.ask("report")?.split(separator: " ").compactMap { Int($0) } ?? []
             return (try #require(numbers.first), try #require(numbers.last))
         }
 
-        try await eventually("all are connected") { greeted().count == names }
+        try await eventually("all are connected") { identified().count == names }
         // By now one-time allocations are usually done; a leak grows in every round.
         var reports = [try await reconnect(3)]
         for _ in 1...4 { reports.append(try await reconnect(3)) }

@@ -12,7 +12,7 @@ struct FidelityTests {
         seeds.flatMap { Schedule(random: $0, profile).faults }
     }
 
-    @Test("the chaos profile draws each kind of fault, each eviction policy and each greeting defect")
+    @Test("the chaos profile draws each kind of fault, each eviction policy and each handshake defect")
     func chaosDrawsAll() {
         let faults = Self.faults(.chaos)
         for kind in Fault.Kind.allCases where kind != .clientBreak {
@@ -20,7 +20,7 @@ struct FidelityTests {
         }
         let texts = Set(faults.map(\.text))
         for policy in Fault.EvictionPolicy.allCases { #expect(texts.contains(policy.rawValue), "\(policy)") }
-        for defect in Fault.GreetingDefect.allCases { #expect(texts.contains(defect.rawValue), "\(defect)") }
+        for defect in Fault.HandshakeDefect.allCases { #expect(texts.contains(defect.rawValue), "\(defect)") }
     }
 
     @Test("tolerated schedules evict nothing, stop no machine, and report no false uptime")
@@ -29,8 +29,8 @@ struct FidelityTests {
         #expect(!faults.contains { $0.kind == .clientStop || $0.kind == .nodeRestore })
         let policies = Set(faults.filter { $0.kind == .nodeMemory }.map(\.text))
         #expect(policies == [Fault.EvictionPolicy.noEviction.rawValue])
-        #expect(!faults.contains { $0.text == Fault.GreetingDefect.longUptime.rawValue })
-        #expect(faults.contains { $0.kind == .nodeGreeting })
+        #expect(!faults.contains { $0.text == Fault.HandshakeDefect.longUptime.rawValue })
+        #expect(faults.contains { $0.kind == .nodeHandshake })
     }
 
     @Test("variants of a tolerated schedule stay within the limits of the profile")
@@ -39,7 +39,7 @@ struct FidelityTests {
         var schedule = Schedule(random: 1, .chaos)
         for _ in 0..<300 {
             schedule = schedule.varied(.tolerated, &random)
-            #expect(!schedule.faults.contains { $0.text == Fault.GreetingDefect.longUptime.rawValue })
+            #expect(!schedule.faults.contains { $0.text == Fault.HandshakeDefect.longUptime.rawValue })
             #expect(schedule.options.shortSighted.isEmpty)
         }
     }

@@ -78,13 +78,13 @@ struct ScheduleTests {
             ),
             (
                 text(
-                    #"{"at_us": 1, "kind": "node-greeting", "nodes": [0], "for_us": 5, "amount_us": 0, "text": "rude"}"#
+                    #"{"at_us": 1, "kind": "node-handshake", "nodes": [0], "for_us": 5, "amount_us": 0, "text": "rude"}"#
                 ),
-                "unknown defect of a greeting \"rude\"; there are: "
+                "unknown defect of a handshake \"rude\"; there are: "
             ),
             (
                 text(
-                    #"{"at_us": 1, "kind": "node-greeting", "nodes": [0], "for_us": 5, "amount_us": 1, "text": "no-uptime"}"#
+                    #"{"at_us": 1, "kind": "node-handshake", "nodes": [0], "for_us": 5, "amount_us": 1, "text": "no-uptime"}"#
                 ),
                 "must be 0 with the defect"
             ),

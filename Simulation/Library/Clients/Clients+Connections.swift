@@ -99,15 +99,15 @@ extension Clients {
         let id = network.connections[place].id
         let nodeOfClient = network.connections[place].nodeOfClient
         switch message {
-        case .connected(let greeting):
+        case .connected(let handshake):
             network.connections[place].readyAt = timeline.now
             if network.connections[place].role == .commands {
                 timeline.record(
                     .met(
-                        client: client, node: node, greeting,
+                        client: client, node: node, handshake,
                         connection: network.connections[place].serial))
             }
-            feed(.connected(node: nodeOfClient, id, greeting), to: client, &network, &timeline)
+            feed(.connected(node: nodeOfClient, id, handshake), to: client, &network, &timeline)
         case .reply(let reply):
             var replies = [reply]
             popReplies(place, &network, at: timeline.now, into: &replies)
@@ -154,8 +154,8 @@ extension Clients {
     ) {
         timeline.record(.replied(client: client, node: node, count: replies.count))
         for reply in replies {
-            guard case .identity(let greeting) = reply.answer else { continue }
-            timeline.record(.met(client: client, node: node, greeting, connection: 0))
+            guard case .identity(let handshake) = reply.answer else { continue }
+            timeline.record(.met(client: client, node: node, handshake, connection: 0))
         }
     }
 }

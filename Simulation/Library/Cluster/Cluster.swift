@@ -5,7 +5,7 @@ internal import RedlockNodeModel
 ///
 /// - This file: what arrives over a connection.
 /// - `Cluster+Commands.swift`: how a node executes a command, and whom it tells.
-/// - `Cluster+Greeting.swift`: what a node says about itself.
+/// - `Cluster+Handshake.swift`: what a node says about itself.
 /// - `Cluster+Memory.swift`: evictions.
 /// - `Cluster+Processes.swift`: what can happen to a server: it stops, starts again, is replaced, loses keys.
 /// - `Cluster+Stores.swift`: how PostgreSQL, MariaDB and etcd differ from Redis.
@@ -116,9 +116,9 @@ extension Cluster {
         switch message {
         case .hello:
             network.connections[place].incarnation = nodes[node].incarnation
-            // Two more ways, because the greeting follows the handshake.
+            // Two more ways, because the handshake follows the handshake.
             let handshake = 2 * network.links[network.link(of: place)].delay
-            network.send(.connected(greeting(of: node, at: timeline.now)), over: place, after: handshake, &timeline)
+            network.send(.connected(handshake(of: node, at: timeline.now)), over: place, after: handshake, &timeline)
         case .command(let command, let attempt):
             let isLook = command.operation == .ask(.identity)
             let reply =

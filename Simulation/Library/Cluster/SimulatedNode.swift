@@ -51,8 +51,8 @@ package struct SimulatedNode: Sendable {
     var shortages: [(policy: Fault.EvictionPolicy, perMille: Int64)] = []
     var memoryRandom = Randomness(seed: 0, .node)
     /// The defects of its answers to INFO, of which the last one applies; and the number of wrong answers so far.
-    var greetingDefects: [(defect: Fault.GreetingDefect, amount: Int64)] = []
-    var wrongGreetings = 0
+    var handshakeDefects: [(defect: Fault.HandshakeDefect, amount: Int64)] = []
+    var wrongHandshakes = 0
 
     /// The changes of its keys, oldest first. Kept only if the past may be needed.
     private var journal: [(time: Int64, change: StoredKeys.Change)] = []

@@ -75,8 +75,8 @@ package struct HistoryRecord: Sendable {
             key: Key?)
         /// Replies reached the client.
         case replied(client: Int, node: Int, count: Int)
-        /// A node's greeting reached the client. `connection` is zero for a probe on the existing connection.
-        indirect case met(client: Int, node: Int, Greeting, connection: UInt32)
+        /// A node's handshake reached the client. `connection` is zero for a probe on the existing connection.
+        indirect case met(client: Int, node: Int, Handshake, connection: UInt32)
         /// The client's connection ended, or the client closed it.
         case connectionEnded(client: Int, node: Int)
 

@@ -12,7 +12,7 @@ extension Judge {
         options.toleratesAmnesia && now < nodes[node].forgotAt + dangerAfterLoss
     }
 
-    mutating func recordMet(_ client: Int, _ node: Int, _ greeting: Greeting, _ connection: UInt32) {
+    mutating func recordMet(_ client: Int, _ node: Int, _ handshake: Handshake, _ connection: UInt32) {
         let link = linkIndex(client, node)
         let isFirstSight = links[link].metAt < clients[client].beganAt
         links[link].metAt = now
@@ -23,7 +23,7 @@ extension Judge {
             links[link].executed = 0
             links[link].replied = 0
         }
-        guard options.quarantineLength > 0, case .success(let facts) = greeting.primary else { return }
+        guard options.quarantineLength > 0, case .success(let facts) = handshake.primary else { return }
         let record = facts.ownRecord
         let isSettled =
             record.map { $0.grantsFrom <= facts.clock ?? .zero }

@@ -270,8 +270,8 @@ extension Judge {
             recordExecuted(operation, effect, attempt, client, node, resource, connection, key)
         case .replied(let client, let node, let count): recordReplies(count, client, node)
         case .attempt(let number, let client, let resource, let ttl): recordAttempt(number, client, resource, ttl)
-        case .met(let client, let node, let greeting, let connection):
-            recordMet(client, node, greeting, connection)
+        case .met(let client, let node, let handshake, let connection):
+            recordMet(client, node, handshake, connection)
         case .looked(let node, let since): recordLook(node, since)
         default: recordRare(what)
         }
@@ -530,7 +530,7 @@ extension Judge {
                 if isBeginning, let words = fault.kind.harm { nodes[node].harm = (now, words) }
                 switch fault.kind {
                 case .nodeErrors, .nodeMemory: nodes[node].erredAt = now
-                case .nodeFlush, .nodeEvict, .nodeClockRate, .nodeRestore, .nodeGreeting: doubt(node)
+                case .nodeFlush, .nodeEvict, .nodeClockRate, .nodeRestore, .nodeHandshake: doubt(node)
                 default: break
                 }
             }

@@ -7,7 +7,7 @@ struct Connection: Sendable {
     }
 
     enum ToNode: Sendable {
-        /// The dial and the greeting. The node answers only if its process runs.
+        /// The dial and the handshake. The node answers only if its process runs.
         case hello
         case command(Command, attempt: Int32)
         case subscribe(Bool, resource: Int)
@@ -31,8 +31,8 @@ struct Connection: Sendable {
     }
 
     enum ToClient: Sendable {
-        /// The connection is accepted; with the node's answer to the greeting.
-        indirect case connected(Greeting)
+        /// The connection is accepted; with the node's answer to the handshake.
+        indirect case connected(Handshake)
         case reply(Reply)
         indirect case push(Push)
         case closed(String)

@@ -99,7 +99,7 @@ extension Network {
 // MARK: - Connections
 
 extension Network {
-    /// Makes a connection from the client to a node, and sends the greeting over it.
+    /// Makes a connection from the client to a node, and sends the handshake over it.
     mutating func dial(
         _ client: Int, _ node: Int, nodeOfClient: Int, _ id: ConnectionID, for role: Connection.Role,
         _ timeline: inout Timeline

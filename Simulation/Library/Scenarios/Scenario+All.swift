@@ -2,7 +2,7 @@ extension Scenario {
     /// All scenarios, in the order of the manual.
     package static var all: [Scenario] {
         holders + clocks + memories + changes + quarantines + networks + extensions + services + fencing
-            + shortages + greetings + machines + settings + stores + loads
+            + shortages + handshakes + machines + settings + stores + loads
     }
 
     package static func named(_ name: String) -> Scenario? { all.first { $0.name == name } }

@@ -51,14 +51,14 @@ extension Scenario {
         ]
     }
 
-    static var greetings: [Scenario] {
-        let malformed: [(name: String, defect: Fault.GreetingDefect, words: String)] = [
-            ("greeting-without-run-id", .noRunID, "has no run_id"),
-            ("greeting-without-uptime", .noUptime, "has no uptime"),
-            ("greeting-uptime-no-number", .uptimeNoNumber, "has an uptime that is not a number"),
-            ("greeting-unknown-role", .unknownRole, "has an invalid role"),
-            ("greeting-changing-run-id", .changingRunID, "has a new run_id each time"),
-            ("greeting-changing-role", .changingRole, "reports replica and primary in turn"),
+    static var handshakes: [Scenario] {
+        let malformed: [(name: String, defect: Fault.HandshakeDefect, words: String)] = [
+            ("handshake-without-run-id", .noRunID, "has no run_id"),
+            ("handshake-without-uptime", .noUptime, "has no uptime"),
+            ("handshake-uptime-no-number", .uptimeNoNumber, "has an uptime that is not a number"),
+            ("handshake-unknown-role", .unknownRole, "has an invalid role"),
+            ("handshake-changing-run-id", .changingRunID, "has a new run_id each time"),
+            ("handshake-changing-role", .changingRole, "reports replica and primary in turn"),
         ]
         return malformed.map { name, defect, words in
             Scenario(
@@ -66,29 +66,29 @@ extension Scenario {
                 marks: [.changingRole, .changingRunID].contains(defect) ? [] : [.quarantined]
             ) {
                 $0.crashAmnesia()
-                $0.fault(.nodeGreeting, at: 0, nodes: [0], for: 60_000, text: defect.rawValue)
+                $0.fault(.nodeHandshake, at: 0, nodes: [0], for: 60_000, text: defect.rawValue)
                 // The client then meets the node for the first time.
                 $0.fault(.clientCrash, at: 1_405, clients: [1], for: 100)
             }
         } + [
             Scenario(
-                "greeting-long-uptime", "a node that lost its keys reports an uptime of one hour",
+                "handshake-long-uptime", "a node that lost its keys reports an uptime of one hour",
                 .inconclusive(doubleGrant, .uptime), grants: 2
             ) {
                 $0.crashAmnesia()
                 $0.fault(
-                    .nodeGreeting, at: 0, nodes: [0], for: 60_000, amount: 3_600_000,
-                    text: Fault.GreetingDefect.longUptime.rawValue)
+                    .nodeHandshake, at: 0, nodes: [0], for: 60_000, amount: 3_600_000,
+                    text: Fault.HandshakeDefect.longUptime.rawValue)
                 $0.fault(.clientCrash, at: 1_405, clients: [1], for: 100)
             },
             Scenario(
-                "greeting-long-uptime-known", "the same, but the client knew the earlier process", grants: 1,
+                "handshake-long-uptime-known", "the same, but the client knew the earlier process", grants: 1,
                 marks: [.quarantined]
             ) {
                 $0.crashAmnesia()
                 $0.fault(
-                    .nodeGreeting, at: 0, nodes: [0], for: 60_000, amount: 3_600_000,
-                    text: Fault.GreetingDefect.longUptime.rawValue)
+                    .nodeHandshake, at: 0, nodes: [0], for: 60_000, amount: 3_600_000,
+                    text: Fault.HandshakeDefect.longUptime.rawValue)
             },
         ]
     }

@@ -35,7 +35,7 @@ extension Fault {
         case .nodeInfoDenied: return "\(who) denies INFO, for \(time)"
         case .nodeMemory:
             return "\(who) \(isAre) out of memory for \(amount) of 1000 commands (\(text)), for \(time)"
-        case .nodeGreeting:
+        case .nodeHandshake:
             let more = amount > 0 ? " by \(size)" : ""
             return "\(who) answers INFO wrongly (\(text)\(more)), for \(time)"
         case .nodeRestore: return "the machine of \(who) is restored from a snapshot that is \(size) old"

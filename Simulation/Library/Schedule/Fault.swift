@@ -61,9 +61,9 @@ package struct Fault: Hashable, Sendable {
         /// by the policy `text`, an ``EvictionPolicy``. If no key can be evicted, the command is refused if it needs
         /// memory. Reads and deletes still work.
         case nodeMemory = "node-memory"
-        /// The node's answer to INFO is malformed or wrong: `text` is a ``GreetingDefect``, and `amount` is the time
+        /// The node's answer to INFO is malformed or wrong: `text` is a ``HandshakeDefect``, and `amount` is the time
         /// that a false uptime adds.
-        case nodeGreeting = "node-greeting"
+        case nodeHandshake = "node-handshake"
         /// The node's virtual machine is restored from a snapshot of its memory that is `amount` old. The process and
         /// its run id stay the same.
         case nodeRestore = "node-restore"
@@ -99,7 +99,7 @@ package struct Fault: Hashable, Sendable {
     }
 
     /// The defect of a node's answer to INFO.
-    package enum GreetingDefect: String, Hashable, Sendable, CaseIterable {
+    package enum HandshakeDefect: String, Hashable, Sendable, CaseIterable {
         case noRunID = "no-run-id"
         case noUptime = "no-uptime"
         case uptimeNoNumber = "uptime-no-number"
@@ -158,7 +158,7 @@ extension Fault.Kind {
         switch self {
         case .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .nodeClockJump, .nodeClockRate,
             .nodeClockStrobe, .nodeFlush, .nodeEvict, .nodeFailover, .scriptFlush, .nodeSettings, .nodeReplica,
-            .nodeInfoDenied, .nodeBadNumber, .nodeForgetCounters, .nodeMemory, .nodeGreeting, .nodeRestore,
+            .nodeInfoDenied, .nodeBadNumber, .nodeForgetCounters, .nodeMemory, .nodeHandshake, .nodeRestore,
             .nodeDeposed:
             .node
         case .clientStop, .clientPause, .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump,
@@ -181,7 +181,7 @@ extension Fault.Kind {
     package var unit: Unit? {
         switch self {
         case .nodeSlow, .fsyncStall, .nodeClockJump, .nodeClockStrobe, .nodeFailover, .nodeReplica, .clientClockJump,
-            .linkDelay, .nodeForgetCounters, .nodeGreeting, .nodeRestore, .clientStop, .nodeDeposed:
+            .linkDelay, .nodeForgetCounters, .nodeHandshake, .nodeRestore, .clientStop, .nodeDeposed:
             .time
         case .nodeClockRate, .clientClockRate: .partsPerBillion
         case .linkLoss, .nodeMemory: .perMille
@@ -194,7 +194,7 @@ extension Fault.Kind {
     /// Whether the fault uses `text`.
     var hasText: Bool {
         switch self {
-        case .nodeErrors, .nodeSettings, .nodeMemory, .nodeGreeting: true
+        case .nodeErrors, .nodeSettings, .nodeMemory, .nodeHandshake: true
         default: false
         }
     }

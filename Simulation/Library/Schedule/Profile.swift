@@ -29,7 +29,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
             .nodeKill, .nodePowerLoss, .nodePause, .nodeSlow, .fsyncStall, .nodeErrors, .scriptFlush, .clientPause,
             .clientSuspend, .clientCrash, .clientShutdown, .clientClockJump, .linkDelay, .linkLoss, .linkReset,
             .partition, .nodeClockRate, .clientClockRate, .nodeClockJump, .nodeBadNumber,
-            .nodeForgetCounters, .nodeInfoDenied, .nodeMemory, .nodeGreeting,
+            .nodeForgetCounters, .nodeInfoDenied, .nodeMemory, .nodeHandshake,
         ]
         let clock: [Fault.Kind] = [.nodeClockStrobe, .clientStop]
         let amnesia: [Fault.Kind] = [

@@ -92,8 +92,8 @@ extension Fault {
         if kind.hasText { text = try record.string("text") }
         if kind == .nodeMemory { let _: EvictionPolicy = try record.word("text", "eviction policy") }
         if kind == .nodeSettings { let _: WorldOptions.Persistence = try record.word("text", "persistence") }
-        if kind == .nodeGreeting {
-            let defect: GreetingDefect = try record.word("text", "defect of a greeting")
+        if kind == .nodeHandshake {
+            let defect: HandshakeDefect = try record.word("text", "defect of a handshake")
             guard defect == .longUptime || amount == 0 else {
                 throw ScheduleError("\"amount_us\" must be 0 with the defect \"\(text)\"")
             }

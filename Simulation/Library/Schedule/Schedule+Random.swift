@@ -85,9 +85,9 @@ extension Schedule {
     private mutating func keepWords(of index: Int, _ profile: Profile) {
         switch faults[index].kind {
         case .nodeMemory where !profile.forgets: faults[index].text = Fault.EvictionPolicy.noEviction.rawValue
-        case .nodeGreeting:
-            let isLong = faults[index].text == Fault.GreetingDefect.longUptime.rawValue
-            if isLong, !profile.forgets { faults[index].text = Fault.GreetingDefect.noUptime.rawValue }
+        case .nodeHandshake:
+            let isLong = faults[index].text == Fault.HandshakeDefect.longUptime.rawValue
+            if isLong, !profile.forgets { faults[index].text = Fault.HandshakeDefect.noUptime.rawValue }
             if !isLong || !profile.forgets { faults[index].amount = 0 }
         default: break
         }
@@ -110,7 +110,7 @@ extension Schedule {
         if kind == .nodeErrors { fault.text = random.choose(Self.errors) }
         if kind == .nodeSettings { fault.text = random.choose(Self.settings).rawValue }
         if kind == .nodeMemory { fault.text = random.choose(Fault.EvictionPolicy.allCases).rawValue }
-        if kind == .nodeGreeting { fault.text = random.choose(Fault.GreetingDefect.allCases).rawValue }
+        if kind == .nodeHandshake { fault.text = random.choose(Fault.HandshakeDefect.allCases).rawValue }
         if kind == .partition { fault.direction = random.choose([.both, .both, .toNode, .toClient]) }
         faults.append(fault)
     }
@@ -151,7 +151,7 @@ extension Schedule {
             let limit = options.allowedRate * (beyond ? 20 : 1)
             return random.within(-min(limit, 500_000_000)...limit)
         case .nodeMemory: return random.chance(perMille: 400) ? 1_000 : random.within(50...900)
-        case .nodeGreeting:
+        case .nodeHandshake:
             return random.logarithmic(
                 WorldOptions.milliseconds(1_000)...options.ttl * 4 + WorldOptions.milliseconds(1_000))
         case .clientStop:

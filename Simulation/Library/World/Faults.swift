@@ -160,7 +160,7 @@ extension Faults {
             cluster.setPersistence(node, WorldOptions.Persistence(rawValue: fault.text) ?? .none, &timeline)
         case .nodeInfoDenied: cluster.nodes[node].silences += 1
         case .nodeMemory: cluster.limitMemory(node, shortage(of: fault), &timeline)
-        case .nodeGreeting: cluster.nodes[node].greetingDefects.append(greetingDefect(of: fault))
+        case .nodeHandshake: cluster.nodes[node].handshakeDefects.append(handshakeDefect(of: fault))
         case .nodeRestore: cluster.restoreMachine(node, age: fault.amount, &network, &timeline)
         case .scriptFlush: cluster.nodes[node].stored.forgetScripts()
         case .nodeBadNumber: cluster.nodes[node].change(at: timeline.now) { $0.setNumbers(to: fault.amount) }
@@ -189,9 +189,9 @@ extension Faults {
         case .nodeMemory:
             let shortage = shortage(of: fault)
             cluster.nodes[node].shortages.removeFirst(where: { $0 == shortage })
-        case .nodeGreeting:
-            let defect = greetingDefect(of: fault)
-            cluster.nodes[node].greetingDefects.removeFirst(where: { $0 == defect })
+        case .nodeHandshake:
+            let defect = handshakeDefect(of: fault)
+            cluster.nodes[node].handshakeDefects.removeFirst(where: { $0 == defect })
         case .nodeClockRate: cluster.setRate(node, options.clockRate(ofNode: node), &timeline)
         default: break
         }
@@ -201,8 +201,8 @@ extension Faults {
         (Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction, fault.amount)
     }
 
-    private func greetingDefect(of fault: Fault) -> (Fault.GreetingDefect, Int64) {
-        (Fault.GreetingDefect(rawValue: fault.text) ?? .noUptime, fault.amount)
+    private func handshakeDefect(of fault: Fault) -> (Fault.HandshakeDefect, Int64) {
+        (Fault.HandshakeDefect(rawValue: fault.text) ?? .noUptime, fault.amount)
     }
 
     /// Sets the clocks to and fro, eight times in the fault's duration.

@@ -353,7 +353,7 @@ extension Driver {
     private func handler(_ node: Int, _ id: ConnectionID) -> (LinkEvent) -> Void {
         { [self] event in
             switch event {
-            case .connected(let greeting): handle(.connected(node: node, id, greeting))
+            case .connected(let handshake): handle(.connected(node: node, id, handshake))
             case .complained(let text): handle(.complained(node: node, id, text))
             case .answers(let answers): handle(.answers(node: node, id, answers))
             case .pushes(let pushes):

@@ -30,7 +30,7 @@ extension ServerReport {
             return if case .key(let report) = answer { report } else { nil }
         }
         security = Security(answers)
-        greet(answers, parameters)
+        shakeHands(answers, parameters)
     }
 
     private mutating func read(_ info: InfoText) {
@@ -54,9 +54,9 @@ extension ServerReport {
         floor = StoredNumber(last)
     }
 
-    private mutating func greet(_ answers: NodeAnswers, _ parameters: Parameters) {
+    private mutating func shakeHands(_ answers: NodeAnswers, _ parameters: Parameters) {
         do throws(NodeFactsReader.NotReady) {
-            guard case .server(let facts) = try NodeFactsReader.greeting(answers.facts) else { return }
+            guard case .server(let facts) = try NodeFactsReader.handshake(answers.facts) else { return }
             judge(facts, at: answers.answeredAt, parameters)
         } catch {
             notReady = error

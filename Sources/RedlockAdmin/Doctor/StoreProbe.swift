@@ -9,8 +9,8 @@ package typealias LinkMaker = @Sendable ([NodeAddress], EventLoop) -> any NodeLi
 /// What a node of another store than Redis says, over the same links as every client uses.
 struct StoreAnswers: Sendable {
     var store: Store
-    var greeting: Greeting
-    /// When its greeting had arrived.
+    var handshake: Handshake
+    /// When its handshake had arrived.
     var answeredAt: Instant
     var clock: [NodeAnswers.ClockSample]
 }
@@ -28,11 +28,11 @@ extension Probe {
         }
         defer { link.end() }
         var answers = StoreAnswers(
-            store: address.store, greeting: .unfit(""), answeredAt: now, clock: [])
+            store: address.store, handshake: .unfit(""), answeredAt: now, clock: [])
         while true {
             guard let event = link.next(until: deadline) else { throw .connection(.connectTimedOut) }
-            if case .connected(let greeting) = event {
-                answers.greeting = greeting
+            if case .connected(let handshake) = event {
+                answers.handshake = handshake
                 break
             }
             try check(event)
@@ -68,7 +68,7 @@ extension ServerReport {
         version = Version(product: answers.store.name)
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
-        guard case .server(let facts) = answers.greeting else { return }
+        guard case .server(let facts) = answers.handshake else { return }
         judge(facts, at: answers.answeredAt, parameters)
         runID = facts.name?.excerpt()
         remarks = facts.remarks

@@ -18,7 +18,7 @@ package enum Answer: Hashable, Sendable {
 
     /// The time since 1970.
     case clock(Nanoseconds)
-    indirect case identity(Greeting)
+    indirect case identity(Handshake)
     indirect case key(KeyReport)
 
     /// A refusal with a time that a server reported, whatever that is.
@@ -91,7 +91,7 @@ package struct NodeError: Error, Hashable, Sendable {
     package var failure: Vote.Failure {
         switch kind {
         case .invalid: .protocolViolation(text)
-        case .replica: .errorReply("\(Greeting.replica) (\(text))")
+        case .replica: .errorReply("\(Handshake.replica) (\(text))")
         case .denied, .unknownScript, .other: .errorReply(text)
         }
     }

@@ -56,7 +56,7 @@ package struct NodeFacts: Hashable, Sendable {
 }
 
 /// The result of asking a server for its ``NodeFacts``.
-package enum Greeting: Hashable, Sendable {
+package enum Handshake: Hashable, Sendable {
     case server(NodeFacts)
     /// The server gives no locks, and why.
     case unfit(String)

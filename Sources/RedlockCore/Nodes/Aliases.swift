@@ -8,7 +8,7 @@
 // server. By then no tally and no lease counts what the server granted under the first name.
 
 extension [NodeSession] {
-    /// Records which server a node is, after the greeting and before the node is asked anything.
+    /// Records which server a node is, after the handshake and before the node is asked anything.
     mutating func identify(_ node: Int, as name: String?, _ batch: inout Batch) {
         guard let name else { return }
         self[node].names.met(name, at: batch.now, remembering: batch.moment.parameters.maximumTTL)
@@ -66,7 +66,7 @@ struct ServerNames: Sendable {
     /// Oldest first.
     private var servers: [Server] = []
 
-    /// Notes that a server was greeted.
+    /// Notes that a server was identified.
     mutating func met(_ name: String, at now: Instant, remembering length: Nanoseconds) {
         left(at: now, remembering: length)
         servers.removeAll { $0.until <= now || $0.name == name }

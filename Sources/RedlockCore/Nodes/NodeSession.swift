@@ -8,7 +8,7 @@ struct NodeSession: Sendable {
     enum Phase: Hashable, Sendable {
         /// Not dialled yet. Can become connecting.
         case idle
-        /// Being dialled and greeted. Can become ready, or backing off.
+        /// Being dialled and identified. Can become ready, or backing off.
         case connecting(ConnectionID, deadline: Instant)
         /// Commands may be sent. Can become backing off.
         case ready(ConnectionID)
@@ -93,7 +93,7 @@ struct NodeSession: Sendable {
     /// Connections and dials that have ended since the last connection that got a new release, or began without owed ones. A node
     /// that was never reached has had its tries.
     private var endsWithDebt = 2
-    /// The first error in answer to the greeting that is under way.
+    /// The first error in answer to the handshake that is under way.
     private var complaint: String?
     /// The outage that was reported last; nil while there is a connection, and before the first one.
     private var reportedOutage: Outage?
@@ -256,7 +256,7 @@ extension NodeSession {
         var failed: [(entry: Entry, failure: Vote.Failure)] = []
     }
 
-    /// Notes that the connection is made and greeted. Owed releases go out before any command that may set a key; then
+    /// Notes that the connection is made and identified. Owed releases go out before any command that may set a key; then
     /// the queued commands that are still wanted.
     mutating func connected(
         _ connection: ConnectionID, _ facts: NodeFacts, isWanted: (Purpose) -> Bool, _ batch: inout Batch

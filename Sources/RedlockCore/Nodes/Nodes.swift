@@ -63,7 +63,7 @@ struct Nodes: Sendable {
             case .listen:
                 listen(node, &batch)
             case .turnAwayReplica:
-                disconnect(node, Greeting.replica, .turnedAway, &batch)
+                disconnect(node, Handshake.replica, .turnedAway, &batch)
             }
         }
         return nil
@@ -125,8 +125,8 @@ extension Nodes {
     }
 
     /// Takes the answer to a probe. The connection ends if the server gives no locks, or if a proxy has led it to another one.
-    private mutating func probed(_ greeting: Greeting, of node: Int, sentAt: Instant, _ batch: inout Batch) {
-        switch greeting.primary {
+    private mutating func probed(_ handshake: Handshake, of node: Int, sentAt: Instant, _ batch: inout Batch) {
+        switch handshake.primary {
         case .failure(let error):
             disconnect(node, error.text, .turnedAway, &batch)
         case .success(let facts) where facts.name != sessions[node].memory.seen?.name:
@@ -279,7 +279,7 @@ extension Nodes {
             if let quarantine { post(.distrusted(quarantine), of: node) }
             return nil
         case .ask(.identity):
-            if case .identity(let greeting) = answer { probed(greeting, of: node, sentAt: entry.sentAt, &batch) }
+            if case .identity(let handshake) = answer { probed(handshake, of: node, sentAt: entry.sentAt, &batch) }
             return nil
         case .replaceRecord:
             if case .failed(let error) = answer, error.kind == .denied {
@@ -348,17 +348,17 @@ extension Nodes {
 
     /// - Parameter isWanted: Whether a command that was queued for the connection is still of use.
     mutating func connected(
-        _ node: Int, _ connection: ConnectionID, _ greeting: Greeting, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+        _ node: Int, _ connection: ConnectionID, _ handshake: Handshake, isWanted: (Purpose) -> Bool, _ batch: inout Batch
     ) {
         if subscriptions[node].connected(connection, at: batch.now) { return post(.listening, of: node) }
         if sessions[node].confirmation.dial?.connection == connection {
-            switch greeting.primary {
+            switch handshake.primary {
             case .success(let facts): return confirm(node, by: facts, isWanted: isWanted, &batch)
             case .failure(let error): return failConfirmation(node, error.text, .turnedAway, &batch)
             }
         }
         guard case .connecting(connection, _) = sessions[node].phase else { return }
-        switch greeting.primary {
+        switch handshake.primary {
         case .failure(let error):
             disconnect(node, error.text, .turnedAway, &batch)
         case .success(let facts):

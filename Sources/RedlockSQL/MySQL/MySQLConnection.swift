@@ -231,7 +231,7 @@ extension MySQLConnection {
         call = nil
         switch phase {
         case .preparing where message.isReadOnly:
-            // The greeting says why.
+            // The handshake says why.
             finish()
         case .preparing where !message.isOfConnection:
             end(message.failure(of: nil).reason, .turnedAway)

@@ -188,7 +188,7 @@ enum MySQLStatements {
         ]
     }
 
-    /// For the columns, see ``Greeting/init(facts:)``.
+    /// For the columns, see ``Handshake/init(facts:)``.
     ///
     /// The server counts its uptime in whole seconds, from a second that it keeps. A replica cannot have the `server_id` of its
     /// primary. It is known by `read_only` alone, because a server that replicates other databases is a valid node.

@@ -225,7 +225,7 @@ struct PostgreSQLStatements {
         set_config('tcp_keepalives_count', '3', false)
         """
 
-    /// For the columns, see ``Greeting/init(facts:)``.
+    /// For the columns, see ``Handshake/init(facts:)``.
     ///
     /// A promotion begins a new timeline, and a table that is restored from a dump has a new OID. Managed servers may refuse the
     /// functions for the WAL. The control file has the new timeline in one field until the next checkpoint, and then in another.

@@ -18,7 +18,7 @@ final class HostileServer: Sendable {
         case turnsAway(String)
         /// Sends this to every connection, and nothing else.
         case complains(String)
-        /// Answers the greeting with this text for INFO, answers the next command, and closes.
+        /// Answers the handshake with this text for INFO, answers the next command, and closes.
         case answersAndCloses(info: String)
         /// Answers each command after PING with this error.
         case answers(error: String)
@@ -149,7 +149,7 @@ final class HostileServer: Sendable {
             _ = send(text, to: connection)
             return
         }
-        var isGreeted = false
+        var isIdentified = false
         var buffer = [UInt8](repeating: 0, count: 4_096)
         while true {
             let count = unsafe recv(connection, &buffer, buffer.count, 0)
@@ -171,15 +171,15 @@ final class HostileServer: Sendable {
                     guard send(answer + "\r\n", to: connection) else { return }
                 }
             case .complains(let text):
-                if !isGreeted, !send(text, to: connection) { return }
-                isGreeted = true
+                if !isIdentified, !send(text, to: connection) { return }
+                isIdentified = true
             case .answersAndCloses(let info):
                 for command in commands(text) {
                     let answer = command.contains("INFO") ? "$\(info.utf8.count)\r\n\(info)\r\n" : "+OK\r\n"
                     guard send(answer, to: connection) else { return }
                 }
-                if isGreeted { return }
-                isGreeted = true
+                if isIdentified { return }
+                isIdentified = true
             case .sends(let bytes):
                 guard send(bytes, to: connection) else { return }
             case .answers(let error):

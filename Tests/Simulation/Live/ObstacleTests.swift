@@ -8,7 +8,7 @@ struct ObstacleTests {
     @Test(
         "a schedule with an impossible fault is refused, and the error names the fault",
         arguments: [
-            (Fault.Kind.clientStop, ""), (.nodeGreeting, "no-uptime"), (.nodeRestore, ""), (.nodeMemory, "noeviction"),
+            (Fault.Kind.clientStop, ""), (.nodeHandshake, "no-uptime"), (.nodeRestore, ""), (.nodeMemory, "noeviction"),
         ])
     func refused(kind: Fault.Kind, text: String) {
         var schedule = Schedule(seed: 1)

@@ -8,12 +8,12 @@ struct NodeFactsReaderTests {
     private static let primary = "run_id:a\r\nuptime_in_seconds:18\r\nrole:master\r\n"
     private static let neverReplica = "total_net_repl_input_bytes:0\r\ncmdstat_info:calls=1\r\n"
 
-    private func greeting(_ info: String, time: Reply = time, record: Reply = .null) throws -> Greeting {
-        try NodeFactsReader.greeting([.text(info), .text(""), time, record])
+    private func handshake(_ info: String, time: Reply = time, record: Reply = .null) throws -> Handshake {
+        try NodeFactsReader.handshake([.text(info), .text(""), time, record])
     }
 
     private func facts(_ info: String, time: Reply = time, record: Reply = .null) throws -> NodeFacts {
-        try greeting(info, time: time, record: record).primary.get()
+        try handshake(info, time: time, record: record).primary.get()
     }
 
     @Test("INFO, TIME and the record give the facts of a server")
@@ -50,8 +50,8 @@ struct NodeFactsReaderTests {
         "Replicas and Sentinels give no locks",
         arguments: ["role:slave", "role:replica", "redis_mode:sentinel", "server_mode:sentinel"])
     func unfit(field: String) throws {
-        let greeting = try greeting("run_id:a\r\n\(field)\r\n")
-        #expect(throws: NodeError.self) { try greeting.primary.get() }
+        let handshake = try handshake("run_id:a\r\n\(field)\r\n")
+        #expect(throws: NodeError.self) { try handshake.primary.get() }
     }
 
     @Test(
@@ -75,7 +75,7 @@ struct NodeFactsReaderTests {
         "What the user may not ask is hidden",
         arguments: ["NOPERM no permissions", "ERR unknown command", "NOAUTH Authentication required.", "FORBIDDEN"])
     func denied(error: String) throws {
-        let blind = try NodeFactsReader.greeting(Array(repeating: .error(error), count: 7)).primary.get()
+        let blind = try NodeFactsReader.handshake(Array(repeating: .error(error), count: 7)).primary.get()
         #expect(blind.hidden == "INFO: \(error)" && blind.name == nil)
         #expect(try facts(Self.primary, time: .error(error), record: .text("a 1 0 0")).ownRecord == nil)
         #expect(try facts(Self.primary, record: .error(error)).clock == nil)
@@ -89,13 +89,13 @@ struct NodeFactsReaderTests {
         ])
     func trouble(error: String, cause: NodeFactsReader.NotReady.Cause) {
         #expect(throws: NodeFactsReader.NotReady(cause: cause, reason: "INFO: \(error)")) {
-            try NodeFactsReader.greeting(Array(repeating: .error(error), count: 4))
+            try NodeFactsReader.handshake(Array(repeating: .error(error), count: 4))
         }
     }
 
     @Test("A server that answers INFO while it loads its data is not ready")
     func loading() {
-        #expect(throws: NodeFactsReader.NotReady.self) { try greeting(Self.primary, record: .error("LOADING wait")) }
+        #expect(throws: NodeFactsReader.NotReady.self) { try handshake(Self.primary, record: .error("LOADING wait")) }
     }
 
     @Test(

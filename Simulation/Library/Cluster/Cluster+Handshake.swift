@@ -7,16 +7,16 @@ extension Cluster {
     /// Answers a probe, which has no key and does not change the node.
     mutating func probe(_ node: Int, at time: Int64) -> Answer {
         guard let error = nodes[node].stored.errors.last, !error.hasPrefix("NOPERM"), !error.hasPrefix("NOAUTH") else {
-            return .identity(greeting(of: node, at: time))
+            return .identity(handshake(of: node, at: time))
         }
         return .error(error)
     }
 
-    mutating func greeting(of node: Int, at time: Int64) -> Greeting {
+    mutating func handshake(of node: Int, at time: Int64) -> Handshake {
         var facts = nodes[node].facts(as: node, at: time)
         if nodes[node].silences > 0 { return .server(NodeFacts(clock: facts.clock, record: facts.record)) }
-        guard let (defect, amount) = nodes[node].greetingDefects.last else { return .server(facts) }
-        nodes[node].wrongGreetings += 1
+        guard let (defect, amount) = nodes[node].handshakeDefects.last else { return .server(facts) }
+        nodes[node].wrongHandshakes += 1
         // What the library's reader makes of such answers.
         switch defect {
         case .noRunID: (facts.name, facts.incarnation, facts.uptime) = (nil, nil, nil)
@@ -24,9 +24,9 @@ extension Cluster {
         case .unknownRole: (facts.incarnation, facts.uptime, facts.isReplica) = (nil, nil, false)
         case .longUptime: facts.uptime = facts.uptime.map { $0 + Nanoseconds(amount) }
         case .changingRunID:
-            facts.name? += "~\(nodes[node].wrongGreetings)"
-            facts.incarnation? += "~\(nodes[node].wrongGreetings)"
-        case .changingRole: facts.isReplica = facts.isReplica || nodes[node].wrongGreetings % 2 == 1
+            facts.name? += "~\(nodes[node].wrongHandshakes)"
+            facts.incarnation? += "~\(nodes[node].wrongHandshakes)"
+        case .changingRole: facts.isReplica = facts.isReplica || nodes[node].wrongHandshakes % 2 == 1
         }
         return .server(facts)
     }
