@@ -186,7 +186,7 @@ extension Redlock {
         let origin = ticket.origin ?? TicketOrigin(self)
         let key = origin.keyPrefix + ticket.resource.bytes
         let looks = await look(at: [key])[0]
-        let votes = zip(await driver(for: key).survey(.release(key: key, ticket.token)), looks).map {
+        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ticket.token)), looks).map {
             answers, look -> Vote in
             if let answer = answers.all.first { return answer.vote }
             // The look knows why there is no connection.

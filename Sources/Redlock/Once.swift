@@ -96,7 +96,7 @@ extension Lease {
             milliseconds: Nanoseconds(time).millisecondsRoundedUp)
         let command = Command(
             note, key: redlock.configuration.keyPrefixBytes + resource.bytes[...end], token: .anonymous)
-        driver.post(.survey(.send([command]), Answering()))
+        driver.post(.adminRequest(.send([command]), Answering()))
     }
 
     /// Notes that the work begins, so that a minimum hold applies.

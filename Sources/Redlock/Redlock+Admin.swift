@@ -7,13 +7,13 @@ extension Redlock {
     package func look(at keys: [[UInt8]]) async -> [[Result<KeyReport, Vote.Failure>]] {
         let groups = Dictionary(grouping: keys.indices) { partition(of: keys[$0]) }
         // All partitions are asked before the first answer is awaited.
-        let surveys = groups.map { partition, indices in
-            let answering = Answering<[Survey.Answers]>()
-            drivers[partition].post(.survey(.look(indices.map { keys[$0] }), answering))
+        let adminRequests = groups.map { partition, indices in
+            let answering = Answering<[AdminRequest.Answers]>()
+            drivers[partition].post(.adminRequest(.look(indices.map { keys[$0] }), answering))
             return (indices, answering)
         }
         var reports: [[Result<KeyReport, Vote.Failure>]] = keys.map { _ in [] }
-        for (indices, answering) in surveys {
+        for (indices, answering) in adminRequests {
             let answers = await answering.wait {}
             let now = driver.clock.now()
             for (position, index) in indices.enumerated() {
@@ -27,7 +27,7 @@ extension Redlock {
     package func send(_ commands: [Command]) async -> NodeSet {
         var granting = NodeSet()
         for (partition, commands) in Dictionary(grouping: commands, by: { partition(of: $0.key) }) {
-            for (node, answers) in await drivers[partition].survey(.send(commands)).enumerated()
+            for (node, answers) in await drivers[partition].adminRequest(.send(commands)).enumerated()
             where answers.all.contains(where: { $0.vote == .granted }) { granting.insert(node) }
         }
         return granting
@@ -40,13 +40,13 @@ extension Redlock {
 }
 
 extension Driver {
-    func survey(_ survey: Survey) async -> [Survey.Answers] {
-        let answering = Answering<[Survey.Answers]>()
-        return await answering.wait { post(.survey(survey, answering)) }
+    func adminRequest(_ adminRequest: AdminRequest) async -> [AdminRequest.Answers] {
+        let answering = Answering<[AdminRequest.Answers]>()
+        return await answering.wait { post(.adminRequest(adminRequest, answering)) }
     }
 }
 
-extension Survey.Answers {
+extension AdminRequest.Answers {
     /// What the node says about one of the keys that it was asked for. Time has passed since it said it.
     fileprivate func report(onKey index: Int, at now: Instant) -> Result<KeyReport, Vote.Failure> {
         if let failure { return .failure(failure) }

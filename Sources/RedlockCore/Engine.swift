@@ -115,7 +115,7 @@ extension Engine {
         case .finish(let lock, let end, let time):
             requests.release(lock, remembered: policy.rules.isDone(end) ? time : nil, &nodes, &waiting, &batch)
         case .cancel(let lock): requests.abandon(lock, .cancelled, &nodes, waiting, &batch)
-        case .survey(let id, let survey): requests.surveys.begin(survey, id, &nodes, &batch)
+        case .adminRequest(let id, let adminRequest): requests.adminRequests.begin(adminRequest, id, &nodes, &batch)
         case .connected(let node, let connection, let handshake):
             nodes.connected(node, connection, handshake, isWanted: { requests.isWanted($0) }, &batch)
         case .complained(let node, let connection, let text): nodes.complained(node, connection, text)
@@ -231,8 +231,8 @@ extension Engine {
             batch.answer(.notExtended(lock, refusal, callers: [caller]))
         case .detach(let lock):
             batch.answer(.detached(lock, false))
-        case .survey(let id, _):
-            batch.answer(.surveyed(id, Surveys.answersAfterShutdown(nodes: nodes.all.count, at: batch.now)))
+        case .adminRequest(let id, _):
+            batch.answer(.adminAnswered(id, AdminRequests.answersAfterShutdown(nodes: nodes.all.count, at: batch.now)))
         case .start, .drop, .release, .beginWork, .finish, .cancel, .connected, .complained, .disconnected, .answers,
             .pushed,
             .timer, .shutdown:

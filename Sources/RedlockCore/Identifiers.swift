@@ -37,8 +37,8 @@ struct ContentionID: Hashable, Sendable {
     static let none = ContentionID(index: 0, generation: .max)
 }
 
-/// A name for a survey, which the shell chooses.
-package struct SurveyID: Hashable, Sendable {
+/// A name for an admin request, which the shell chooses.
+package struct AdminRequestID: Hashable, Sendable {
     package let number: UInt64
 
     package init(number: UInt64) {
@@ -53,7 +53,7 @@ enum Purpose: Hashable, Sendable {
     case extend(LockID, round: UInt32)
     case repair(LockID, round: UInt32)
     case release(LockID)
-    case survey(SurveyID)
+    case adminRequest(AdminRequestID)
     /// Nobody counts its vote.
     case none
 }

@@ -21,7 +21,7 @@ package enum Input: Sendable {
     /// The caller of acquire stops waiting. No effect once it has its answer.
     case cancel(LockID)
     /// Ask all nodes something that no lock request needs.
-    case survey(SurveyID, Survey)
+    case adminRequest(AdminRequestID, AdminRequest)
     /// The node is dialled, authenticated and identified.
     indirect case connected(node: Int, ConnectionID, Handshake)
     /// The node answered a part of the handshake with an error. That may be why it never answers the rest.
@@ -97,7 +97,7 @@ package enum CallerAnswer: Sendable {
     /// Whether the lease is forgotten; if not, it was not held any more.
     case detached(LockID, Bool)
     /// What each node answered.
-    case surveyed(SurveyID, [Survey.Answers])
+    case adminAnswered(AdminRequestID, [AdminRequest.Answers])
 }
 
 /// A report to observers. Decisions never depend on it.

@@ -130,7 +130,7 @@ import Testing
             let adopted = script.adopt(Token(number: 1))
             script.reply(0, .granted)
             script.release(adopted)
-            script.survey(.release(key: [1], Token(number: 2)))
+            script.adminRequest(.release(key: [1], Token(number: 2)))
             #expect(script.sent(0).filter(\.isForeign).map(\.token) == [Token(number: 1), Token(number: 2)])
         }
     }

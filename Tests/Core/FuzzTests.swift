@@ -149,7 +149,7 @@ private struct Fuzzer {
                 if let lock = held.randomElement(using: &random) { release(lock) }
                 for node in 0..<script.nodeCount where !script.unanswered(node).isEmpty && chance(50) { answer(node) }
             }
-        case 36..<37: survey()
+        case 36..<37: adminRequest()
         case 37..<80:
             for _ in 0..<Int.random(in: 1...10, using: &random) where !script.unanswered(node).isEmpty {
                 answer(node)
@@ -162,10 +162,10 @@ private struct Fuzzer {
     }
 
     /// People look at locks, and release one that is over. That changes nothing for anybody else.
-    private mutating func survey() {
+    private mutating func adminRequest() {
         let key = [UInt8](Self.keys.randomElement(using: &random)!.utf8)
         let token = Token(number: UInt64.random(in: 0...9, using: &random))
-        script.survey(chance(50) ? .look([key]) : .release(key: key, token))
+        script.adminRequest(chance(50) ? .look([key]) : .release(key: key, token))
     }
 
     /// Short ttls that expire during the run, and ttls that outlast it.

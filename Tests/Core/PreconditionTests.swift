@@ -111,9 +111,9 @@ import Testing
         all["only a lost lease is reported as lost"] = {
             $0.requests.reportLoss($0.hold.loss(.taken), 0, &$0.batch)
         }
-        all["a survey has a name of its own"] = {
+        all["an admin request has a name of its own"] = {
             $0.nodes.connect(0, &$0.batch)
-            for _ in 1...2 { $0.requests.surveys.begin(.look([[1]]), SurveyID(number: 1), &$0.nodes, &$0.batch) }
+            for _ in 1...2 { $0.requests.adminRequests.begin(.look([[1]]), AdminRequestID(number: 1), &$0.nodes, &$0.batch) }
         }
         all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
         all["a request leaves the queue once"] = { _ in
@@ -129,8 +129,8 @@ import Testing
         }
         all["a contention is left idle"] = { $0.contentions.remove(0) }
         all["a lock's number is used once"] = { $0.requests.locks.begin($0.used, $0.machine) }
-        all["a survey without a question"] = {
-            $0.requests.surveys.begin(.send([]), SurveyID(number: 1), &$0.nodes, &$0.batch)
+        all["an admin request without a question"] = {
+            $0.requests.adminRequests.begin(.send([]), AdminRequestID(number: 1), &$0.nodes, &$0.batch)
         }
         all["has no token"] = { _ = $0.machine.command(.release()) }
         all["cannot wait"] = { $0.ended.wait(until: .distantFuture, at: .distantPast) }

@@ -111,8 +111,8 @@ final class Script {
     private var nodes: [Node]
     private var accounts: [LockID: Account] = [:]
     private var extensions: [ExtensionID: Int] = [:]
-    /// What each survey was answered; nil while it is under way.
-    private var surveys: [[Survey.Answers]?] = []
+    /// What each admin request was answered; nil while it is under way.
+    private var adminRequests: [[AdminRequest.Answers]?] = []
     private var closedCount = 0
     private let seed: UInt64
     private let location: SourceLocation
@@ -203,15 +203,15 @@ extension Script {
 
     func cancel(_ lock: LockID) { handle(.cancel(lock)) }
 
-    /// Asks all nodes. Returns the number of the survey.
+    /// Asks all nodes. Returns the number of the admin request.
     @discardableResult
-    func survey(_ survey: Survey) -> Int {
-        surveys.append(nil)
-        handle(.survey(SurveyID(number: UInt64(surveys.count - 1)), survey))
-        return surveys.count - 1
+    func adminRequest(_ adminRequest: AdminRequest) -> Int {
+        adminRequests.append(nil)
+        handle(.adminRequest(AdminRequestID(number: UInt64(adminRequests.count - 1)), adminRequest))
+        return adminRequests.count - 1
     }
 
-    func answers(_ survey: Int) -> [Survey.Answers]? { surveys[survey] }
+    func answers(_ adminRequest: Int) -> [AdminRequest.Answers]? { adminRequests[adminRequest] }
 
     func shutdown() { handle(.shutdown) }
 
@@ -733,10 +733,10 @@ extension Script {
         case .stepsDown(let lock):
             steppingDown.append(lock)
             if !machine(of: lock).request.stepsDown { complain("a step down, although no request has asked for that") }
-        case .surveyed(let id, let answers):
-            if surveys[Int(id.number)] != nil { complain("a survey is answered twice") }
-            if answers.count != nodes.count { complain("a survey of \(answers.count) nodes") }
-            surveys[Int(id.number)] = answers
+        case .adminAnswered(let id, let answers):
+            if adminRequests[Int(id.number)] != nil { complain("an admin request is answered twice") }
+            if answers.count != nodes.count { complain("an admin request of \(answers.count) nodes") }
+            adminRequests[Int(id.number)] = answers
         }
     }
 
@@ -769,7 +769,7 @@ extension Script {
             if account.released != leases { complain("\(lock) was released \(account.released) times") }
         }
         for (caller, count) in extensions where count != 1 { complain("\(caller) got \(count) answers") }
-        if surveys.contains(where: { $0 == nil }) { complain("a survey got no answer") }
+        if adminRequests.contains(where: { $0 == nil }) { complain("an admin request got no answer") }
         if engine.nextDeadline != .distantFuture { complain("closed, and still waiting") }
     }
 }

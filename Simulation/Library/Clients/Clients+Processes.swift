@@ -144,8 +144,8 @@ extension Clients {
             worker.client == client && worker.lock.flatMap { processes[client].engine.token(of: $0) } == token
         }
         guard !isOurs else { return }
-        let survey = Survey.release(key: SimulatedNode.key(of: resource), token)
-        feed(.survey(SurveyID(number: UInt64(timeline.now)), survey), to: client, &network, &timeline)
+        let adminRequest = AdminRequest.release(key: SimulatedNode.key(of: resource), token)
+        feed(.adminRequest(AdminRequestID(number: UInt64(timeline.now)), adminRequest), to: client, &network, &timeline)
     }
 
     private mutating func hangUpAll(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {

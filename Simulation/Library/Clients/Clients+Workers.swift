@@ -275,7 +275,7 @@ extension Clients {
                     .strayAnswer(client: client, "told that its lock was gone, although nothing had failed"))
             }
         // Nobody waits for the answer to an operator.
-        case .surveyed, .stepsDown: break
+        case .adminAnswered, .stepsDown: break
         case .detached:
             timeline.record(.strayAnswer(client: client, "answered what nobody asked"))
         }

@@ -59,7 +59,7 @@ extension CallerAnswer {
         case .foundGone: "found gone"
         case .remembered(_, let nodes, _): "remembered by \(nodes.count) nodes"
         case .released: "released"
-        case .surveyed: "surveyed"
+        case .adminAnswered: "answered to an admin request"
         case .stepsDown: "steps down"
         case .detached: "detached"
         }

@@ -18,7 +18,7 @@ final class Driver: @unchecked Sendable {
         case release(LockID)
         /// The last reference to a lease is gone.
         case drop(LockID)
-        case survey(Survey, Answering<[Survey.Answers]>)
+        case adminRequest(AdminRequest, Answering<[AdminRequest.Answers]>)
         case health(Answering<Health>)
         case pause(Pause)
         case cancelPause(Pause)
@@ -36,7 +36,7 @@ final class Driver: @unchecked Sendable {
 
         var needsNodes: Bool {
             switch self {
-            case .acquire, .adopt, .survey, .health: true
+            case .acquire, .adopt, .adminRequest, .health: true
             default: false
             }
         }
@@ -77,8 +77,8 @@ final class Driver: @unchecked Sendable {
     private var answered: [Suspension] = []
     private var extensions: [ExtensionID: Extension] = [:]
     private var extensionCount: UInt64 = 0
-    private var surveys: [SurveyID: Answering<[Survey.Answers]>] = [:]
-    private var surveyCount: UInt64 = 0
+    private var adminRequests: [AdminRequestID: Answering<[AdminRequest.Answers]>] = [:]
+    private var adminRequestCount: UInt64 = 0
     private var detaching: [LockID: Answering<Bool>] = [:]
     /// The votes that are still open. A broadcast enters the group once for each node that it is sent to. Each node
     /// leaves the group with its answer, its failure or its time-out. Decisions never wait for the group;
@@ -198,11 +198,11 @@ extension Driver {
         case .drop(let lock):
             if let event = event(.dropped, about: lock) { observe(event) }
             return .drop(lock)
-        case .survey(let survey, let caller):
-            surveyCount += 1
-            let id = SurveyID(number: surveyCount)
-            surveys[id] = caller
-            return .survey(id, survey)
+        case .adminRequest(let adminRequest, let caller):
+            adminRequestCount += 1
+            let id = AdminRequestID(number: adminRequestCount)
+            adminRequests[id] = caller
+            return .adminRequest(id, adminRequest)
         case .health(let caller):
             caller.answer(health())
             return nil
@@ -414,8 +414,8 @@ extension Driver {
         case .detached(let lock, let isForgotten):
             if isForgotten { clients.remove(lock)?.lease?.released()?.resume() }
             detaching.removeValue(forKey: lock)?.answer(isForgotten)
-        case .surveyed(let id, let answers):
-            surveys.removeValue(forKey: id)?.answer(answers)
+        case .adminAnswered(let id, let answers):
+            adminRequests.removeValue(forKey: id)?.answer(answers)
         }
     }
 

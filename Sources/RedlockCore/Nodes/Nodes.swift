@@ -289,8 +289,8 @@ extension Nodes {
         case .verb, .requestHandOver, .note, .ask(.key):
             break
         }
-        if case .survey = entry.purpose {
-            // The survey has counted the time-out in its place.
+        if case .adminRequest = entry.purpose {
+            // The admin request has counted the time-out in its place.
             if isLate { return nil }
         } else if error == .replica {
             pending.append((node, .turnAwayReplica))

@@ -12,7 +12,7 @@ struct Requests: Sendable {
     /// Times at which this process did not run.
     var pauses = Pauses()
     var clientClocks = ClientClocks()
-    var surveys = Surveys()
+    var adminRequests = AdminRequests()
     /// The last release of a permit.
     var releasedPermit: (key: [UInt8], mode: Mode)?
 
@@ -81,7 +81,7 @@ extension Requests {
         case .extend(let lock, let round): countExtension(vote, of: node, lock, round: round, &nodes, &waiting, &batch)
         case .repair(let lock, let round): countRepair(vote, of: node, lock, round: round, &nodes, &waiting, &batch)
         case .release(let lock): countRelease(vote, of: node, lock, &nodes, &waiting, &batch)
-        case .survey(let id): surveys.count(vote, answer, of: node, id, &batch)
+        case .adminRequest(let id): adminRequests.count(vote, answer, of: node, id, &batch)
         case .none: break
         }
     }
@@ -127,7 +127,7 @@ extension Requests {
             return hold.value.activity.extending?.number == round || hold.value.guarding.round == round
         case .repair:
             return false
-        case .release, .survey, .none:
+        case .release, .adminRequest, .none:
             return true
         }
     }

@@ -4,11 +4,11 @@ import Testing
 @testable import RedlockCore
 
 /// Questions of people: who holds a lock, and the release of a lock by its token.
-@Suite struct SurveyTests {
+@Suite struct AdminRequestTests {
     private let key = [UInt8]("resource".utf8)
 
-    private func reports(_ script: Script, _ survey: Int) throws -> [KeyReport?] {
-        try #require(script.answers(survey)).map { node in
+    private func reports(_ script: Script, _ adminRequest: Int) throws -> [KeyReport?] {
+        try #require(script.answers(adminRequest)).map { node in
             if case .key(let report) = node.all.first { report } else { nil }
         }
     }
@@ -18,12 +18,12 @@ import Testing
         try play { script in
             let lock = script.acquire()
             for node in 0..<3 { script.serve(node) }
-            let survey = script.survey(.look([key]))
+            let adminRequest = script.adminRequest(.look([key]))
             #expect(script.unanswered(0).map(\.operation) == [.ask(.key)])
             for node in 0..<2 { script.serve(node) }
-            #expect(script.answers(survey) == nil, "one node has not answered")
+            #expect(script.answers(adminRequest) == nil, "one node has not answered")
             script.serve(2)
-            let report = LockReport(try reports(script, survey))
+            let report = LockReport(try reports(script, adminRequest))
             let token = try #require(script.engine.token(of: lock))
             #expect(report.state == .held)
             #expect(report.value == .lock(token, label: ""))
@@ -37,12 +37,12 @@ import Testing
     func times() {
         play(nodes: 2) { script in
             let start = script.now
-            let survey = script.survey(.look([key, [1]]))
+            let adminRequest = script.adminRequest(.look([key, [1]]))
             for node in [0, 0, 1, 1] {
                 script.advance(by: .milliseconds(10))
                 script.reply(node, .key(KeyReport()))
             }
-            #expect(script.answers(survey)?.map(\.at) == [start + .milliseconds(20), start + .milliseconds(40)])
+            #expect(script.answers(adminRequest)?.map(\.at) == [start + .milliseconds(20), start + .milliseconds(40)])
         }
     }
 
@@ -52,18 +52,18 @@ import Testing
     func silence() throws {
         try play { script in
             script.disconnect(1)
-            let survey = script.survey(.look([key]))
+            let adminRequest = script.adminRequest(.look([key]))
             script.serve(0)
             script.advance(by: .milliseconds(99))
-            #expect(script.answers(survey) == nil)
+            #expect(script.answers(adminRequest) == nil)
             script.advance(by: .milliseconds(1))
-            let answers = try #require(script.answers(survey))
+            let answers = try #require(script.answers(adminRequest))
             #expect(answers[0].failure == nil)
             #expect(answers[1].failure == .unreachable("reset"))
             #expect(answers[2].failure == .timedOut)
-            // What comes after the time-out belongs to no survey.
+            // What comes after the time-out belongs to no admin request.
             script.serve(2)
-            let next = script.survey(.look([key]))
+            let next = script.adminRequest(.look([key]))
             for node in [0, 2] { script.serve(node) }
             // The other node is being dialled again.
             script.advance(by: .milliseconds(100))
@@ -76,9 +76,9 @@ import Testing
         try play(nodes: 1, connected: false, { $0.quarantines = true }) { script in
             script.connected(0, .server(NodeFacts("a", up: .seconds(1))))
             #expect(script.barred == [0])
-            let survey = script.survey(.look([key]))
+            let adminRequest = script.adminRequest(.look([key]))
             script.serve(0)
-            let found = try reports(script, survey)
+            let found = try reports(script, adminRequest)
             #expect(found == [KeyReport(subscribers: 0)])
         }
     }
@@ -86,11 +86,11 @@ import Testing
     @Test("a question waits for the first connection, for the connect timeout at most")
     func firstConnection() throws {
         try play(connected: false) { script in
-            let survey = script.survey(.look([key]))
+            let adminRequest = script.adminRequest(.look([key]))
             script.connected(0)
             script.serve(0)
             script.advance(by: .seconds(1))
-            let found = try reports(script, survey)
+            let found = try reports(script, adminRequest)
             #expect(found == [KeyReport(subscribers: 0), nil, nil])
         }
     }
@@ -101,10 +101,10 @@ import Testing
             let first = script.acquire()
             for node in 0..<3 { script.serve(node) }
             let token = try #require(script.engine.token(of: first))
-            let survey = script.survey(.release(key: key, token))
+            let adminRequest = script.adminRequest(.release(key: key, token))
             for node in 0..<3 { script.serve(node) }
             #expect(
-                try #require(script.answers(survey)).map(\.all)
+                try #require(script.answers(adminRequest)).map(\.all)
                     == Array(repeating: [.released], count: 3))
             #expect(!script.hasKey(0))
 
@@ -117,7 +117,7 @@ import Testing
 
             let second = script.acquire()
             for node in 0..<3 { script.serve(node) }
-            let again = script.survey(.release(key: key, token))
+            let again = script.adminRequest(.release(key: key, token))
             for node in 0..<3 { script.serve(node) }
             #expect(
                 try #require(script.answers(again)).map(\.all) == [[.missing], [.missing], [.missing]])
@@ -134,9 +134,9 @@ import Testing
             for node in 0..<3 { script.serve(node) }
             let token = try #require(script.engine.token(of: lock))
             script.disconnect(2)
-            let survey = script.survey(.release(key: key, token))
+            let adminRequest = script.adminRequest(.release(key: key, token))
             for node in 0..<2 { script.serve(node) }
-            #expect(try #require(script.answers(survey)).map { $0.failure == nil } == [true, true, false])
+            #expect(try #require(script.answers(adminRequest)).map { $0.failure == nil } == [true, true, false])
             #expect(script.hasKey(2))
             while script.connection(2) == nil { script.advance(by: .milliseconds(1)) }
             script.connected(2)
@@ -150,11 +150,11 @@ import Testing
     @Test("a question after the shutdown is answered")
     func afterShutdown() throws {
         try play { script in
-            let open = script.survey(.look([key]))
+            let open = script.adminRequest(.look([key]))
             script.shutdown()
             let ended = try #require(script.answers(open))
             #expect(ended.allSatisfy { $0.failure != nil })
-            let late = script.survey(.look([key]))
+            let late = script.adminRequest(.look([key]))
             let refused = try #require(script.answers(late))
             #expect(refused.allSatisfy { $0.failure == .unreachable("shut down") })
         }
@@ -164,11 +164,11 @@ import Testing
     func lateRelease() {
         play(nodes: 2) { script in
             script.disconnect(0)
-            let survey = script.survey(.release(key: [1], Token(number: 1)))
+            let adminRequest = script.adminRequest(.release(key: [1], Token(number: 1)))
             while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
             script.connected(0)
             for node in 0..<2 { script.serve(node) }
-            #expect(script.answers(survey)?.map(\.all.count) == [0, 1])
+            #expect(script.answers(adminRequest)?.map(\.all.count) == [0, 1])
         }
     }
 }

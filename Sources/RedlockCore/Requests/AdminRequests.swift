@@ -1,14 +1,14 @@
 /// Commands of people to all nodes, and not of lock requests: who holds a lock, and changes of keys by their tokens.
-package struct Survey: Sendable {
+package struct AdminRequest: Sendable {
     fileprivate let commands: [Command]
 
-    package static func send(_ commands: [Command]) -> Survey { Survey(commands: commands) }
+    package static func send(_ commands: [Command]) -> AdminRequest { AdminRequest(commands: commands) }
 
     /// Asks ``Question/key`` about each key.
-    package static func look(_ keys: [[UInt8]]) -> Survey { .send(keys.map { Command(asking: .key, key: $0) }) }
+    package static func look(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
 
     /// Deletes the key where it holds this token.
-    package static func release(key: [UInt8], _ token: Token) -> Survey {
+    package static func release(key: [UInt8], _ token: Token) -> AdminRequest {
         var command = Command(.verb(.release()), key: key, token: token)
         command.isForeign = true
         return .send([command])
@@ -26,21 +26,21 @@ package struct Survey: Sendable {
     }
 }
 
-/// The surveys that wait for answers. There are few at a time.
-struct Surveys: Sendable {
-    private var open: [(id: SurveyID, nodes: [Survey.Answers])] = []
+/// The admin requests that wait for answers. There are few at a time.
+struct AdminRequests: Sendable {
+    private var open: [(id: AdminRequestID, nodes: [AdminRequest.Answers])] = []
 
-    mutating func begin(_ survey: Survey, _ id: SurveyID, _ nodes: inout Nodes, _ batch: inout Batch) {
-        precondition(!open.contains { $0.id == id }, "a survey has a name of its own")
-        precondition(!survey.commands.isEmpty, "a survey without a question has no end")
+    mutating func begin(_ adminRequest: AdminRequest, _ id: AdminRequestID, _ nodes: inout Nodes, _ batch: inout Batch) {
+        precondition(!open.contains { $0.id == id }, "an admin request has a name of its own")
+        precondition(!adminRequest.commands.isEmpty, "an admin request without a question has no end")
         open.append(
             (
                 id,
-                Array(repeating: Survey.Answers(at: batch.now, missing: survey.commands.count), count: nodes.all.count)
+                Array(repeating: AdminRequest.Answers(at: batch.now, missing: adminRequest.commands.count), count: nodes.all.count)
             ))
         var failures: [(node: Int, failure: Vote.Failure)] = []
-        for command in survey.commands {
-            let (asked, failed) = nodes.broadcast(command, to: nodes.all, purpose: .survey(id), &batch)
+        for command in adminRequest.commands {
+            let (asked, failed) = nodes.broadcast(command, to: nodes.all, purpose: .adminRequest(id), &batch)
             failures +=
                 command.isRelease ? nodes.all.subtracting(asked).map { ($0, .unreachable("not connected")) } : failed
         }
@@ -48,7 +48,7 @@ struct Surveys: Sendable {
     }
 
     /// Counts an answer, or the failed vote in its place, and answers the caller after the last one.
-    mutating func count(_ vote: Vote, _ answer: Answer?, of node: Int, _ id: SurveyID, _ batch: inout Batch) {
+    mutating func count(_ vote: Vote, _ answer: Answer?, of node: Int, _ id: AdminRequestID, _ batch: inout Batch) {
         guard let index = open.firstIndex(where: { $0.id == id }), open[index].nodes[node].missing > 0 else { return }
         open[index].nodes[node].missing -= 1
         open[index].nodes[node].at = batch.now
@@ -58,11 +58,11 @@ struct Surveys: Sendable {
             open[index].nodes[node].failure = failure
         }
         if open[index].nodes.allSatisfy({ $0.missing == 0 }) {
-            batch.answer(.surveyed(id, open.remove(at: index).nodes))
+            batch.answer(.adminAnswered(id, open.remove(at: index).nodes))
         }
     }
 
-    static func answersAfterShutdown(nodes: Int, at now: Instant) -> [Survey.Answers] {
-        Array(repeating: Survey.Answers(failure: .unreachable("shut down"), at: now, missing: 0), count: nodes)
+    static func answersAfterShutdown(nodes: Int, at now: Instant) -> [AdminRequest.Answers] {
+        Array(repeating: AdminRequest.Answers(failure: .unreachable("shut down"), at: now, missing: 0), count: nodes)
     }
 }
