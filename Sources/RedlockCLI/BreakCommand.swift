@@ -7,7 +7,7 @@ import RedlockPlatform
 enum BreakCommand {
     static let subcommand = Subcommand(
         "break", operands: "RESOURCE...", summary: "takes a lock away from its holder, who may still work",
-        options: Onlooker.options + [
+        options: ReadOnlyClient.options + [
             .init("owner", .text("ID"), "the owner ID that `redlock status` prints; required").also("token"),
             .init("if-holder", .text("TEXT"), "only if the name of the holder contains TEXT"),
             .init("yes", short: "y", "do not ask on a terminal"),
@@ -34,8 +34,8 @@ enum BreakCommand {
             throw UsageError("--if-holder is empty; give a part of the holder's name")
         }
         let resource = Resource(all: arguments.operands.map { Resource(bytes: $0) })
-        return try await Onlooker.using(arguments) { onlooker in
-            let redlock = onlooker.redlock
+        return try await ReadOnlyClient.using(arguments) { readOnlyClient in
+            let redlock = readOnlyClient.redlock
             let before = try await redlock.statuses(of: resource.all).filter {
                 $0.nodes.contains { $0.owners.has(ownerID) }
             }

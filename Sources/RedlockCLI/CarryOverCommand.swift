@@ -8,7 +8,7 @@ import RedlockIO
 enum CarryOverCommand {
     static let subcommand = Subcommand(
         "carry-over", operands: "[RESOURCE...]", summary: "copies done runs and minimum holds to new nodes",
-        options: Onlooker.options + RunOptions.options.filter { $0.name == "max-ttl" },
+        options: ReadOnlyClient.options + RunOptions.options.filter { $0.name == "max-ttl" },
         notes: """
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
             It searches the nodes by SCAN; RESOURCE limits it. It can be run again.
@@ -25,32 +25,32 @@ enum CarryOverCommand {
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         let longestTTL = try ClientOptions.ttlLimits(arguments).upperBound
-        return try await Onlooker.using(arguments) { onlooker in
-            guard let old = onlooker.nodes.lists.first else {
+        return try await ReadOnlyClient.using(arguments) { readOnlyClient in
+            guard let old = readOnlyClient.nodes.lists.first else {
                 throw UsageError("give the old list of nodes, '|', and the new one")
             }
             let named = arguments.operands
-            for name in named { _ = try onlooker.redlock.configuration.key(of: Resource(bytes: name)) }
+            for name in named { _ = try readOnlyClient.redlock.configuration.key(of: Resource(bytes: name)) }
             // Only Redis nodes have runs, and only they can be searched.
-            let hasSlots = onlooker.findsAll(on: old.filter { onlooker.nodes.addresses[$0].store == .redis }, of: [old])
+            let hasSlots = readOnlyClient.findsAll(on: old.filter { readOnlyClient.nodes.addresses[$0].store == .redis }, of: [old])
             guard hasSlots || !named.isEmpty else {
                 return fail("only Redis nodes can be searched; name the resources")
             }
-            guard hasSlots else { return try await copy(named, onlooker.redlock, longestTTL) }
+            guard hasSlots else { return try await copy(named, readOnlyClient.redlock, longestTTL) }
 
-            let found = try await onlooker.search(
+            let found = try await readOnlyClient.search(
                 named.count == 1 ? named[0] : [], limit: limit, within: searchTime, skipsNumbers: false)
             for line in found.failures { Console.complain("redlock admin carry-over: \(line)") }
             guard !found.isCut else {
                 return fail("the nodes have more than \(limit) keys; name one resource at a time")
             }
-            guard onlooker.findsAll(on: found.searched, of: [old]) else {
+            guard readOnlyClient.findsAll(on: found.searched, of: [old]) else {
                 return fail("too few of the old nodes could be searched")
             }
             let names = found.names.filter { name in
                 named.isEmpty || named.contains { name == $0 || name.starts(with: $0 + "@".utf8) }
             }
-            return try await copy(names, onlooker.redlock, longestTTL)
+            return try await copy(names, readOnlyClient.redlock, longestTTL)
         }
     }
 

@@ -64,7 +64,7 @@ struct DoctorArguments: Sendable {
                 urls, tls: tls.settings, key: key.bytes, keySpaces: keySpaces, resources: resources.map(\.bytes),
                 timeout: expected.timeout,
                 makeLinks: {
-                    StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isOnlooker: true)
+                    StoreLinks.make(to: $0, loop: $1, identity: .anonymous, isReadOnlyClient: true)
                 })
         } catch {
             throw UsageError("\(error)")

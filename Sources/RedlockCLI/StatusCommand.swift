@@ -8,7 +8,7 @@ import RedlockIO
 enum StatusCommand {
     static let subcommand = Subcommand(
         "status", operands: "[RESOURCE...]", summary: "reports who holds locks, and for how long",
-        options: Onlooker.options + [
+        options: ReadOnlyClient.options + [
             .init("prefix", .bytes("TEXT"), "all locks whose names begin with TEXT, by SCAN"),
             .init("watch", "repeat, and print changes"),
             .init("interval", .text("TIME"), "time between two looks with --watch (1s)"),
@@ -24,7 +24,7 @@ enum StatusCommand {
 
     static let list = Subcommand(
         "list", operands: "[PREFIX]", summary: "lists the locks that are held, by a search of all keys",
-        options: [Option("json", "print a JSON object for each lock")] + Onlooker.options,
+        options: [Option("json", "print a JSON object for each lock")] + ReadOnlyClient.options,
         notes: """
             It leaves out the keys of other libraries; `redlock status` shows those.
             exit: 0 done, 64 wrong arguments, 69 the list may be incomplete
@@ -46,15 +46,15 @@ enum StatusCommand {
         let named = arguments.operands.map { Resource(bytes: $0) }
         guard prefix != nil || !named.isEmpty else { throw UsageError("name a resource, or give --prefix TEXT") }
         guard prefix == nil || named.isEmpty else { throw UsageError("give either resources or --prefix") }
-        return try await Onlooker.using(arguments) { onlooker in
+        return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             func look() async throws -> View {
-                guard let prefix else { return View(statuses: try await withLatestRuns(named, onlooker.redlock)) }
-                return try await search(prefix, onlooker)
+                guard let prefix else { return View(statuses: try await withLatestRuns(named, readOnlyClient.redlock)) }
+                return try await search(prefix, readOnlyClient)
             }
             guard arguments.has("watch") else {
                 return print(try await look(), asJSON: asJSON)
             }
-            try await watch(onlooker.redlock, every: interval ?? .seconds(1), asJSON: asJSON, look)
+            try await watch(readOnlyClient.redlock, every: interval ?? .seconds(1), asJSON: asJSON, look)
             return 0
         }
     }
@@ -73,16 +73,16 @@ enum StatusCommand {
         }
     }
 
-    private static func search(_ prefix: [UInt8], _ onlooker: Onlooker) async throws -> View {
+    private static func search(_ prefix: [UInt8], _ readOnlyClient: ReadOnlyClient) async throws -> View {
         let limit = Redlock.resourcesPerStatus
-        let found = try await onlooker.search(
-            prefix, limit: limit, within: onlooker.redlock.configuration.nodeTimeout * timeoutsPerSearch)
-        let statuses = try await onlooker.redlock.statuses(of: found.names.map { Resource(bytes: $0) })
+        let found = try await readOnlyClient.search(
+            prefix, limit: limit, within: readOnlyClient.redlock.configuration.nodeTimeout * timeoutsPerSearch)
+        let statuses = try await readOnlyClient.redlock.statuses(of: found.names.map { Resource(bytes: $0) })
         // A lock may have ended since it was found.
         var view = View(
             statuses: statuses.filter { $0.state != .free && !$0.isFencingNumber && !$0.isNoteOfJob },
             remarks: found.failures,
-            isCertain: onlooker.findsAll(on: found.searched))
+            isCertain: readOnlyClient.findsAll(on: found.searched))
         if !view.isCertain { view.remarks.append("too few nodes could be searched, so locks may be missing") }
         if found.isCut {
             view.isCertain = view.isCertain && view.statuses.contains { $0.state == .held }
@@ -108,22 +108,22 @@ enum StatusCommand {
     @MainThread
     private static func list(_ arguments: Arguments) async throws -> Int32 {
         guard arguments.operands.count <= 1 else { throw UsageError("give at most one prefix") }
-        return try await Onlooker.using(arguments) { onlooker in
-            let time = onlooker.redlock.configuration.nodeTimeout * timeoutsPerSearch
-            let found = try await onlooker.search(arguments.operands.first ?? [], limit: keysPerList, within: time)
+        return try await ReadOnlyClient.using(arguments) { readOnlyClient in
+            let time = readOnlyClient.redlock.configuration.nodeTimeout * timeoutsPerSearch
+            let found = try await readOnlyClient.search(arguments.operands.first ?? [], limit: keysPerList, within: time)
             let names = found.names.map { Resource(bytes: $0) }.filter {
-                (try? onlooker.redlock.configuration.key(of: $0)) != nil
+                (try? readOnlyClient.redlock.configuration.key(of: $0)) != nil
             }
             var held: [LockStatus] = []
             for start in stride(from: 0, to: names.count, by: Redlock.resourcesPerStatus) {
-                held += try await onlooker.redlock.statuses(
+                held += try await readOnlyClient.redlock.statuses(
                     of: Array(names[start...].prefix(Redlock.resourcesPerStatus))
                 )
                 .filter { $0.state == .held && $0.kind != .done && $0.owner?.isForeign == false }
             }
             for status in held { Console.say(arguments.has("json") ? status.json : status.description) }
             for failure in found.failures { Console.complain("redlock list: \(failure)") }
-            guard found.isCut || !onlooker.findsAll(on: found.searched) else { return 0 }
+            guard found.isCut || !readOnlyClient.findsAll(on: found.searched) else { return 0 }
             Console.complain(
                 "redlock list: locks may be missing" + (found.isCut ? ": there are too many keys; give a prefix" : ""))
             return ExitCode.unavailable

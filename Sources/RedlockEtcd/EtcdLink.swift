@@ -77,7 +77,7 @@ final class EtcdLink {
 
 extension EtcdLink {
     /// - Parameter timeLimit: How long a request may take if there is another member to go to.
-    func open(timeLimit: Nanoseconds?, isOnlooker: Bool) {
+    func open(timeLimit: Nanoseconds?, isReadOnlyClient: Bool) {
         if let failure = LibCurl.failure { return end(EtcdFailure(text: failure)) }
         search.begin { [self] result in
             switch result {
@@ -89,7 +89,7 @@ extension EtcdLink {
                     let id = member.answer["header"]?.identifier("cluster_id")
                 else { return end(.noHeader) }
                 var facts = NodeFacts(cluster: id, read: member.answer, date: member.date)
-                guard isOnlooker else { return watch(facts, revision: revision, voteTime: timeLimit) }
+                guard isReadOnlyClient else { return watch(facts, revision: revision, voteTime: timeLimit) }
                 member.session.askForRemarks(revision: revision) { [self] in
                     facts.remarks = $0
                     watch(facts, revision: revision, voteTime: nil)

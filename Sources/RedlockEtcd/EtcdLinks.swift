@@ -16,7 +16,7 @@ package final class EtcdLinks: NodeLinks {
     private let loop: EventLoop
     private let label: String
     private let timeLimit: Nanoseconds?
-    private let isOnlooker: Bool
+    private let isReadOnlyClient: Bool
     private let listenerClient: HTTPClient
     private var nodes: [Node]
     /// Whether something was taken that ``flush()`` has not passed on.
@@ -25,13 +25,13 @@ package final class EtcdLinks: NodeLinks {
     /// - Parameters:
     ///   - addresses: Those of other stores are never used.
     ///   - nodeTimeout: A link leaves a member if its vote has timed out; nil to stay.
-    ///   - isOnlooker: Whether the client takes no locks. Its handshakes have the remarks that cost a request.
+    ///   - isReadOnlyClient: Whether the client takes no locks. Its handshakes have the remarks that cost a request.
     package init(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity = .anonymous,
-        nodeTimeout: Nanoseconds? = nil, isOnlooker: Bool = false
+        nodeTimeout: Nanoseconds? = nil, isReadOnlyClient: Bool = false
     ) {
         self.loop = loop
-        self.isOnlooker = isOnlooker
+        self.isReadOnlyClient = isReadOnlyClient
         label = identity.label
         timeLimit = nodeTimeout.map { $0 * Capabilities.etcd.roundTrips }
         listenerClient = HTTPClient(loop: loop)
@@ -57,7 +57,7 @@ package final class EtcdLinks: NodeLinks {
         let search = EtcdSearch(client, for: nodes[node].address, resolvers: nodes[node].resolvers)
         let link = EtcdLink(search, loop: loop, handler: handler)
         nodes[node].link = link
-        link.open(timeLimit: timeLimit, isOnlooker: isOnlooker)
+        link.open(timeLimit: timeLimit, isReadOnlyClient: isReadOnlyClient)
     }
 
     /// A shutdown has waited for the releases, so nothing is left to send.

@@ -56,7 +56,7 @@ struct StoreIdentityTests {
     }
 
     @Test("A look at a server does not begin its bar", arguments: OtherStore.all)
-    func onlookers(on store: OtherStore) async throws {
+    func readOnlyClients(on store: OtherStore) async throws {
         let server = try await store.start()
         try server.declareRestored()
         func look(_ words: String...) async throws -> String {

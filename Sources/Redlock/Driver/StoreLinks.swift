@@ -49,11 +49,11 @@ package enum StoreLinks {
 
     /// - Parameters:
     ///   - nodeTimeout: For stores that choose among the members of a node; nil to stay with one.
-    ///   - isOnlooker: Whether the doctor asks.
+    ///   - isReadOnlyClient: Whether the doctor asks.
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keys: KeySpace = KeySpace(),
         knownServers: [KnownServers]? = nil, nodeTimeout: Nanoseconds? = nil, for purpose: RedisLinks.Purpose = .locks,
-        isOnlooker: Bool = false
+        isReadOnlyClient: Bool = false
     ) -> any NodeLinks {
         func links(of store: Store) -> any NodeLinks {
             switch store {
@@ -64,7 +64,7 @@ package enum StoreLinks {
             #if Etcd
             case .etcd:
                 return EtcdLinks(
-                    to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout, isOnlooker: isOnlooker)
+                    to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout, isReadOnlyClient: isReadOnlyClient)
             #endif
             // The URL of a store that is not built in is refused.
             default:

@@ -6,7 +6,7 @@ import RedlockIO
 import RedlockRedis
 
 /// The client of subcommands that look at locks and acquire none.
-struct Onlooker {
+struct ReadOnlyClient {
     static let options: [Option] =
         [Option("timeout", .text("TIME"), "how long to wait for a node (1s)")] + Nodes.options
 
@@ -35,10 +35,10 @@ struct Onlooker {
     }
 
     /// Returns what the body does with a client, which is shut down after it. An invalid name is an error of the command line.
-    static func using(_ arguments: Arguments, _ body: (Onlooker) async throws -> Int32) async throws -> Int32 {
+    static func using(_ arguments: Arguments, _ body: (ReadOnlyClient) async throws -> Int32) async throws -> Int32 {
         do {
-            let onlooker = try Onlooker(arguments)
-            return try await onlooker.redlock.shuttingDown { try await body(onlooker) }
+            let readOnlyClient = try ReadOnlyClient(arguments)
+            return try await readOnlyClient.redlock.shuttingDown { try await body(readOnlyClient) }
         } catch let error as RedlockError where error.code == .invalidArgument {
             throw UsageError(error.message)
         }
