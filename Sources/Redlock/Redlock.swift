@@ -310,8 +310,8 @@ extension Redlock {
         var hasFencing = kind.isFenced || configuration.fencing
         try kind.apply(to: &details, hasFencing: &hasFencing, resource)
         if hasFencing { details.wallClock = WallClockReading(microseconds: driver.clock.wall, at: driver.clock.now()) }
-        if let objection = stores?.objection(to: details, lists: lists) {
-            throw RedlockError(.invalidArgument, objection, resource: resource)
+        if let problem = stores?.problem(with: details, lists: lists) {
+            throw RedlockError(.invalidArgument, problem, resource: resource)
         }
         guard HeldLeases.lease(of: resource, by: self) == nil else {
             throw RedlockError(

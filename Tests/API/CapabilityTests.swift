@@ -9,7 +9,7 @@ import Testing
             -> Bool
         {
             let request = AcquireRequest(key: [1], ttl: .milliseconds(ttl), deadline: .distantFuture, mode: mode)
-            return stores.objection(to: request, lists: lists) == nil
+            return stores.problem(with: request, lists: lists) == nil
         }
         #expect(isPossible([.redis, .redis, .etcd], ttl: 10))
         #expect(!isPossible([.redis, .redis, .etcd], lists: [NodeSet(first: 2), NodeSet(2)]))

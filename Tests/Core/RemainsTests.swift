@@ -126,7 +126,7 @@ import Testing
         "One node cannot end a request",
         arguments: [Mode.once, .shared, .permit(0, of: 2)],
         [Answer.refused(.done, milliseconds: 9), .error("PERMITS it has 7")])
-    func oneObjection(mode: Mode, reply: Answer) {
+    func onePermanentRefusal(mode: Mode, reply: Answer) {
         play { script in
             let lock = script.acquire(mode: mode)
             script.reply(0, reply)

@@ -26,7 +26,7 @@ package struct Capabilities: Hashable, Sendable {
         roundTrips: 4)
 
     /// Why the store can never grant such a lock; nil if it can.
-    package func objection(to mode: Mode, ttl: Nanoseconds = .forever) -> String? {
+    package func problem(with mode: Mode, ttl: Nanoseconds = .forever) -> String? {
         guard hasAllModes || mode == .exclusive else {
             return "\(store) has exclusive locks of one resource only; \(mode.name) needs Redis or Valkey nodes"
         }
@@ -40,9 +40,9 @@ package struct Capabilities: Hashable, Sendable {
         switch command.operation {
         case .requestHandOver where !hasAllModes: reason = "\(store) passes on no request for a hand-over"
         case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
-        case .verb(.take(let milliseconds, _)): reason = objection(to: command.mode, ttl: .milliseconds(milliseconds))
-        case .verb(.release(.marker)), .note: reason = objection(to: .once)
-        case .verb, .requestHandOver, .ask, .replaceRecord: reason = objection(to: command.mode)
+        case .verb(.take(let milliseconds, _)): reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))
+        case .verb(.release(.marker)), .note: reason = problem(with: .once)
+        case .verb, .requestHandOver, .ask, .replaceRecord: reason = problem(with: command.mode)
         }
         return reason.map { .failed(.other, $0) }
     }
@@ -52,11 +52,11 @@ extension [Capabilities] {
     /// Why no quorum of nodes with these capabilities can ever grant the request; nil if one can.
     ///
     /// - Parameter lists: See ``Parameters/lists``.
-    package func objection(to request: AcquireRequest, lists: [NodeSet]) -> String? {
-        let objections = map { $0.objection(to: request.mode, ttl: request.ttl) }
-        let able = NodeSet(first: count).filter { objections[$0] == nil }
+    package func problem(with request: AcquireRequest, lists: [NodeSet]) -> String? {
+        let permanentRefusals = map { $0.problem(with: request.mode, ttl: request.ttl) }
+        let able = NodeSet(first: count).filter { permanentRefusals[$0] == nil }
         guard able.count < count, !Quorum(nodes: count, lists: lists).isMet(by: able) else { return nil }
-        return objections.lazy.compactMap { $0 }.first
+        return permanentRefusals.lazy.compactMap { $0 }.first
     }
 }
 

@@ -168,7 +168,7 @@ extension NodeSession {
         if entry.command.isRelease {
             guard case .ready = phase else { return .owed(droppedOldest: owe(entry)) }
             endsWithDebt = 0
-        } else if let failure = objection(to: entry.order, at: entry.sentAt, policy.rules) {
+        } else if let failure = problem(with: entry.order, at: entry.sentAt, policy.rules) {
             return .failed(failure)
         } else if case .connecting = phase {
             var entry = entry
@@ -191,7 +191,7 @@ extension NodeSession {
     ///
     /// A repair is sent now or not at all. It is never queued, so it delays nothing else, and a lease that ends meanwhile
     /// has nothing to take back. Mutating, because Swift would otherwise copy the session.
-    private mutating func objection(to order: Order, at now: Instant, _ rules: Rules) -> Vote.Failure? {
+    private mutating func problem(with order: Order, at now: Instant, _ rules: Rules) -> Vote.Failure? {
         let limit = order.command.isRepair && !order.isRenewal ? Limits.commandsBeforeRepairs : Limits.commandsPerNode
         guard waitingCount < limit else { return .overloaded }
         switch phase {

@@ -26,7 +26,7 @@ struct Attempt: Sendable {
     /// Data that few attempts have: the details of refusals, the entry in the wait queues, and the lease that is adopted.
     struct Remarks: Sendable {
         var obstacles = Obstacles()
-        var objections = Objections()
+        var permanentRefusals = PermanentRefusals()
         var adoption: Adoption?
         var queue: QueueState?
         /// The nodes that have notified the request while they were being asked.
@@ -66,7 +66,7 @@ extension Attempt {
         case won
         case refused(Refusal.Reason)
         /// Refused, and another attempt is useless.
-        case objected(Refusal.Reason)
+        case refusedPermanently(Refusal.Reason)
         /// Offer a higher fencing number.
         case raise(Raise)
     }
@@ -105,15 +105,15 @@ extension Attempt {
         return body(&fencing, &tally)
     }
 
-    /// Why the attempt is lost; nil if missing votes can still confirm an objection, or show a holder.
+    /// Why the attempt is lost; nil if missing votes can still confirm a permanent refusal, or show a holder.
     private func refusal(_ quorum: Quorum) -> Step? {
-        let objections = remarks.objections
-        if !objections.nodes.isEmpty {
-            guard objections.areConfirmed(quorum) || tally.isComplete else { return nil }
-            if let reason = objections.verdict(tally, quorum) { return .objected(reason) }
+        let permanentRefusals = remarks.permanentRefusals
+        if !permanentRefusals.nodes.isEmpty {
+            guard permanentRefusals.areConfirmed(quorum) || tally.isComplete else { return nil }
+            if let reason = permanentRefusals.verdict(tally, quorum) { return .refusedPermanently(reason) }
         }
         // An outage, and not contention, if a quorum is out of reach whatever the others say.
-        let useless = tally.failed.union(objections.nodes)
+        let useless = tally.failed.union(permanentRefusals.nodes)
         guard !quorum.isOutOfReach(without: useless) else { return .refused(.unavailable) }
         let mayShowHolder =
             asksWhy && !remarks.obstacles.haveQuorum(quorum)

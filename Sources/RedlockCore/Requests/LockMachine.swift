@@ -328,8 +328,8 @@ extension LockMachine {
         case retry(because: Refusal)
         /// Release what was set; the refusal is final.
         case refused(Refusal)
-        /// The same, because of ``Objections``. Requests that are queued behind this one ask for themselves.
-        case objected(Refusal)
+        /// The same, because of ``PermanentRefusals``. Requests that are queued behind this one ask for themselves.
+        case refusedPermanently(Refusal)
     }
 
     /// Starts the next attempt, with a token of its own. Its time counts from here, before anything is sent.
@@ -419,7 +419,7 @@ extension LockMachine {
         switch step {
         case .raise(let raise): return .raise(raise)
         case .refused(let reason): return refuse(reason, at: moment)
-        case .objected(let reason): return abandon(reason, moment.policy).map { .objected($0) }
+        case .refusedPermanently(let reason): return abandon(reason, moment.policy).map { .refusedPermanently($0) }
         case .won:
             guard case .acquiring(let attempt) = state else { return nil }
             var hold = Hold(attempt.value, request, wonAt: moment.now, moment.policy)

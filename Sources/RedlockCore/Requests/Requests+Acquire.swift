@@ -140,7 +140,7 @@ extension Requests {
         case .refused(var refusal):
             noteRefusal(&refusal, place, &waiting)
             refuse(place, refusal, &nodes, &batch)
-        case .objected(let refusal):
+        case .refusedPermanently(let refusal):
             refuse(place, refusal, &nodes, &batch)
         }
         takeTurns(&nodes, &waiting, &batch)

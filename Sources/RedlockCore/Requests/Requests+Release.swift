@@ -146,10 +146,10 @@ extension Requests {
     /// Gives the marker to the nodes that an attempt asked, in place of its release: some may have lost it, or be new.
     /// Returns false if too few nodes have confirmed it.
     func spreadMarker(_ place: Int, _ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
-        guard let attempt = locks[place].attempt, case let objections = attempt.remarks.objections,
-            objections.areConfirmed(policy.quorum)
+        guard let attempt = locks[place].attempt, case let permanentRefusals = attempt.remarks.permanentRefusals,
+            permanentRefusals.areConfirmed(policy.quorum)
         else { return false }
-        let verb = Verb.release(leaving: .marker(milliseconds: objections.doneFor.millisecondsRoundedUp))
+        let verb = Verb.release(leaving: .marker(milliseconds: permanentRefusals.doneFor.millisecondsRoundedUp))
         nodes.broadcast(locks[place].command(verb), to: attempt.asked, purpose: .none, &batch)
         leaveQueues(place, on: attempt.asked, &nodes, &batch)
         return true

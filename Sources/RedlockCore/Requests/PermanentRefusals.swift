@@ -1,7 +1,7 @@
 /// Answers to an attempt that say that waiting is useless: the work is done, or the resource has another number of permits.
 ///
 /// One broken node must not cancel a job on all machines. So they end a request only if the other nodes cannot grant it.
-struct Objections: Sendable {
+struct PermanentRefusals: Sendable {
     private(set) var nodes = NodeSet()
     private var reasons: [Refusal.Reason] = []
     /// The longest time for which one of the nodes still remembers that the work is done. A copy that lasts too long only
@@ -34,8 +34,8 @@ extension Attempt {
         guard asksWhy, case .refused(let obstacle, let remaining, _, _) = answer else { return }
         switch (obstacle, mode) {
         case (.done, .once):
-            remarks.objections.add(.alreadyDone, of: node, doneFor: max(remaining ?? .zero, .milliseconds(1)))
-        case (.otherPermits(let count), .permit): remarks.objections.add(.otherPermits(count), of: node, doneFor: nil)
+            remarks.permanentRefusals.add(.alreadyDone, of: node, doneFor: max(remaining ?? .zero, .milliseconds(1)))
+        case (.otherPermits(let count), .permit): remarks.permanentRefusals.add(.otherPermits(count), of: node, doneFor: nil)
         default: remarks.obstacles.add(answer, of: node, mode, at: now)
         }
     }
