@@ -10,7 +10,7 @@ enum Interruption {
     static func watch() {
         for number in [SIGINT, SIGTERM, SIGHUP] {
             _ = signal(number) { number in
-                // The undertaker ends the servers that this process started.
+                // The reaper ends the servers that this process started.
                 if Interruption.count.add(1, ordering: .relaxed).oldValue > 0 { _exit(128 + number) }
             }
         }

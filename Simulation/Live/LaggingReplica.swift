@@ -11,7 +11,7 @@ final class LaggingReplica {
     private static let syncMilliseconds = 20_000
 
     /// - Parameter launcher: The master's launcher, so that both have the same clock.
-    init(of master: LocalNode, folder: String, lag: Int64, launcher: [String], undertaker: Undertaker) throws {
+    init(of master: LocalNode, folder: String, lag: Int64, launcher: [String], reaper: Reaper) throws {
         _ = unsafe mkdir(folder, 0o700)
         proxy = try LinkProxy(links: [LinkSettings(port: master.port)])
         try proxy.start()
@@ -19,7 +19,7 @@ final class LaggingReplica {
             port: try FreePorts.next(), folder: folder, persistence: .none,
             launcher: launcher,
             options: ["--replicaof", "127.0.0.1 \(proxy.ports[0])", "--repl-diskless-sync-delay", "0"],
-            undertaker: undertaker)
+            reaper: reaper)
         try server.start()
         guard isSynchronised() else {
             throw LocalNode.StartError(description: "a replica did not follow its node; its log is in \(folder)/log")

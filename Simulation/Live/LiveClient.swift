@@ -18,7 +18,7 @@ final class LiveClient: @unchecked Sendable {
     private let clientConfiguration: ClientConfiguration
     private let seed: UInt64
     private let view: [Int]
-    private let undertaker: Undertaker
+    private let reaper: Reaper
     private let heard: @Sendable (LiveRecord) -> Void
 
     private let life = Locked(Life())
@@ -44,7 +44,7 @@ final class LiveClient: @unchecked Sendable {
     init(
         index: Int, program: String, proxy: LinkProxy, urls: [String], clock: ClockControl?, schedule: Schedule,
         view: [Int],
-        undertaker: Undertaker, heard: @escaping @Sendable (LiveRecord) -> Void
+        reaper: Reaper, heard: @escaping @Sendable (LiveRecord) -> Void
     ) {
         self.index = index
         self.program = program
@@ -60,7 +60,7 @@ final class LiveClient: @unchecked Sendable {
         clientConfiguration = configuration
         seed = schedule.seed
         self.view = view
-        self.undertaker = undertaker
+        self.reaper = reaper
         self.heard = heard
     }
 
@@ -108,7 +108,7 @@ final class LiveClient: @unchecked Sendable {
             close(output)
             throw error
         }
-        undertaker.started(child)
+        reaper.started(child)
         self.input = input
         life.withLock { $0.process = child }
         if pauses > 0 { child.signal(SIGSTOP) }
@@ -186,7 +186,7 @@ final class LiveClient: @unchecked Sendable {
     private func bury(_ process: ChildProcess) {
         process.wait()
         let now = MachineClock.now()
-        undertaker.ended(process)
+        reaper.ended(process)
         close(input)
         input = -1
         reader.wait()

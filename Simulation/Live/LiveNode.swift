@@ -40,7 +40,7 @@ final class LiveNode: @unchecked Sendable {
 
     /// Makes a node with its own server, which is not started yet.
     init(
-        index: Int, folder: String, options: WorldOptions, withShim: Bool, undertaker: Undertaker
+        index: Int, folder: String, options: WorldOptions, withShim: Bool, reaper: Reaper
     ) throws {
         self.index = index
         self.folder = folder
@@ -52,7 +52,7 @@ final class LiveNode: @unchecked Sendable {
             port: try FreePorts.next(), folder: folder, persistence: .init(options),
             launcher: clock.map { ClockShim.launcher($0) } ?? [],
             // A rewritten log would be another file, synced at another time.
-            options: ["--auto-aof-rewrite-percentage", "0"], undertaker: undertaker)
+            options: ["--auto-aof-rewrite-percentage", "0"], reaper: reaper)
         if index < options.nodeRates.count || !options.clientRates.isEmpty {
             clock?.setRate(Self.baseRate(of: index, options))
         }
@@ -333,11 +333,11 @@ final class LiveNode: @unchecked Sendable {
     var wasReplaced: Bool { replacement.withLock { $0 != nil } }
 
     /// Starts a replica that lags `lag` nanoseconds behind.
-    func follow(lag: Int64, undertaker: Undertaker) throws {
+    func follow(lag: Int64, reaper: Reaper) throws {
         guard replica == nil, let server = server as? LocalNode else { return }
         replica = try LaggingReplica(
             of: server, folder: folder + "-replica", lag: lag,
-            launcher: clock.map { ClockShim.launcher($0) } ?? [], undertaker: undertaker)
+            launcher: clock.map { ClockShim.launcher($0) } ?? [], reaper: reaper)
     }
 
     /// Kills the server and puts the replica in its place, with the data that it has. Without promotion, it stays a

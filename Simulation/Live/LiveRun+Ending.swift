@@ -50,7 +50,7 @@ extension LiveRun {
             // Containers keep running, so our keys must be deleted.
             if setup.cluster != nil { for resource in 0..<options.resources { node.forget(resource) } }
         }
-        undertaker.dismiss()
+        reaper.dismiss()
     }
 
     /// The resources that each process uses now.

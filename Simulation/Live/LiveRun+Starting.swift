@@ -43,7 +43,7 @@ extension LiveRun {
                         : LiveNode(index: index, folder: "\(folder)/node\(index)", server: try LiveStore(store)))
             }
             for fault in schedule.faults where fault.kind == .nodeFailover || fault.kind == .nodeReplica {
-                for node in fault.nodes { try nodes[node].follow(lag: fault.amount, undertaker: undertaker) }
+                for node in fault.nodes { try nodes[node].follow(lag: fault.amount, reaper: reaper) }
             }
         } catch let error as LocalNode.StartError {
             throw LiveError(error.description + LiveNode.lastLogLine(in: folder))
@@ -59,7 +59,7 @@ extension LiveRun {
             tries += 1
             let node = try LiveNode(
                 index: index, folder: "\(folder)/node\(index)", options: options, withShim: withShim,
-                undertaker: undertaker)
+                reaper: reaper)
             do {
                 try node.start()
                 return node
@@ -98,7 +98,7 @@ extension LiveRun {
                 clock: clock,
                 schedule: schedule,
                 view: index < options.views.count ? options.views[index] : Array(0..<options.nodes),
-                undertaker: undertaker
+                reaper: reaper
             ) { [history, tally] record in
                 history.add(record)
                 tally.count(record)

@@ -53,7 +53,7 @@ package final class LiveRun {
     let history: LiveHistory
     let tally: LiveTally
     let folder: String
-    let undertaker: Undertaker
+    let reaper: Reaper
     var nodes: [LiveNode] = []
     var clients: [LiveClient] = []
     var watches: [KeyWatch] = []
@@ -87,7 +87,7 @@ package final class LiveRun {
                 "no temporary folder can be made in \(Folder.temporary); set TMPDIR to one that can be written")
         }
         folder = path
-        undertaker = try Undertaker(folder: folder)
+        reaper = try Reaper(folder: folder)
         nodeQueues = (0..<options.nodes).map { DispatchQueue(label: "node \($0)") }
         clientQueues = (0..<options.clients).map { DispatchQueue(label: "client \($0)") }
     }

@@ -8,7 +8,7 @@ package final class LocalCluster: Sendable {
 
     package let nodes: [LocalNode]
     package let folder: String
-    private let undertaker: Undertaker
+    private let reaper: Reaper
 
     package var urls: [String] { nodes.map(\.url) }
     /// How the nodes speak TLS; nil if they do not.
@@ -34,18 +34,18 @@ package final class LocalCluster: Sendable {
             throw LocalNode.StartError(description: "no temporary folder can be made in \(Folder.temporary)")
         }
         folder = path
-        undertaker = try Undertaker(folder: folder)
+        reaper = try Reaper(folder: folder)
         do {
             let tls = try makeTLS?(folder)
             self.tls = tls
-            nodes = try (0..<count).map { [folder, undertaker] index in
+            nodes = try (0..<count).map { [folder, reaper] index in
                 let home = "\(folder)/node\(index + 1)"
                 _ = unsafe mkdir(home, 0o700)
-                return try Self.startNode(home, persistence, options, launcher, tls, undertaker)
+                return try Self.startNode(home, persistence, options, launcher, tls, reaper)
             }
         } catch {
             // Ends the servers that already run.
-            undertaker.dismiss()
+            reaper.dismiss()
             throw error
         }
     }
@@ -55,7 +55,7 @@ package final class LocalCluster: Sendable {
     private static func startNode(
         _ home: String, _ persistence: LocalNode.Persistence, _ options: [String], _ launcher: [String],
         _ tls: LocalTLS?,
-        _ undertaker: Undertaker
+        _ reaper: Reaper
     ) throws -> LocalNode {
         var attempt = 0
         while true {
@@ -65,7 +65,7 @@ package final class LocalCluster: Sendable {
             let node = LocalNode(
                 port: try FreePorts.next(), folder: home, persistence: persistence, launcher: launcher,
                 options: options + secure,
-                tlsPort: tlsPort, undertaker: undertaker)
+                tlsPort: tlsPort, reaper: reaper)
             do {
                 try node.start()
                 return node
@@ -83,6 +83,6 @@ package final class LocalCluster: Sendable {
     /// Kills the servers and removes the folder.
     package func stop() {
         for node in nodes { node.kill() }
-        undertaker.dismiss()
+        reaper.dismiss()
     }
 }

@@ -38,7 +38,7 @@ package final class LocalNode: Sendable {
     private let launcher: [String]
     private let options: [String]
     private let durability: Locked<[String]>
-    private let undertaker: Undertaker
+    private let reaper: Reaper
     private let process = Locked<ChildProcess?>(nil)
 
     package var url: String { "redis://127.0.0.1:\(port)" }
@@ -49,12 +49,12 @@ package final class LocalNode: Sendable {
     ///   - options: More arguments for the server.
     package init(
         port: UInt16, folder: String, persistence: Persistence, launcher: [String] = [], options: [String] = [],
-        tlsPort: UInt16? = nil, undertaker: Undertaker
+        tlsPort: UInt16? = nil, reaper: Reaper
     ) {
         self.tlsPort = tlsPort
         self.port = port
         self.folder = folder
-        self.undertaker = undertaker
+        self.reaper = reaper
         self.launcher = launcher
         durability = Locked(persistence.options)
         self.options = options
@@ -87,7 +87,7 @@ package final class LocalNode: Sendable {
             launcher + ["redis-server"] + sentinelFile + ["--port", "\(port)", "--bind", "127.0.0.1", "--dir", folder]
             + ["--daemonize", "no", "--logfile", "\(folder)/log"] + durability.withLock { $0 } + options
         let child = try ChildProcess(command)
-        undertaker.started(child)
+        reaper.started(child)
         let previous = process.withLock { process in
             defer { process = child }
             return process
@@ -118,7 +118,7 @@ package final class LocalNode: Sendable {
             guard let child = process, let status = child.poll() else { return false }
             // A paused server has not ended.
             if case .stopped = status { return false }
-            undertaker.ended(child)
+            reaper.ended(child)
             process = nil
             return true
         }
@@ -130,7 +130,7 @@ package final class LocalNode: Sendable {
         guard let child else { return }
         child.signal(SIGKILL)
         child.wait()
-        undertaker.ended(child)
+        reaper.ended(child)
     }
 
     /// Stops the process by SIGSTOP. It keeps its connections, and the kernel still accepts new ones.

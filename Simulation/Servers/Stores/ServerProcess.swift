@@ -20,7 +20,7 @@ package final class ServerProcess: Sendable {
 
     package let port: UInt16
     package let folder: String
-    private let undertaker: Undertaker
+    private let reaper: Reaper
     private let process = Locked<ChildProcess?>(nil)
     private let wrapper = Locked<[String]>([])
 
@@ -28,13 +28,13 @@ package final class ServerProcess: Sendable {
         port = try FreePorts.next()
         guard let folder = Folder.makeTemporary("redlock-store") else { throw Failure(description: "no folder") }
         self.folder = folder
-        undertaker = try Undertaker(folder: folder)
+        reaper = try Reaper(folder: folder)
         try Self.handOver(folder)
     }
 
     deinit {
         end(by: SIGKILL)
-        undertaker.dismiss()
+        reaper.dismiss()
     }
 
     /// Gives a folder and its files to the user of the servers.
@@ -69,12 +69,12 @@ package final class ServerProcess: Sendable {
             } else {
                 let child = try ChildProcess(
                     Self.launcher + wrapper.withLock { $0 } + command, output: log, errors: log)
-                undertaker.started(child)
+                reaper.started(child)
                 let last = process.withLock { process in
                     defer { process = child }
                     return process
                 }
-                if let last { undertaker.ended(last) }
+                if let last { reaper.ended(last) }
             }
             usleep(10_000)
         }
@@ -120,6 +120,6 @@ package final class ServerProcess: Sendable {
         signalAll(signal)
         guard let child = process.withLock({ $0.take() }) else { return }
         child.wait()
-        undertaker.ended(child)
+        reaper.ended(child)
     }
 }

@@ -15,22 +15,22 @@ struct ClockShimTests {
     private final class Server {
         let folder: TemporaryFolder
         let node: LiveNode
-        let undertaker: Undertaker
+        let reaper: Reaper
 
         init(_ persistence: WorldPersistence = .aofAlways) throws {
             folder = try TemporaryFolder()
-            undertaker = try Undertaker(folder: folder.path + "/nodes")
+            reaper = try Reaper(folder: folder.path + "/nodes")
             _ = unsafe mkdir(folder.path + "/nodes", 0o700)
             var options = WorldOptions()
             options.persistence = persistence
             node = try LiveNode(
-                index: 0, folder: folder.path + "/nodes/0", options: options, withShim: true, undertaker: undertaker)
+                index: 0, folder: folder.path + "/nodes/0", options: options, withShim: true, reaper: reaper)
             try node.start()
         }
 
         deinit {
             node.stop()
-            undertaker.dismiss()
+            reaper.dismiss()
         }
 
         /// Bounds of the server's wall clock minus the machine's, in nanoseconds.

@@ -6,7 +6,7 @@ internal import RedlockPlatform
 /// A small shell waits at the other end of a socket. This process reports each server process that starts or ends to
 /// it. The socket closes when the shell is dismissed or this process ends. Then the shell kills the remaining
 /// processes by process id, and removes the folder.
-package final class Undertaker: Sendable {
+package final class Reaper: Sendable {
     private static let script = """
         living=' '
         while read -r word id; do
@@ -26,7 +26,7 @@ package final class Undertaker: Sendable {
     package init(folder: String) throws(ChildProcess.SpawnError) {
         let (childEnd, ownEnd) = try socketPair()
         defer { close(childEnd) }
-        shell = try ChildProcess(["/bin/sh", "-c", Self.script, "undertaker", folder], input: childEnd)
+        shell = try ChildProcess(["/bin/sh", "-c", Self.script, "reaper", folder], input: childEnd)
         socket = ownEnd
     }
 
