@@ -24,7 +24,7 @@ struct LiveRecord: Sendable {
         case clockRate(node: Int, Int64)
         /// How far a client's wall clock is ahead of this machine's, in nanoseconds.
         case wallClock(client: Int, skew: Int64)
-        /// A node may have lost all its keys. `isSeen`: the node has a new process, so clients bar it.
+        /// A node may have lost all its keys. `isSeen`: the node has a new process, so clients quarantine it.
         case keysLost(Int, isSeen: Bool)
         /// A node may have lost its fencing numbers.
         case numbersLost(Int)

@@ -183,7 +183,7 @@ extension LiveRun {
         }
     }
 
-    /// Records that a node lost keys. If it has a new process, clients can see this and bar the node, unless they are
+    /// Records that a node lost keys. If it has a new process, clients can see this and quarantine the node, unless they are
     /// configured not to.
     private func loseKeys(of node: Int, isSeen: Bool) {
         history.add(LiveRecord(.keysLost(node, isSeen: isSeen), at: MachineClock.now()))

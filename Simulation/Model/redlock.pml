@@ -179,7 +179,7 @@ typedef Node {
     byte key; /* a token, or 0 */
     byte left; /* ticks until the key expires */
     byte number;
-    byte barred; /* ticks of quarantine */
+    byte quarantined; /* ticks of quarantine */
     byte lost_key;    /* the token of a key that it has lost, until that key would have expired */
     byte lost_left;
     byte claim[2];    /* the token with which each client has sent it a reclaim, on the present connection */
@@ -250,7 +250,7 @@ inline sort_nodes() {
     i = 0;
     do
     :: i < 2 && rank(i) > rank(i + 1) ->
-        swap(key); swap(left); swap(number); swap(barred); swap(lost_key); swap(lost_left); swap(claim[0]); swap(claim[1]);
+        swap(key); swap(left); swap(number); swap(quarantined); swap(lost_key); swap(lost_left); swap(claim[0]); swap(claim[1]);
         swap(granted[0]); swap(accepted[0]); swap(passed[0]);
         swap(granted[1]); swap(accepted[1]); swap(passed[1]);
         i = 0

@@ -18,7 +18,7 @@ package final class LocalCluster: Sendable {
 
     /// Starts the servers and waits until they answer.
     ///
-    /// By default they keep every write, as the servers of docker-compose.yml do. Without that, they would be barred
+    /// By default they keep every write, as the servers of docker-compose.yml do. Without that, they would be quarantined
     /// from voting for the first minute.
     ///
     /// - Parameters:

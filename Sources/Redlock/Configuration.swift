@@ -35,7 +35,7 @@ extension Redlock {
         /// `TIME` by itself only while a lease is held.
         ///
         /// If a node's clock gained on the client's by more than the drift, the node's grants do not count any more. A
-        /// lease that needs them is lost. The node is barred from voting until all locks that the jump can concern have
+        /// lease that needs them is lost. The node is quarantined from voting until all locks that the jump can concern have
         /// expired, at most for the longest ttl. The same happens if a lock of this process is gone from a node before
         /// its time while another node has it.
         ///

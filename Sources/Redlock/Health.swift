@@ -5,7 +5,7 @@ extension Redlock {
     public struct Health: Hashable, Sendable {
         /// How many nodes are in the list, or in both lists together.
         public let nodes: Int
-        /// How many nodes vote now: they are connected, do not hang, and are not barred from voting.
+        /// How many nodes vote now: they are connected, do not hang, and are not quarantined from voting.
         public let voting: Int
         /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int

@@ -39,7 +39,7 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
         public static let unreachable = Kind(rawValue: "unreachable")
         /// The node answered with an error.
         public static let errorReply = Kind(rawValue: "errorReply")
-        /// The node is barred from voting for a while, because it may have lost locks that it granted. The detail
+        /// The node is quarantined from voting for a while, because it may have lost locks that it granted. The detail
         /// says why.
         public static let quarantined = Kind(rawValue: "quarantined")
         /// The node is the same server as another node of the list. That other node has the server's one vote; the

@@ -10,7 +10,7 @@ struct WaitNotice: Sendable {
 
     private enum Cause: Equatable {
         case holder
-        /// Enough nodes answer, but they are barred from voting.
+        /// Enough nodes answer, but they are quarantined from voting.
         case quarantine
         /// With the reasons of the failures, such as a wrong password.
         case outage(Set<String>)
@@ -26,7 +26,7 @@ struct WaitNotice: Sendable {
 
     let isEndless: Bool
     /// The end of each node's last quarantine.
-    private var barred: [String: ContinuousClock.Instant] = [:]
+    private var inQuarantine: [String: ContinuousClock.Instant] = [:]
     /// What a node does not show. It may be why each process has to wait.
     private var hidden = ""
     private var refusal: Redlock.Event?
@@ -40,7 +40,7 @@ struct WaitNotice: Sendable {
     /// Notes an event, and returns the text to print because of it, if any.
     mutating func line(after event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
         switch event.kind {
-        case .nodeQuarantined: barred[event.node ?? ""] = now + (event.remaining ?? .zero)
+        case .nodeQuarantined: inQuarantine[event.node ?? ""] = now + (event.remaining ?? .zero)
         case .nodeUnverified: hidden = " (\(event.node ?? ""): \(event.reason); see `redlock doctor`)"
         case .acquired: (refusal, noQuorumSince, printed) = (nil, nil, nil)
         case .refused: refusal = event
@@ -69,18 +69,18 @@ struct WaitNotice: Sendable {
 
     /// Why and for how long the nodes grant nothing; nil if the quarantine is not the cause.
     private func quarantine(at now: ContinuousClock.Instant) -> (text: String, seconds: Int)? {
-        guard cause == .quarantine, let end = barredVotes.compactMap({ barred[$0.node] }).max() else { return nil }
+        guard cause == .quarantine, let end = quarantinedVotes.compactMap({ inQuarantine[$0.node] }).max() else { return nil }
         let seconds = max(Int(((end - now) / .seconds(1)).rounded(.up)), 1)
         return ("nodes may have lost locks, so they grant new ones in \(seconds) s\(hidden)", seconds)
     }
 
-    private var barredVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
+    private var quarantinedVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
 
     private var cause: Cause {
         guard let refusal else { return .outage([]) }
         guard refusal.code != .heldByAnother else { return .holder }
         let answering = refusal.votes.count { [.granted, .heldByAnother, .pending, .quarantined].contains($0.kind) }
-        guard barredVotes.isEmpty || answering * 2 <= refusal.votes.count else { return .quarantine }
+        guard quarantinedVotes.isEmpty || answering * 2 <= refusal.votes.count else { return .quarantine }
         return .outage(Set(refusal.votes.filter { [.unreachable, .errorReply].contains($0.kind) }.map(\.detail)))
     }
 

@@ -8,7 +8,7 @@
 /// Words: an *input* is what the engine is given. A *batch* is inputs that are handled together. An *attempt* is one
 /// try of a request at all nodes. A *broadcast* is one command to several nodes. A *vote* is what one node said to one
 /// command, and a *tally* is the votes of one attempt or extension. *Guards* of a lease are the nodes that are known to
-/// have its key. A *barred* node casts no votes for a while. The *head* is the one request of this process that asks
+/// have its key. A *quarantined* node casts no votes for a while. The *head* is the one request of this process that asks
 /// the nodes for a resource, or holds it. docs/architecture.md explains more words.
 package struct Engine: Sendable {
     let policy: Policy

@@ -355,7 +355,7 @@ package struct Rules: Sendable {
         (partsPerMillion * 1_000_000 + 999_999 - partsPerMillion) / (1_000_000 - partsPerMillion)
     }
 
-    /// How long a node is barred whose wall clock gained this much on ours beyond the allowed rate; nil if the gain is
+    /// How long a node is quarantined whose wall clock gained this much on ours beyond the allowed rate; nil if the gain is
     /// within the allowance.
     ///
     /// As long as a lease lasts its key gains room: the gain that is allowed by the end, and has not happened yet. So

@@ -57,7 +57,7 @@ func withRedlock<Value: Sendable>(
 
 extension Redlock.Configuration {
     /// The configuration for measurements. The servers of a bench keep no data on disk, so that the library is
-    /// measured and not the disk. With a quarantine, they would be barred from voting for a minute.
+    /// measured and not the disk. With a quarantine, they would be quarantined from voting for a minute.
     static var measuring: Redlock.Configuration {
         var configuration = Redlock.Configuration()
         configuration.ttlLimits = .milliseconds(10) ... .seconds(60)

@@ -71,11 +71,11 @@ import Testing
         }
     }
 
-    @Test("a node that is barred from voting says what it has")
-    func barred() throws {
+    @Test("a node that is quarantined from voting says what it has")
+    func inQuarantine() throws {
         try play(nodes: 1, connected: false, { $0.quarantines = true }) { script in
             script.connected(0, .server(NodeFacts("a", up: .seconds(1))))
-            #expect(script.barred == [0])
+            #expect(script.inQuarantine == [0])
             let adminRequest = script.adminRequest(.look([key]))
             script.serve(0)
             let found = try reports(script, adminRequest)

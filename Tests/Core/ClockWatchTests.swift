@@ -202,7 +202,7 @@ struct ClockWatchTests {
         }
     }
 
-    @Test("A node whose clock jumped since the last lock is barred from voting")
+    @Test("A node whose clock jumped since the last lock is quarantined from voting")
     func unseenJump() {
         Self.play { script in
             Self.settle(script)
@@ -493,7 +493,7 @@ struct ClockWatchTests {
             _ = Self.hold(script)
             script.advance(by: .milliseconds(910))
             script.serve(0)
-            #expect(script.barred == [])
+            #expect(script.inQuarantine == [])
             script.setClock(0, by: .seconds(3_600))
             script.advance(by: .seconds(1))
             answerSlowly()

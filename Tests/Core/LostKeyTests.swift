@@ -60,11 +60,11 @@ struct LostKeyTests {
             script.acquire()
             script.reply(3, .granted)
             script.reply(4, .refused(milliseconds: 1_000))
-            #expect(script.barred == [])
+            #expect(script.inQuarantine == [])
         }
     }
 
-    @Test("A node that is barred for a lost key is reported")
+    @Test("A node that is quarantined for a lost key is reported")
     func reported() {
         Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
@@ -75,7 +75,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("A node that has lost the key of an attempt when its number is raised is barred")
+    @Test("A node that has lost the key of an attempt when its number is raised is quarantined")
     func raise() {
         Self.play(nodes: 3) { script in
             for node in 0..<3 { script.setNumber(9_000, on: node) }
@@ -83,7 +83,7 @@ struct LostKeyTests {
             for node in 0..<3 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
             Self.strobe(script, 0)
             script.serve(0)
-            guard case .keyGone = Self.quarantine(script, of: 0)?.reason else { return script.complain("not barred") }
+            guard case .keyGone = Self.quarantine(script, of: 0)?.reason else { return script.complain("not quarantined") }
         }
     }
 
@@ -97,12 +97,12 @@ struct LostKeyTests {
             script.extend(lock)
             script.reply(0..<2, .missing)
             script.reply(2, .granted)
-            #expect(script.barred == [])
+            #expect(script.inQuarantine == [])
         }
     }
 
-    @Test("A node that is barred for a lost key gets the key again, once for each loss, and is reported once")
-    func repairedWhileBarred() {
+    @Test("A node that is quarantined for a lost key gets the key again, once for each loss, and is reported once")
+    func repairedWhileInQuarantine() {
         Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
             for losses in 1...2 {
@@ -113,7 +113,7 @@ struct LostKeyTests {
                 let reported = script.reports.count { if case .repaired(lock, node: 0) = $0 { true } else { false } }
                 #expect(script.hasKey(0) && sent == losses && reported == losses)
             }
-            #expect(script.barred == [0])
+            #expect(script.inQuarantine == [0])
         }
     }
 
@@ -124,7 +124,7 @@ struct LostKeyTests {
             Self.strobe(script, 0)
             for lock in locks { script.extend(lock) }
             Self.serve(script, tenths: 1)
-            #expect(script.barred == [0])
+            #expect(script.inQuarantine == [0])
         }
     }
 
@@ -157,8 +157,8 @@ struct LostKeyTests {
         }
     }
 
-    @Test("If another node still has the key, the node that lost it is barred for the longest ttl")
-    func barred() throws {
+    @Test("If another node still has the key, the node that lost it is quarantined for the longest ttl")
+    func inQuarantine() throws {
         try Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
             Self.strobe(script, 0)
@@ -411,7 +411,7 @@ struct LostKeyTests {
         "A key that refuses a successor counts as that of the lost lease only if its name and its expiry fit",
         arguments: [([], 5_100, true), ([], 5_101, false), (["resource", "other"], 5_100, false)]
             as [([String], Int64, Bool)])
-    func keyOfLostLease(names: [String], remaining: Int64, isBarred: Bool) {
+    func keyOfLostLease(names: [String], remaining: Int64, isInQuarantine: Bool) {
         Self.play(lossMargin: .seconds(5)) { script in
             _ = Self.hold(script, [0, 1, 2, 3, 4])
             Self.serve(script, tenths: 50)
@@ -419,7 +419,7 @@ struct LostKeyTests {
             script.acquire(names: names)
             Self.reply(script, 0, .granted)
             Self.reply(script, 1, .refused(milliseconds: remaining))
-            #expect((Self.quarantine(script, of: 0) != nil) == isBarred)
+            #expect((Self.quarantine(script, of: 0) != nil) == isInQuarantine)
         }
     }
 
@@ -466,7 +466,7 @@ struct LostKeyTests {
             script.acquire()
             Self.reply(script, 0, .granted)
             Self.reply(script, 1, .refused(milliseconds: 5_000))
-            #expect(script.barred == [])
+            #expect(script.inQuarantine == [])
         }
     }
 
@@ -479,7 +479,7 @@ struct LostKeyTests {
             script.reply(0..<nodes, .tooLow(9_000))
             script.pause(for: .milliseconds(Int64(age)))
             script.reply(0, .missing)
-            #expect(script.barred == [])
+            #expect(script.inQuarantine == [])
         }
     }
 
@@ -520,7 +520,7 @@ struct LostKeyTests {
             Self.strobe(script, 0)
             script.extend(lock)
             Self.serve(script, tenths: 1)
-            #expect(script.barred == [0])
+            #expect(script.inQuarantine == [0])
         }
     }
 
@@ -533,11 +533,11 @@ struct LostKeyTests {
             Self.reply(script, 0, .granted)
             script.pause(for: .milliseconds(200))
             Self.reply(script, 1, .refused(milliseconds: 5_000))
-            #expect(script.barred == [0])
+            #expect(script.inQuarantine == [0])
         }
     }
 
-    @Test("A node that restarts between its grant and the raise is not barred for a lost key")
+    @Test("A node that restarts between its grant and the raise is not quarantined for a lost key")
     func restartBeforeRaise() {
         Self.play(nodes: 3) { script in
             script.acquire(wallClock: 1_000)
@@ -547,7 +547,7 @@ struct LostKeyTests {
             script.connected(0, .server(NodeFacts("new", up: .zero)))
             script.reply(1, .tooLow(9_000))
             Self.reply(script, 0, .missing)
-            #expect(script.barred == [])
+            #expect(script.inQuarantine == [])
         }
     }
 
@@ -563,11 +563,11 @@ struct LostKeyTests {
             Self.strobe(script, 0)
             script.extend(lock)
             Self.serve(script, tenths: 1)
-            #expect(script.barred == [])
+            #expect(script.inQuarantine == [])
         }
     }
 
-    @Test("A node that has restarted since a lease was lost is not barred for granting its successor")
+    @Test("A node that has restarted since a lease was lost is not quarantined for granting its successor")
     func restartBeforeSuccessor() {
         Self.play(lossMargin: .seconds(5)) { script in
             _ = Self.hold(script, [0, 1, 2, 3, 4])
@@ -578,7 +578,7 @@ struct LostKeyTests {
             script.acquire()
             Self.reply(script, 0, .granted)
             Self.reply(script, 1, .refused(milliseconds: 4_000))
-            #expect(script.barred == [])
+            #expect(script.inQuarantine == [])
         }
     }
 
@@ -590,7 +590,7 @@ struct LostKeyTests {
             let successor = script.acquire()
             Self.reply(script, 1, .refused(milliseconds: 4_000))
             Self.reply(script, 0, .granted)
-            #expect(script.barred == [0] && script.machine(of: successor).attempt?.tally.granted == NodeSet())
+            #expect(script.inQuarantine == [0] && script.machine(of: successor).attempt?.tally.granted == NodeSet())
         }
     }
 
@@ -606,7 +606,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("A node that grants the successor of a lost lease is barred with the time that the old key had left")
+    @Test("A node that grants the successor of a lost lease is quarantined with the time that the old key had left")
     func earlyAtSuccessor() {
         Self.play(lossMargin: .seconds(5)) { script in
             _ = Self.hold(script, [0, 1, 2, 3, 4])
@@ -627,7 +627,7 @@ struct LostKeyTests {
             script.reply(0..<3, .tooLow(9_000))
             script.wallLead = .seconds(1_700_000_002)
             script.reply(0, .missing)
-            #expect(script.barred == [0])
+            #expect(script.inQuarantine == [0])
         }
     }
 }

@@ -91,7 +91,7 @@ struct QuarantineTests {
             script.run(for: Nanoseconds(1))
             #expect(script.isGranted())
             #expect(
-                script.barred == [0]
+                script.inQuarantine == [0]
                     && script.reports.count { if case .quarantineOver = $0 { true } else { false } } == 1)
         }
     }
@@ -254,7 +254,7 @@ struct QuarantineTests {
 
 extension Script {
     /// The node of each quarantine that was reported.
-    var barred: [Int] { reports.compactMap { if case .quarantined(let node, _) = $0 { node } else { nil } } }
+    var inQuarantine: [Int] { reports.compactMap { if case .quarantined(let node, _) = $0 { node } else { nil } } }
 
     /// The reason of each report that a fact about a node is unknown.
     var unverified: [String] { reports.compactMap { if case .unverified(_, let why) = $0 { why } else { nil } } }

@@ -304,7 +304,7 @@ import Testing
         }
     }
 
-    @Test("A barred node stays a guard only if its key outlasts the quarantine")
+    @Test("A quarantined node stays a guard only if its key outlasts the quarantine")
     func distrustedGuard() throws {
         try play { script in
             let hold = try bareHold(script)

@@ -202,10 +202,10 @@ import Testing
         #expect(compare([0, 9]).0 == nil)
         parameters.watchesClocks = true
         #expect(compare([0, 9, 5]).0?.reason == .clockJumped(by: .seconds(9)))
-        var barred = NodeSession()
-        _ = barred.distrust(
+        var inQuarantine = NodeSession()
+        _ = inQuarantine.distrust(
             Quarantine(.keyGone(early: .zero), since: instant(0), until: instant(99_000)), at: instant(0))
-        #expect(compare([0, 9], barred).reports == 0)
+        #expect(compare([0, 9], inQuarantine).reports == 0)
     }
 
     @Test("A stalled node is not asked what it is", arguments: [false, true])

@@ -17,7 +17,7 @@ struct CopiedServerTests {
         return try await Redlock.firstAnswer(of: target.url)
     }
 
-    @Test("A delayed replica gives no locks, and is barred after its promotion", arguments: SQLStore.allCases)
+    @Test("A delayed replica gives no locks, and is quarantined after its promotion", arguments: SQLStore.allCases)
     func delayedReplica(on store: SQLStore) async throws {
         let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
         #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
@@ -35,7 +35,7 @@ struct CopiedServerTests {
     }
 
     #if PostgreSQL
-    @Test("A former primary is barred after `pg_rewind`, which takes its last locks away")
+    @Test("A former primary is quarantined after `pg_rewind`, which takes its last locks away")
     func rewound() async throws {
         let old = try await PostgreSQLServer.start(settings: ["-c", "wal_log_hints=on", "-c", "wal_keep_size=64MB"])
         #expect(try await Redlock.firstAnswer(of: old.url) == "granted")
@@ -51,7 +51,7 @@ struct CopiedServerTests {
     #endif
 
     #if MySQL
-    @Test("A clone of a MySQL server is barred", .enabled(if: MySQLServer.Product.mySQL.isInstalled))
+    @Test("A clone of a MySQL server is quarantined", .enabled(if: MySQLServer.Product.mySQL.isInstalled))
     func clone() async throws {
         let source = try await MySQLServer.start(.mySQL, settings: ["--plugin-load-add=mysql_clone.so"])
         let target = try await MySQLServer.start(.mySQL)

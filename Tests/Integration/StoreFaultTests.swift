@@ -77,7 +77,7 @@ struct SQLFaultTests {
     private static let ttl = Duration.seconds(10)
 
     /// Slow: each standby starts from a copy of its primary.
-    @Test("A standby gives no locks, and is barred from voting after its promotion", arguments: SQLStore.allCases)
+    @Test("A standby gives no locks, and is quarantined from voting after its promotion", arguments: SQLStore.allCases)
     func failover(on store: SQLStore) async throws {
         let primary = try await store.start(settings: store(postgreSQL: [], mariaDB: ["--log-bin"]))
         #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")

@@ -43,7 +43,7 @@ struct StoreIdentityTests {
         await redlock.shutdown()
     }
 
-    @Test("An administrator can make every client bar a server", arguments: OtherStore.all)
+    @Test("An administrator can make every client quarantine a server", arguments: OtherStore.all)
     func byHand(on store: OtherStore) async throws {
         let server = try await store.start()
         let (redlock, events) = try Redlock.guarded([server.url])
@@ -140,7 +140,7 @@ struct SQLIdentityTests {
 struct PostgreSQLIdentityTests {
     private static let ttl = Duration.seconds(60)
 
-    @Test("A standby that never had a connection to its primary is barred after its promotion")
+    @Test("A standby that never had a connection to its primary is quarantined after its promotion")
     func archive() async throws {
         let primary = try await PostgreSQLServer.start()
         #expect(try await Programs.run([Programs.redlock, "init", "--node", primary.url]).status == .exited(0))
@@ -174,7 +174,7 @@ struct PostgreSQLIdentityTests {
         #expect(try await Redlock.firstAnswer(of: server.url).contains("has partitions"))
     }
 
-    @Test("A table that is restored from a dump is barred, also by a client that is connected")
+    @Test("A table that is restored from a dump is quarantined, also by a client that is connected")
     func dump() async throws {
         let server = try await PostgreSQLServer.start()
         let (redlock, _) = try Redlock.guarded([server.url])

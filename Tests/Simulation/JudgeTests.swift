@@ -434,8 +434,8 @@ struct JudgeTests {
         #expect(other.verdict == .inconclusive, "\(other.violations)")
     }
 
-    @Test("a node that forgot a lock and is barred by all clients lowers the margin only if a client asks it")
-    func barred() {
+    @Test("a node that forgot a lock and is quarantined by all clients lowers the margin only if a client asks it")
+    func inQuarantine() {
         func margin(isAsked: Bool) -> Int? {
             var story = HistoryStory()
             story.hold(0, at: 100, until: 1_900, on: [0, 1])

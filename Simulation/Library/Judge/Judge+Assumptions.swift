@@ -80,7 +80,7 @@ extension Judge {
         watchGuard()
     }
 
-    /// Records that a lock was lost too early. Clients cannot see this, unless the node has a new process and they bar
+    /// Records that a lock was lost too early. Clients cannot see this, unless the node has a new process and they quarantine
     /// the node.
     mutating func judgeLostKey(_ node: Int, _ cause: HistoryRecord.Cause) {
         switch cause {

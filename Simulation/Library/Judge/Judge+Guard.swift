@@ -46,7 +46,7 @@ extension Judge {
                 + "clocks were set forward, and \(gone.count) of \(view.count) nodes do not have its key")
     }
 
-    /// Judges that a client has barred a node for its clock or for a lost key. If a majority is barred, nobody gets a lock for
+    /// Judges that a client has quarantined a node for its clock or for a lost key. If a majority is quarantined, nobody gets a lock for
     /// the longest ttl.
     mutating func judgeSuspicion(of node: Int, by client: Int) {
         // Clocks that ran apart stay apart. The client sees it at its next prompt reading, however late that is.
@@ -55,7 +55,7 @@ extension Judge {
         else { return }
         judged(.falseAlarm)
         guard nodes[node].doubtfulUntil == -Clock.never else { return }
-        violate(.falseAlarm, "client \(client) barred node \(node), and nothing had happened to its clock or its keys")
+        violate(.falseAlarm, "client \(client) quarantined node \(node), and nothing had happened to its clock or its keys")
     }
 
     /// Whether the client could read the node's clock for all of the bound.

@@ -288,15 +288,15 @@ extension Judge {
     /// Judges a look at a node's keys, for histories that show only looks. It counts for each holder that believed in
     /// its lease during the whole look.
     mutating func recordLook(_ node: Int, _ since: Int64) {
-        // A node that is barred gives nobody its vote.
-        let isBarred = nodes[node].forgotAt <= now && now < nodes[node].forgotAt + options.quarantineLength
+        // A node that is quarantined gives nobody its vote.
+        let isInQuarantine = nodes[node].forgotAt <= now && now < nodes[node].forgotAt + options.quarantineLength
         for resource in holders.believers.indices {
             for index in holders.believers[resource] {
                 let hold = holders.all[index]
                 guard hold.attempt >= 0, hold.grantedAt <= since, now < hold.end else { continue }
                 let view = clients[hold.client].view
                 guard view.contains(node) else { continue }
-                if isBarred || nodes[node].has(hold.attempt, resource, at: now) {
+                if isInQuarantine || nodes[node].has(hold.attempt, resource, at: now) {
                     holders.all[index].missedOn.remove(node)
                 } else {
                     holders.all[index].missedOn.insert(node)

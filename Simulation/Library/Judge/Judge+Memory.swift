@@ -79,7 +79,7 @@ extension Judge {
     }
 
     /// Whether the client may have the node in quarantine, also because of something that a history does not show.
-    func mayBeBarred(_ node: Int, for client: Int) -> Bool {
+    func mayBeInQuarantine(_ node: Int, for client: Int) -> Bool {
         now
             < max(
                 nodes[node].doubtfulUntil, clients[client].doubtsNodesUntil, links[linkIndex(client, node)].mayWaitUntil

@@ -35,7 +35,7 @@ struct NodeScene: Sendable {
     /// When the node last answered with an error, or its errors began or ended.
     var erredAt: Int64 = -1
     var faults = FaultScene()
-    /// Until when clients may bar the node because of signs that a history does not show: a clock that was set, or a
+    /// Until when clients may quarantine the node because of signs that a history does not show: a clock that was set, or a
     /// key that is gone.
     var doubtfulUntil = -Clock.never
     /// The latest fault that can take the node's keys, in words that follow the node's name.
@@ -131,7 +131,7 @@ struct ClientScene: Sendable {
     var gain: Int64 = 0
     /// When its clocks were last stopped.
     var stoppedAt = Clock.never
-    /// Until when it may bar nodes because their clocks gained on its own in a stop.
+    /// Until when it may quarantine nodes because their clocks gained on its own in a stop.
     var doubtsNodesUntil = -Clock.never
     /// The last stop since the process acted last.
     var unseenStop: (at: Int64, length: Int64)?
@@ -448,7 +448,7 @@ extension Judge {
         }
     }
 
-    /// Notes that clients may bar the node for this time, because of what they notice now or a ttl later.
+    /// Notes that clients may quarantine the node for this time, because of what they notice now or a ttl later.
     mutating func doubt(_ node: Int) {
         let longest = clients.reduce(options.ttl) { max($0, $1.rules.longestTTL.count) }
         nodes[node].doubtfulUntil = max(

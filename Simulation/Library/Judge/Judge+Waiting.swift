@@ -20,7 +20,7 @@ extension Judge {
             waits[resource].total += now - waits[resource].since
             waits[resource].attempts += 1
         }
-        // A client bars a node whose clock is faster than it allows, for as long as this lasts.
+        // A client quarantines a node whose clock is faster than it allows, for as long as this lasts.
         let isStarving =
             hasRoom(resource) && activeFaults == 0 && clockRatesAgree && isWanted(resource)
         if !isStarving || waits[resource].since < 0 { waits[resource].triedAt = now }
@@ -51,7 +51,7 @@ extension Judge {
     /// Starts all waits anew, because a fault began or ended.
     mutating func restartWaits() {
         guard evidence == .everything else { return }
-        // Faults can hide a jump of a clock until now. A client bars the node from when it first reads the clock.
+        // Faults can hide a jump of a clock until now. A client quarantines the node from when it first reads the clock.
         let longest = clients.reduce(options.ttl) { max($0, $1.rules.longestTTL.count) }
         for node in nodes.indices where nodes[node].jumpedAt > -Clock.never {
             nodes[node].doubtfulUntil = max(nodes[node].doubtfulUntil, now + options.reconnectBound + longest)
@@ -94,13 +94,13 @@ extension Judge {
         return latest
     }
 
-    /// Whether the node may vote for all callers that wait for the resource. If a client may bar it, asking the node is
+    /// Whether the node may vote for all callers that wait for the resource. If a client may quarantine it, asking the node is
     /// useless.
     private func mayVote(_ node: Int, forWaitersOf resource: Int) -> Bool {
         guard clockRatesAgree else { return false }
         return !callers.contains {
             $0.phase == .waiting && $0.resource == resource && clients[$0.client].view.contains(node)
-                && mayBeBarred(node, for: $0.client)
+                && mayBeInQuarantine(node, for: $0.client)
         }
     }
 

@@ -74,7 +74,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
         case .releaseHeard: "a release heard on a channel"
         case .handedOver: "a lock handed over inside a process"
         case .subscriptionLost: "a subscription connection reset"
-        case .quarantined: "a node barred from voting"
+        case .quarantined: "a node quarantined from voting"
         case .lossByClockJump: "a loss because a node's clock was set forward"
         case .outOfMemory: "a node out of memory"
         case .evicted: "a key evicted"

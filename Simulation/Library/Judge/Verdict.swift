@@ -30,7 +30,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// A clock jump took a quorum of a lease's keys, and its holder was not notified, although its client could read
     /// the node's clock.
     case clockGuard = "clock-guard"
-    /// A client barred a node for its clock or for a lost key, and nothing had happened to either.
+    /// A client quarantined a node for its clock or for a lost key, and nothing had happened to either.
     case falseAlarm = "false-alarm"
     /// An event gave another time of waiting or of holding than a clock beside the process measured.
     case durations

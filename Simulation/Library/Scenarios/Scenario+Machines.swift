@@ -62,7 +62,7 @@ extension Scenario {
         ]
         return malformed.map { name, defect, words in
             Scenario(
-                name, "a node that lost its keys is barred: its INFO \(words)", grants: 1,
+                name, "a node that lost its keys is quarantined: its INFO \(words)", grants: 1,
                 marks: [.changingRole, .changingRunID].contains(defect) ? [] : [.quarantined]
             ) {
                 $0.crashAmnesia()

@@ -5,7 +5,7 @@ extension Scenario {
         let lost = Expectation.inconclusive(doubleGrant, .memory)
         return [
             Scenario(
-                "crash-amnesia", "a node of a bare majority restarts without its keys, and is barred", grants: 1,
+                "crash-amnesia", "a node of a bare majority restarts without its keys, and is quarantined", grants: 1,
                 marks: [.quarantined]
             ) { $0.crashAmnesia() },
             Scenario("crash-aof", "a node of a bare majority restarts with its append-only file", grants: 1) {

@@ -152,7 +152,7 @@ package struct WorldOptions: Hashable, Sendable {
     package var silenceTimeout: Int64 { max(nodeTimeout * 10, Self.milliseconds(1_000)) }
 
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
-    /// jumped, may be barred for the longest ttl plus one second, because its uptime is in whole seconds.
+    /// jumped, may be quarantined for the longest ttl plus one second, because its uptime is in whole seconds.
     package var livenessBound: Int64 {
         2 * ttl + max(longestQuarantine, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay + 20
             * (retryDelay + retryJitter + nodeTimeout) + Self.milliseconds(2_000)

@@ -51,7 +51,7 @@ extension NodeFindings {
                     seen: "{its clock is|their clocks are} \(Nanoseconds(abs(clock.offset.count)).text) "
                         + "\(clock.offset < .zero ? "behind" : "ahead of") ours (± \(clock.uncertainty.text))",
                     risk:
-                        "If {the clock|a clock} is set forward, locks there end early, and clients bar the node from "
+                        "If {the clock|a clock} is set forward, locks there end early, and clients quarantine the node from "
                         + "voting for up to the longest ttl.",
                     change:
                         "Let NTP correct {it|them} by slewing (chronyd with `makestep 1 3`). Set "

@@ -99,7 +99,7 @@ struct ClockWatch: Sendable {
 // MARK: - What follows for the node
 
 extension NodeSession {
-    /// Compares the node's clock with the client's, and bars the node if its clock jumped. Returns that quarantine.
+    /// Compares the node's clock with the client's, and quarantines the node if its clock jumped. Returns that quarantine.
     mutating func compareClock(_ answer: Answer, sentAt: Instant, _ batch: inout Batch) -> Quarantine? {
         // A failing server may answer every command with another kind of error for a time.
         if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid {

@@ -113,9 +113,9 @@ extension Nodes {
         return all.contains { sessions[$0].awaitsReleases(includingLate: late.contains($0)) }
     }
 
-    /// Bars a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
+    /// Quarantines a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
     /// no key that was set before is certain, and the last of them ends after the longest ttl.
-    mutating func bar(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) -> Quarantine {
+    mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) -> Quarantine {
         let end = batch.now + batch.moment.parameters.maximumTTL
         let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
         if sessions[node].distrust(quarantine, at: batch.now) {

@@ -64,7 +64,7 @@ struct Fencing: Sendable {
             if Limits.isNearClocksEnd(reported) { correctDoubts(&tally, policy) }
             if policy.rules.isAcceptance(reported: reported, proposed: number) { return .granted }
         case .heldByAnother, .missing, .failed(.quarantined), .failed(.implausibleNumber):
-            // A barred node, or one with an implausible number, may say that it has our key; what it says does not
+            // A quarantined node, or one with an implausible number, may say that it has our key; what it says does not
             // count.
             owned.remove(node)
         case .pending, .notAsked, .failed:

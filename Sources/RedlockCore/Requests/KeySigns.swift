@@ -96,7 +96,7 @@ extension Requests {
         guard early > .zero, attempt.owners.contains(node), attempt.owners.count > 1,
             !nodes.hasLostData(node, since: attempt.askedAt)
         else { return }
-        barForLostKey(on: node, early: early, &nodes, &waiting, &batch)
+        distrustForLostKey(on: node, early: early, &nodes, &waiting, &batch)
     }
 
     /// Follows up a sign. The lease whose key is gone may be lost at once. Other leases are checked only if another
@@ -111,16 +111,16 @@ extension Requests {
         }
         let gone = locks[place].changeHold { $0.countKeySign(sign, on: node, round: round) } ?? NodeSet()
         for node in gone {
-            barForLostKey(
+            distrustForLostKey(
                 on: node, early: locks[place].hold?.value.activity.keyAnswers.early ?? .zero, &nodes, &waiting, &batch)
         }
     }
 
-    /// Bars a node that lost a key before its time, and takes its grants back.
-    mutating func barForLostKey(
+    /// Quarantines a node that lost a key before its time, and takes its grants back.
+    mutating func distrustForLostKey(
         on node: Int, early: Nanoseconds, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        let quarantine = nodes.bar(node, keyGoneEarlyBy: early, &batch)
+        let quarantine = nodes.distrust(node, keyGoneEarlyBy: early, &batch)
         distrust(node, quarantine, .keyGone, &nodes, &waiting, &batch)
     }
 }

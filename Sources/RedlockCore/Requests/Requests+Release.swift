@@ -71,7 +71,7 @@ extension Requests {
         // A node in quarantine has kept other clients out, even without the key.
         let isOpen = (vote == .missing || vote == .heldByAnother) && !nodes.isRecovering(node, at: batch.now)
         let outcome = locks.count(in: place) { $0.countRelease(vote, of: node, isOpen: isOpen, sign, at: batch.moment) }
-        for node in outcome.gone { barForLostKey(on: node, early: outcome.early, &nodes, &waiting, &batch) }
+        for node in outcome.gone { distrustForLostKey(on: node, early: outcome.early, &nodes, &waiting, &batch) }
         endRelease(outcome, lock, &batch)
     }
 
