@@ -34,7 +34,7 @@ enum ExploreCommand {
             Console.say(
                 "\(world.name): \(Format.grouped(total.runs)) runs, \(Format.grouped(total.steps)) steps, depth \(depth), "
                     + (total.isCut ? "stopped at the time limit" : "complete")
-                    + "; \(Format.grouped(total.merged)) branches merged, \(Format.grouped(total.excused)) runs inconclusive"
+                    + "; \(Format.grouped(total.merged)) branches merged, \(Format.grouped(total.explained)) runs inconclusive"
             )
             if total.isCut { exitCode = .inconclusive }
         }

@@ -34,7 +34,7 @@ enum RunOutputs {
                     .record([
                         "oracle": .string($0.oracle.rawValue), "at_us": .number($0.at / 1_000),
                         "message": .string($0.message),
-                        "broken_assumption": $0.excuse.map { .string($0.assumption.rawValue) },
+                        "broken_assumption": $0.violatedAssumption.map { .string($0.assumption.rawValue) },
                     ])
                 }),
             "broken_assumptions": .array(

@@ -48,7 +48,7 @@ struct SweepReport {
             let seeds = Format.count(tally.inconclusive.count, "seed")
             Console.say("inconclusive: \(seeds), each after a broken assumption")
             for assumption in Assumption.allCases {
-                let failures = tally.inconclusive.filter { $0.violation.excuse?.assumption == assumption }
+                let failures = tally.inconclusive.filter { $0.violation.violatedAssumption?.assumption == assumption }
                 guard !failures.isEmpty else { continue }
                 let seed = failures.map(\.schedule.seed).min()!
                 Console.say("  \(failures.count) without \"\(assumption.rawValue)\" (first: seed \(seed))")
@@ -66,7 +66,7 @@ struct SweepReport {
                 + "themselves; \(Format.grouped(tally.risks)) times at risk")
         Console.say(
             "\(Format.grouped(tally.fencedGrants)) grants with a fencing token in \(Format.grouped(tally.fencedRuns)) "
-                + "runs, \(Format.grouped(tally.unexcusedFencedRuns)) of them without lost numbers that a clock is "
+                + "runs, \(Format.grouped(tally.unexplainedFencedRuns)) of them without lost numbers that a clock is "
                 + "behind; \(Format.grouped(tally.raises)) numbers raised")
         let margins = tally.margins.enumerated().filter { $0.element > 0 }
             .map { "\($0.offset == 9 ? "no hold" : String($0.offset)): \(Format.grouped($0.element))" }
@@ -79,11 +79,11 @@ struct SweepReport {
         printJudged()
     }
 
-    /// Prints the evidence for the verdict: how much was judged without an excuse, and how often each oracle judged.
+    /// Prints the evidence for the verdict: how much was judged without a violated assumption, and how often each oracle judged.
     private func printJudged() {
         Console.say(
-            "judged without an excuse: \(share(tally.unexcusedGrants, of: tally.grants)) grants (overlap and margin, "
-                + "until the belief ends), \(share(tally.unexcusedFencedGrants, of: tally.fencedGrants)) fenced grants (order "
+            "judged without a violated assumption: \(share(tally.unexplainedGrants, of: tally.grants)) grants (overlap and margin, "
+                + "until the belief ends), \(share(tally.unexplainedFencedGrants, of: tally.fencedGrants)) fenced grants (order "
                 + "of tokens, at the grant)")
         Console.say("oracle               judged    seeds that failed")
         for oracle in Oracle.allCases where oracle != .canary {
@@ -149,8 +149,8 @@ struct SweepReport {
             "inconclusive": JSON(tally.inconclusive.count), "vacuous": .bool(tally.isVacuous),
             "nondeterministic": JSON(tally.nondeterministic.count), "grants": JSON(tally.grants),
             "fenced_grants": JSON(tally.fencedGrants), "raises": JSON(tally.raises),
-            "unexcused_grants": JSON(tally.unexcusedGrants),
-            "unexcused_fenced_grants": JSON(tally.unexcusedFencedGrants),
+            "unexplained_grants": JSON(tally.unexplainedGrants),
+            "unexplained_fenced_grants": JSON(tally.unexplainedFencedGrants),
             "judged": judged,
             "attempts": JSON(tally.attempts), "losses": JSON(tally.losses),
             "extending_losses": JSON(tally.extendingLosses), "risks": JSON(tally.risks),

@@ -5,7 +5,7 @@ package struct LiveVerdict: Sendable {
     package var outcome = Outcome()
     package var trace: [TraceRecord] = []
     /// How often each promise was broken, ordered by its first appearance.
-    package var counts: [(oracle: Oracle, count: Int, unexcused: Int)] = []
+    package var counts: [(oracle: Oracle, count: Int, unexplained: Int)] = []
     package var faults: [Fault.Kind: Int] = [:]
     /// The times from request to grant, including waits, in nanoseconds.
     package var latencies: [Int64] = []

@@ -258,41 +258,41 @@ struct JudgeTests {
         let broken = stories.broken.findings(at: stories.end)
         let violation = broken.violations.first { $0.oracle == oracle }
         #expect(violation != nil, "\(broken.violations)")
-        #expect(violation?.excuse == nil)
+        #expect(violation?.violatedAssumption == nil)
         let kept = stories.kept.findings(at: stories.end)
         #expect(kept.verdict == .held || oracle == .clockGuard, "\(kept.violations)")
         #expect(!kept.violations.contains { $0.oracle == oracle })
         #expect(oracle == .canary || kept.judged[oracle.place] > 0, "it had nothing to judge")
     }
 
-    // MARK: Excuses
+    // MARK: Violated assumptions
 
-    @Test("a broken assumption excuses violations only while its consequences last")
-    func excuse() {
+    @Test("a broken assumption explains violations only while its consequences last")
+    func violatedAssumption() {
         func overlap(breachAt moment: Int64) -> Violation? {
             var story = HistoryStory()
             story.add(.broke(.clockSteps, "node 0"), at: moment)
             story.twoHolders(second: 20_000, first: 19_000)
             return story.findings(at: 60_000).violations.first { $0.oracle == .overlap }
         }
-        #expect(overlap(breachAt: 18_000)?.excuse?.assumption == .clockSteps)
+        #expect(overlap(breachAt: 18_000)?.violatedAssumption?.assumption == .clockSteps)
         #expect(overlap(breachAt: 20_001) != nil)
-        #expect(overlap(breachAt: 20_001)?.excuse == nil, "it was broken later")
+        #expect(overlap(breachAt: 20_001)?.violatedAssumption == nil, "it was broken later")
         // One hold, three ttls and a second.
-        #expect(overlap(breachAt: 10_999)?.excuse == nil, "its consequences are over")
-        #expect(overlap(breachAt: 11_000)?.excuse != nil)
+        #expect(overlap(breachAt: 10_999)?.violatedAssumption == nil, "its consequences are over")
+        #expect(overlap(breachAt: 11_000)?.violatedAssumption != nil)
     }
 
-    @Test("a broken assumption excuses only the violations that it can cause")
-    func wrongExcuse() {
+    @Test("a broken assumption explains only the violations that it can cause")
+    func wrongViolatedAssumption() {
         var story = HistoryStory()
         story.add(.broke(.promptWrites, "client 0"), at: 90)
         story.twoHolders(second: 1_000)
         #expect(story.findings().verdict == .violated)
     }
 
-    @Test("in a script, the longest ttl that a step asks for makes an excuse last longer")
-    func excuseOfLongLease() {
+    @Test("in a script, the longest ttl that a step asks for makes a violated assumption last longer")
+    func violatedAssumptionOfLongLease() {
         var story = HistoryStory()
         story.schedule.options.scripted = true
         story.add(.broke(.clockSteps, "node 0"), at: 90)
@@ -302,17 +302,17 @@ struct JudgeTests {
         #expect(story.findings(at: 60_000).verdict == .inconclusive)
     }
 
-    @Test("an excused violation does not hide a later one without an excuse", arguments: [false, true])
-    func excusedThenUnexcused(isScripted: Bool) {
+    @Test("an explained violation does not hide a later one without a violated assumption", arguments: [false, true])
+    func explainedThenUnexplained(isScripted: Bool) {
         var story = HistoryStory()
         story.schedule.options.scripted = isScripted
         story.add(.broke(.clockSteps, "node 0"), at: 90)
         story.twoHolders(second: 1_000)
         story.twoHolders(second: 31_000, first: 30_000)
         let overlaps = story.findings(at: 60_000).violations.filter { $0.oracle == .overlap }
-        #expect(overlaps.map { $0.excuse == nil } == [false, true])
+        #expect(overlaps.map { $0.violatedAssumption == nil } == [false, true])
         #expect(story.findings(at: 60_000).verdict == .violated)
-        #expect(story.findings(at: 60_000).counts.first { $0.oracle == .overlap }?.unexcused == 1)
+        #expect(story.findings(at: 60_000).counts.first { $0.oracle == .overlap }?.unexplained == 1)
     }
 
     /// Grants a token of 5, lets node 0 lose numbers of a resource, and then grants more tokens.
@@ -333,21 +333,21 @@ struct JudgeTests {
         return story.findings()
     }
 
-    @Test("a lost fencing number excuses a lower token until a higher one is granted")
+    @Test("a lost fencing number explains a lower token until a higher one is granted")
     func lostNumber() {
-        #expect(Self.loseNumber(then: 4).violations.map(\.excuse?.assumption) == [.numbers])
+        #expect(Self.loseNumber(then: 4).violations.map(\.violatedAssumption?.assumption) == [.numbers])
         #expect(Self.loseNumber(then: 4, 6, 7).verdict == .inconclusive)
         #expect(Self.loseNumber(then: 6, 5).verdict == .violated, "no node has lost 6")
         #expect(Self.loseNumber(then: 3, 2).verdict == .violated, "no node has lost 3")
-        #expect(Self.loseNumber(then: 4, 6, 7).unexcusedFencedGrants == 2, "the first grant and the last")
+        #expect(Self.loseNumber(then: 4, 6, 7).unexplainedFencedGrants == 2, "the first grant and the last")
     }
 
-    @Test("a lost fencing number excuses nothing on another resource, or if the client's clock was ahead of it")
+    @Test("a lost fencing number explains nothing on another resource, or if the client's clock was ahead of it")
     func harmlessLostNumber() {
         #expect(Self.loseNumber(of: 1, then: 4).verdict == .violated)
         #expect(Self.loseNumber(then: 4, clock: 5).verdict == .inconclusive)
         #expect(Self.loseNumber(then: 4, clock: 6).verdict == .violated)
-        #expect(Self.loseNumber(then: 7, clock: 6).unexcusedFencedGrants == 2)
+        #expect(Self.loseNumber(then: 7, clock: 6).unexplainedFencedGrants == 2)
     }
 
     @Test("tokens out of order and late writes are explained by the faults that led to them")
@@ -371,31 +371,31 @@ struct JudgeTests {
             "\(late ?? "")")
     }
 
-    @Test("a clock that jumps excuses a lost margin only if the keys that it took make the difference")
+    @Test("a clock that jumps explains a lost margin only if the keys that it took make the difference")
     func shortKeys() {
         var story = HistoryStory()
         let attempt = story.hold(0, at: 100, until: 2_080)
         story.jump(2, by: 10_000, at: 200)
-        var excused = story
-        excused.jump(1, by: 10_000, at: 500)
-        let margin = excused.findings(at: 600).violations.first { $0.oracle == .quorumMargin }
-        #expect(margin?.excuse?.assumption == .clockSteps)
+        var explained = story
+        explained.jump(1, by: 10_000, at: 500)
+        let margin = explained.findings(at: 600).violations.first { $0.oracle == .quorumMargin }
+        #expect(margin?.violatedAssumption?.assumption == .clockSteps)
         for node in 0..<2 { story.release(0, attempt, node, at: 500) }
         let violations = story.findings(at: 600).violations.filter { $0.oracle == .quorumMargin }
-        #expect(violations.contains { $0.excuse == nil }, "the holder has released a quorum itself")
+        #expect(violations.contains { $0.violatedAssumption == nil }, "the holder has released a quorum itself")
     }
 
-    @Test("a clock that jumps does not excuse an overlap of leases whose keys it has not touched")
+    @Test("a clock that jumps does not explain an overlap of leases whose keys it has not touched")
     func untouchedOverlap() {
         var story = HistoryStory()
         story.jump(0, by: 1, at: 50)
         story.add(.broke(.clockSteps, "node 0"), at: 50)
         story.hold(0, at: 100, until: 3_000)
         story.hold(1, at: 2_500, until: 2_600)
-        #expect(story.findings(at: 2_700).violations.first { $0.oracle == .overlap }.map { $0.excuse == nil } == true)
+        #expect(story.findings(at: 2_700).violations.first { $0.oracle == .overlap }.map { $0.violatedAssumption == nil } == true)
     }
 
-    @Test("a grant counts as judged without an excuse unless a broken assumption has shortened one of its keys")
+    @Test("a grant counts as judged without a violated assumption unless a broken assumption has shortened one of its keys")
     func shares() {
         var story = HistoryStory()
         story.giveBack(0, story.hold(0, at: 100, until: 2_080), at: 200)
@@ -403,7 +403,7 @@ struct JudgeTests {
         story.jump(0, by: 10_000, at: 350)
         story.giveBack(1, second, at: 400)
         story.hold(0, at: 500, until: 2_480, on: [1, 2])
-        #expect(story.findings(at: 60_000).unexcusedGrants == 2)
+        #expect(story.findings(at: 60_000).unexplainedGrants == 2)
     }
 
     // MARK: What clients may know
@@ -430,7 +430,7 @@ struct JudgeTests {
     func forgetfulClient() {
         #expect(forgetful(knewServer: true).verdict == .violated)
         let other = forgetful(knewServer: false)
-        #expect(other.violations.first { $0.oracle == .overlap }?.excuse?.assumption == .uptime)
+        #expect(other.violations.first { $0.oracle == .overlap }?.violatedAssumption?.assumption == .uptime)
         #expect(other.verdict == .inconclusive, "\(other.violations)")
     }
 

@@ -64,17 +64,17 @@ struct OracleTests {
         var world = World(schedule)
         let worst = world.run().worst
         #expect(worst?.oracle == .liveness || worst?.oracle == .livelock)
-        #expect(worst?.excuse == nil)
+        #expect(worst?.violatedAssumption == nil)
     }
 
-    @Test("an assumption that is broken too late, or cannot cause the violation, is no excuse")
-    func excuses() {
-        #expect(!Assumption.promptWrites.excuses(.overlap))
-        #expect(Assumption.promptWrites.excuses(.staleWrite))
-        #expect(Assumption.memory.excuses(.quorumMargin))
+    @Test("an assumption that is broken too late, or cannot cause the violation, does not count")
+    func explanations() {
+        #expect(!Assumption.promptWrites.explanations(.overlap))
+        #expect(Assumption.promptWrites.explanations(.staleWrite))
+        #expect(Assumption.memory.explanations(.quorumMargin))
         for assumption in Assumption.allCases {
             for oracle in [Oracle.ownership, .answers, .liveness, .orphanKey, .tokenReuse, .resurrection] {
-                #expect(!assumption.excuses(oracle))
+                #expect(!assumption.explanations(oracle))
             }
         }
     }

@@ -32,7 +32,7 @@ struct WorldTests {
         #expect(
             tally.violated.isEmpty, "\(tally.violated.first.map { "seed \($0.schedule.seed): \($0.violation)" } ?? "")")
         // If a node forgets its numbers after its locks have expired, no lock is at fault.
-        #expect(tally.inconclusive.allSatisfy { $0.violation.excuse?.assumption == .numbers })
+        #expect(tally.inconclusive.allSatisfy { $0.violation.violatedAssumption?.assumption == .numbers })
         #expect(!tally.isVacuous)
     }
 
@@ -49,7 +49,7 @@ struct WorldTests {
         var tally = Tally()
         for seed in seeds(0..<30, quick: 10) { Sweep.run(Schedule(random: seed, .chaos), into: &tally) }
         #expect(!tally.inconclusive.isEmpty)
-        #expect(tally.inconclusive.allSatisfy { $0.violation.excuse != nil })
+        #expect(tally.inconclusive.allSatisfy { $0.violation.violatedAssumption != nil })
     }
 }
 

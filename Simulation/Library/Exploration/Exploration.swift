@@ -5,7 +5,7 @@ package struct Exploration: Sendable {
     /// Branches that were not followed, because another had the same history.
     package private(set) var merged = 0
     /// Runs in which a promise was broken after an assumption.
-    package private(set) var excused = 0
+    package private(set) var explained = 0
     /// The first violation. The walk ends there.
     package private(set) var failure: Tally.Failure?
     /// Whether the walk was stopped before its end.
@@ -30,7 +30,7 @@ package struct Exploration: Sendable {
     private mutating func count(_ outcome: Outcome, of branch: Branch) {
         runs += 1
         steps += outcome.events
-        if outcome.verdict == .inconclusive { excused += 1 }
+        if outcome.verdict == .inconclusive { explained += 1 }
         if outcome.verdict == .violated, let violation = outcome.worst {
             failure = Tally.Failure(schedule: branch.schedule, violation: violation)
         }
@@ -40,7 +40,7 @@ package struct Exploration: Sendable {
         runs += other.runs
         steps += other.steps
         merged += other.merged
-        excused += other.excused
+        explained += other.explained
         failure = failure ?? other.failure
         isCut = isCut || other.isCut
     }

@@ -30,12 +30,12 @@ package struct Regression {
         if outcome.verdict == .violated {
             return isExpected ? .asExpected : .noticedOtherwise("\(name) is noticed by \(worst.oracle.rawValue)")
         }
-        // A broken assumption excuses the failure. A run with the right rule must show that the mutant is the cause.
+        // A broken assumption explains the failure. A run with the right rule must show that the mutant is the cause.
         var right = schedule
         right.mutant = nil
         guard run(right).worst == nil else { return .failed("\(name) is not noticed: the right rule does no better") }
         return .noticedOtherwise(
-            "\(name) is noticed by \(worst.oracle.rawValue), excused by a broken assumption; without it the schedule holds"
+            "\(name) is noticed by \(worst.oracle.rawValue), explained by a broken assumption; without it the schedule holds"
         )
     }
 

@@ -4,7 +4,7 @@ import RedlockCore
 package struct Shrinker {
     package private(set) var schedule: Schedule
     package let oracle: Oracle
-    private let isExcused: Bool
+    private let isExplained: Bool
     package private(set) var runs = 0
     private let budget: Int
 
@@ -14,7 +14,7 @@ package struct Shrinker {
         guard let worst = world.run().worst else { return nil }
         self.schedule = schedule
         oracle = worst.oracle
-        isExcused = worst.excuse != nil
+        isExplained = worst.violatedAssumption != nil
         self.budget = budget
     }
 
@@ -37,7 +37,7 @@ package struct Shrinker {
         runs += 1
         var world = World(candidate)
         // The first failure, not one that follows from it.
-        guard let worst = world.run().worst, worst.oracle == oracle, (worst.excuse != nil) == isExcused else {
+        guard let worst = world.run().worst, worst.oracle == oracle, (worst.violatedAssumption != nil) == isExplained else {
             return false
         }
         schedule = candidate

@@ -13,7 +13,7 @@ package struct Tally: Sendable {
     package var raises = 0
     /// The number of runs with fencing tokens, and of those in which no client's clock is behind a lost number.
     package var fencedRuns = 0
-    package var unexcusedFencedRuns = 0
+    package var unexplainedFencedRuns = 0
     package var events = 0
     package var duration: Int64 = 0
     package var faults = 0
@@ -25,9 +25,9 @@ package struct Tally: Sendable {
     package var failures: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
     /// How often each oracle judged something, by its place in `Oracle.allCases`.
     package var judged: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
-    /// Grants, and fenced grants, that were judged without an excuse in force: see ``Findings``.
-    package var unexcusedGrants = 0
-    package var unexcusedFencedGrants = 0
+    /// Grants, and fenced grants, that were judged without a violated assumption in force: see ``Findings``.
+    package var unexplainedGrants = 0
+    package var unexplainedFencedGrants = 0
     package var nondeterministic: [UInt64] = []
     package var hash: UInt64 = 0
 
@@ -55,10 +55,10 @@ package struct Tally: Sendable {
         raises += outcome.raises
         if outcome.fencedGrants > 0 {
             fencedRuns += 1
-            if !outcome.breaches.contains(where: { $0.assumption == .numbers }) { unexcusedFencedRuns += 1 }
+            if !outcome.breaches.contains(where: { $0.assumption == .numbers }) { unexplainedFencedRuns += 1 }
         }
-        unexcusedGrants += outcome.unexcusedGrants
-        unexcusedFencedGrants += outcome.unexcusedFencedGrants
+        unexplainedGrants += outcome.unexplainedGrants
+        unexplainedFencedGrants += outcome.unexplainedFencedGrants
         for index in judged.indices { judged[index] += outcome.judged[index] }
         events += outcome.events
         duration += outcome.duration
@@ -84,9 +84,9 @@ package struct Tally: Sendable {
         fencedGrants += other.fencedGrants
         raises += other.raises
         fencedRuns += other.fencedRuns
-        unexcusedFencedRuns += other.unexcusedFencedRuns
-        unexcusedGrants += other.unexcusedGrants
-        unexcusedFencedGrants += other.unexcusedFencedGrants
+        unexplainedFencedRuns += other.unexplainedFencedRuns
+        unexplainedGrants += other.unexplainedGrants
+        unexplainedFencedGrants += other.unexplainedFencedGrants
         for index in judged.indices { judged[index] += other.judged[index] }
         events += other.events
         duration += other.duration

@@ -13,7 +13,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case bootClocks = "a client's boot clock goes on while its machine is stopped"
 
     /// Whether a breach of the assumption can cause a failure of this oracle.
-    package func excuses(_ oracle: Oracle) -> Bool {
+    package func explanations(_ oracle: Oracle) -> Bool {
         switch oracle {
         case .overlap, .quorumMargin, .permits: self != .promptWrites && self != .numbers
         case .fencingOvertaken: self != .promptWrites

@@ -101,14 +101,14 @@ extension Judge {
             let oracle = isOrdered ? Oracle.fencingOrder : .fencingOvertaken
             let isNumberLost = isExcusable(grant, after: earlier)
             violate(
-                oracle, excuse: excuse(for: oracle, between: earlier.hold, index, isNumberLost: isNumberLost),
+                oracle, violatedAssumption: violatedAssumption(for: oracle, between: earlier.hold, index, isNumberLost: isNumberLost),
                 lossStory(of: earlier, on: resource)
                     + "\(name(ofHold: index)) asked at \(seconds(began)) and was granted the token \(token); "
                     + "\(name(ofHold: earlier.hold)) had been granted \(earlier.token) at "
                     + seconds(earlier.grantedAt))
         }
         findings.fencedGrants += 1
-        if excuse(for: .fencingOrder, isNumberLost: highestLost >= least) == nil { findings.unexcusedFencedGrants += 1 }
+        if violatedAssumption(for: .fencingOrder, isNumberLost: highestLost >= least) == nil { findings.unexplainedFencedGrants += 1 }
         if fencing.add(grant, on: resource) {
             let node = fencing.lastLoser(of: resource)
             judgeLostNumbers("node \(node)")
@@ -119,7 +119,7 @@ extension Judge {
     ///
     /// A node must have lost the earlier token: otherwise a node of every quorum knows it. And the client's clock must
     /// have been behind it, because a client proposes at least what its clock reads. A higher token that was granted
-    /// since and is not lost ends the excuse, because the later grant must be above that one too.
+    /// since and is not lost ends the violated assumption, because the later grant must be above that one too.
     func isExcusable(_ grant: FencingRecords.Grant, after earlier: FencingRecords.Grant) -> Bool {
         earlier.isLost && grant.token <= earlier.token && grant.leastProposal <= earlier.token
     }

@@ -4,8 +4,8 @@ import RedlockCore
 //
 // A client with a lease reads the clock of each node once a second. If a node's clock is set forward and not back, the
 // client must notice it within a second and a round trip, provided that it could read the clock in all of this time:
-// the client, the node and the link between them were well. A fault of another node, client or link is no excuse. After
-// a fault that is an excuse, the bound begins again, as long as the holder believes in its lease. A node that was
+// the client, the node and the link between them were well. A fault of another node, client or link does not count. After
+// a fault that counts, the bound begins again, as long as the holder believes in its lease. A node that was
 // restarted since the attempt began is not judged here, because the quarantine covers it. Nor is a clock that was set
 // back in time, because no look shows it.
 

@@ -32,7 +32,7 @@ struct Hold: Sendable {
     var foundInvalidAt = Clock.never
     /// The nodes without the key at the last look, for histories that show only looks.
     var missedOn = NodeSet()
-    /// Whether the grant is already counted as judged with or without an excuse.
+    /// Whether the grant is already counted as judged with or without a violated assumption.
     var isCounted = false
     /// The broken assumption that took one of its keys early; nil if none did.
     var touchedBy: Assumption?
@@ -160,7 +160,7 @@ extension Judge {
 
     private mutating func close(_ index: Int, at moment: Int64, _ reason: String) {
         measure(index, at: min(moment, holders.all[index].end - 1))
-        countExcused(index)
+        countExplained(index)
         countHeldTime(index, until: moment)
         holders.all[index].isOpen = false
         let resource = holders.all[index].resource
@@ -216,15 +216,15 @@ extension Judge {
         guard names == 0 || names & holders.all[other].names != 0 else { return }
         let resource = Format.letter(holders.all[index].resource)
         let end = seconds(holders.all[other].end)
-        let excuse = excuse(for: .overlap, between: other, index)
+        let violatedAssumption = violatedAssumption(for: .overlap, between: other, index)
         guard let voters = doubleVoters(other, index) else {
             return violate(
-                .overlap, excuse: excuse,
+                .overlap, violatedAssumption: violatedAssumption,
                 "\(name(ofHold: other)) and \(name(ofHold: index)) both hold resource \(resource); the first until \(end)"
             )
         }
         violate(
-            .overlap, excuse: excuse,
+            .overlap, violatedAssumption: violatedAssumption,
             "\(voters) voted for \(name(ofHold: index)) while \(name(ofHold: other)) still held resource \(resource), until "
                 + end)
     }
@@ -268,10 +268,10 @@ extension Judge {
             return
         }
         // A broken world may have thousands of these, so the message is made for only one of them.
-        let excuse = excuse(forMarginOf: index, without: gone, at: moment)
-        guard !isKnown(.quorumMargin, isExcused: excuse != nil) else { return }
+        let violatedAssumption = violatedAssumption(forMarginOf: index, without: gone, at: moment)
+        guard !isKnown(.quorumMargin, isExplained: violatedAssumption != nil) else { return }
         keep(
-            .quorumMargin, excuse: excuse,
+            .quorumMargin, violatedAssumption: violatedAssumption,
             "\(name(ofHold: index)) believes that it holds resource \(Format.letter(holders.all[index].resource)) until "
                 + "\(seconds(holders.all[index].end)), but \(gone.count) of \(view.count) nodes do not have its key: another "
                 + "could get the lock now", at: moment)

@@ -52,7 +52,7 @@ extension Judge {
         judged(.staleWrite)
         guard isLate else { return }
         violate(
-            .staleWrite, excuse: excuse(for: .staleWrite, between: grant, latest),
+            .staleWrite, violatedAssumption: violatedAssumption(for: .staleWrite, between: grant, latest),
             lateWriteStory(of: grant, checkedAt: checkedAt, after: latest))
     }
 
@@ -79,7 +79,7 @@ extension Judge {
         if latest.began > own.grantedAt {
             violate(
                 .outOfOrderWrite,
-                excuse: excuse(for: .outOfOrderWrite, isNumberLost: isExcusable(latest, after: own)),
+                violatedAssumption: violatedAssumption(for: .outOfOrderWrite, isNumberLost: isExcusable(latest, after: own)),
                 lossStory(of: own, on: hold.resource)
                     + "the resource accepted a write of \(name(ofHold: writer)), granted at \(seconds(own.grantedAt)), after "
                     + "one of \(name(ofHold: latest.hold)), which asked for the lock only at \(seconds(latest.began))")

@@ -4,7 +4,7 @@ import RedlockCore
 ///
 /// It has no access to the run that wrote the history. It derives what a client may know from the messages that reached
 /// the client's process, and the client's conclusions from a second implementation of the rules in docs/algorithm.md.
-/// So a client that forgets or misjudges a message has no excuse.
+/// So a client that forgets or misjudges a message has no violated assumption.
 package struct Judge: Sendable {
     /// How much of a run the history shows.
     package enum Evidence: Sendable {
@@ -101,7 +101,7 @@ package struct Judge: Sendable {
         now = end
         measureAll()
         for index in holders.open() {
-            countExcused(index)
+            countExplained(index)
             countHeldTime(index, until: end)
         }
         // The run came to its end, so the promise of progress is kept.
@@ -136,8 +136,8 @@ package struct Judge: Sendable {
 package struct Findings: Sendable {
     package var violations: [Violation] = []
     package var breaches: [Breach] = []
-    /// How often each oracle found a broken promise, and how often without an excuse.
-    package var counts: [(oracle: Oracle, count: Int, unexcused: Int)] = []
+    /// How often each oracle found a broken promise, and how often without a violated assumption.
+    package var counts: [(oracle: Oracle, count: Int, unexplained: Int)] = []
     /// How often each oracle judged something, by its place in `Oracle.allCases`.
     package var judged = Array(repeating: 0, count: Oracle.allCases.count)
     package var leastMargin: Int?
@@ -145,10 +145,10 @@ package struct Findings: Sendable {
     package var fencedGrants = 0
     /// The time in which somebody believed in a lease, in nanoseconds.
     package var heldTime: Int64 = 0
-    /// Grants that were judged without an excuse. For overlap and margin: no broken assumption took one of its keys
-    /// before the end of the belief. For fenced grants: no lost number could have excused a token that is too low.
-    package var unexcusedGrants = 0
-    package var unexcusedFencedGrants = 0
+    /// Grants that were judged without a violated assumption. For overlap and margin: no broken assumption took one of its keys
+    /// before the end of the belief. For fenced grants: no lost number could have explained a token that is too low.
+    package var unexplainedGrants = 0
+    package var unexplainedFencedGrants = 0
     package var marks = Marks()
     package var isViolated = false
 
@@ -166,34 +166,34 @@ extension Judge {
 
     mutating func mark(_ mark: Mark) { findings.marks.insert(mark) }
 
-    /// Records a broken promise. For each oracle, the first with an excuse and the first without are kept.
+    /// Records a broken promise. For each oracle, the first with a violated assumption and the first without are kept.
     mutating func violate(_ oracle: Oracle, _ message: String) {
-        violate(oracle, excuse: excuse(for: oracle), message)
+        violate(oracle, violatedAssumption: violatedAssumption(for: oracle), message)
     }
 
     /// Records a broken promise that this broken assumption explains; nil if there is none.
-    mutating func violate(_ oracle: Oracle, excuse: Breach?, _ message: String) {
-        guard !isKnown(oracle, isExcused: excuse != nil) else { return }
-        keep(oracle, excuse: excuse, message, at: now)
+    mutating func violate(_ oracle: Oracle, violatedAssumption: Breach?, _ message: String) {
+        guard !isKnown(oracle, isExplained: violatedAssumption != nil) else { return }
+        keep(oracle, violatedAssumption: violatedAssumption, message, at: now)
     }
 
     /// Keeps a broken promise that is already counted.
-    mutating func keep(_ oracle: Oracle, excuse: Breach?, _ message: String, at moment: Int64) {
-        if excuse == nil { findings.isViolated = true }
-        findings.violations.append(Violation(oracle: oracle, at: moment, message: message, excuse: excuse))
+    mutating func keep(_ oracle: Oracle, violatedAssumption: Breach?, _ message: String, at moment: Int64) {
+        if violatedAssumption == nil { findings.isViolated = true }
+        findings.violations.append(Violation(oracle: oracle, at: moment, message: message, violatedAssumption: violatedAssumption))
         guard isTracing else { return }
         trace.append(TraceRecord(.violation, at: moment, text: "\(oracle.rawValue): \(message)"))
     }
 
     /// Counts a broken promise; returns true if a similar one is already kept.
-    mutating func isKnown(_ oracle: Oracle, isExcused: Bool) -> Bool {
+    mutating func isKnown(_ oracle: Oracle, isExplained: Bool) -> Bool {
         if let place = findings.counts.firstIndex(where: { $0.oracle == oracle }) {
             findings.counts[place].count += 1
-            findings.counts[place].unexcused += isExcused ? 0 : 1
+            findings.counts[place].unexplained += isExplained ? 0 : 1
         } else {
-            findings.counts.append((oracle, 1, isExcused ? 0 : 1))
+            findings.counts.append((oracle, 1, isExplained ? 0 : 1))
         }
-        return findings.violations.contains { $0.oracle == oracle && ($0.excuse != nil) == isExcused }
+        return findings.violations.contains { $0.oracle == oracle && ($0.violatedAssumption != nil) == isExplained }
     }
 
     /// The name of an attempt in messages.

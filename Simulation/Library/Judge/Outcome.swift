@@ -34,9 +34,9 @@ package struct Outcome: Sendable {
     package var hash: UInt64 = 0
     /// How often each oracle judged something, by its place in `Oracle.allCases`.
     package var judged = Array(repeating: 0, count: Oracle.allCases.count)
-    /// Grants, and fenced grants, that were judged without an excuse in force: see ``Findings``.
-    package var unexcusedGrants = 0
-    package var unexcusedFencedGrants = 0
+    /// Grants, and fenced grants, that were judged without a violated assumption in force: see ``Findings``.
+    package var unexplainedGrants = 0
+    package var unexplainedFencedGrants = 0
 
     package init() {}
 
@@ -49,18 +49,18 @@ package struct Outcome: Sendable {
         fencedGrants = findings.fencedGrants
         leastMargin = findings.leastMargin
         judged = findings.judged
-        unexcusedGrants = findings.unexcusedGrants
-        unexcusedFencedGrants = findings.unexcusedFencedGrants
+        unexplainedGrants = findings.unexplainedGrants
+        unexplainedFencedGrants = findings.unexplainedFencedGrants
         marks.formUnion(findings.marks)
     }
 
     package var verdict: Verdict {
-        if violations.contains(where: { $0.excuse == nil }) { return .violated }
+        if violations.contains(where: { $0.violatedAssumption == nil }) { return .violated }
         return violations.isEmpty ? .held : .inconclusive
     }
 
     /// The first violation without a broken assumption; otherwise the first one.
     package var worst: Violation? {
-        violations.first { $0.excuse == nil } ?? violations.first
+        violations.first { $0.violatedAssumption == nil } ?? violations.first
     }
 }

@@ -101,13 +101,13 @@ package struct Violation: Hashable, Sendable {
     package let at: Int64
     package let message: String
     /// The broken assumption that explains it. If nil, the violation is a bug.
-    package let excuse: Breach?
+    package let violatedAssumption: Breach?
 
-    package init(oracle: Oracle, at: Int64, message: String, excuse: Breach?) {
+    package init(oracle: Oracle, at: Int64, message: String, violatedAssumption: Breach?) {
         self.oracle = oracle
         self.at = at
         self.message = message
-        self.excuse = excuse
+        self.violatedAssumption = violatedAssumption
     }
 }
 

@@ -34,7 +34,7 @@ package struct MutantHunt: Sendable {
             var world = World(schedule(seed, isBroken: true))
             let outcome = world.run()
             result.runs += 1
-            guard let worst = outcome.worst, worst.excuse == nil, mutant.oracles.contains(worst.oracle)
+            guard let worst = outcome.worst, worst.violatedAssumption == nil, mutant.oracles.contains(worst.oracle)
             else { continue }
             var right = World(schedule(seed, isBroken: false))
             guard right.run().verdict != .violated else { continue }

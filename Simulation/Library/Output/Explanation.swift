@@ -67,7 +67,7 @@ package enum Explanation {
         }
         let place = "\(worst.oracle.rawValue) at \(Format.seconds(worst.at))"
         var lines = [place + (afterMessage ? "." : ": \(worst.message).")]
-        if let breach = worst.excuse {
+        if let breach = worst.violatedAssumption {
             let first =
                 breach.at < breach.latest ? ", and first at \(Format.seconds(breach.at)) by \(breach.subject)" : ""
             lines.append(

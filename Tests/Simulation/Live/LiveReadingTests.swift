@@ -72,7 +72,7 @@ struct LiveReadingTests {
         #expect(verdict.outcome.grantsPerClient == [1, 1])
     }
 
-    @Test("two clients that believe to hold at the same time are an overlap, with or without an excuse")
+    @Test("two clients that believe to hold at the same time are an overlap, with or without a violated assumption")
     func overlap() {
         var story = Self.twoHolders(second: 2_079)
         #expect(story.verdict().outcome.worst?.oracle == .overlap)
@@ -81,7 +81,7 @@ struct LiveReadingTests {
         #expect(story.verdict().outcome.verdict == .violated, "what breaks later explains nothing")
         story.breach(.clockSteps, at: 1_000)
         #expect(story.verdict().outcome.verdict == .inconclusive)
-        #expect(story.verdict().outcome.worst?.excuse?.assumption == .clockSteps)
+        #expect(story.verdict().outcome.worst?.violatedAssumption?.assumption == .clockSteps)
     }
 
     @Test("a release, a loss or death ends the belief of a client", arguments: ["release", "loss", "death"])
@@ -124,7 +124,7 @@ struct LiveReadingTests {
         #expect(story.verdict().outcome.leastMargin == 0)
     }
 
-    @Test("a write after a later grant is stale; a pause of the holder excuses it")
+    @Test("a write after a later grant is stale; a pause of the holder explains it")
     func staleWrite() {
         var story = Self.twoHolders(second: 2_200)
         story.report(.written, client: 0, at: 2_300, value: 1_000, other: 2_299)
@@ -133,7 +133,7 @@ struct LiveReadingTests {
         story.records.removeLast()
         story.report(.written, client: 0, at: 2_300, value: 1_000, other: 1_000)
         #expect(story.verdict().outcome.verdict == .inconclusive)
-        #expect(story.verdict().outcome.worst?.excuse?.assumption == .promptWrites)
+        #expect(story.verdict().outcome.worst?.violatedAssumption?.assumption == .promptWrites)
     }
 
     @Test("fencing tokens rise, and the resource uses them to refuse a late write")

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// The failures that a broken assumption excuses.
+// The failures that a broken assumption explains.
 //
 // A node that sets or extends a key promises to keep it for the ttl less the drift, on the holder's clock. A key that is gone
 // before that is *short*. A lease rests on a quorum of such promises, so a lost key or a wrong clock can harm it only by a short key.
@@ -10,17 +10,17 @@ extension Judge {
     ///
     /// - Parameter isNumberLost: Whether lost fencing numbers explain this failure. This depends on the tokens, and not
     ///   on the time.
-    func excuse(for oracle: Oracle, isNumberLost: Bool = false) -> Breach? {
+    func violatedAssumption(for oracle: Oracle, isNumberLost: Bool = false) -> Breach? {
         findings.breaches.first {
-            $0.assumption.excuses(oracle) && ($0.assumption == .numbers ? isNumberLost : isInForce($0, since: now))
+            $0.assumption.explanations(oracle) && ($0.assumption == .numbers ? isNumberLost : isInForce($0, since: now))
         }
     }
 
     /// The broken assumption that explains a failure between two leases, because it has touched one of them.
-    func excuse(for oracle: Oracle, between one: Int, _ other: Int, isNumberLost: Bool = false) -> Breach? {
-        guard showsKeys(of: one), showsKeys(of: other) else { return excuse(for: oracle, isNumberLost: isNumberLost) }
+    func violatedAssumption(for oracle: Oracle, between one: Int, _ other: Int, isNumberLost: Bool = false) -> Breach? {
+        guard showsKeys(of: one), showsKeys(of: other) else { return violatedAssumption(for: oracle, isNumberLost: isNumberLost) }
         return findings.breaches.first { breach in
-            guard breach.assumption.excuses(oracle) else { return false }
+            guard breach.assumption.explanations(oracle) else { return false }
             switch breach.assumption {
             case .numbers: return isNumberLost
             case .oneNodeList: return true
@@ -34,8 +34,8 @@ extension Judge {
     }
 
     /// The broken assumption that explains why a lease has no margin. Short keys must make the difference.
-    func excuse(forMarginOf index: Int, without gone: NodeSet, at moment: Int64) -> Breach? {
-        guard showsKeys(of: index), !hasOtherLists else { return excuse(for: .quorumMargin) }
+    func violatedAssumption(forMarginOf index: Int, without gone: NodeSet, at moment: Int64) -> Breach? {
+        guard showsKeys(of: index), !hasOtherLists else { return violatedAssumption(for: .quorumMargin) }
         let causes = findings.breaches.map { (breach: $0, nodes: shortKeys(of: index, by: $0, at: moment)) }
         let unexplained = causes.reduce(gone) { $0.subtracting($1.nodes) }
         guard clients[holders.all[index].client].margin(without: unexplained) > 0 else { return nil }
@@ -87,22 +87,22 @@ extension Judge {
         holders.all[index].touchedBy = cause?.assumption
     }
 
-    /// Counts a grant when its belief, or the run, is over: it was judged without an excuse if none has touched it.
-    mutating func countExcused(_ index: Int) {
+    /// Counts a grant when its belief, or the run, is over: it was judged without a violated assumption if none has touched it.
+    mutating func countExplained(_ index: Int) {
         guard !holders.all[index].isCounted else { return }
         holders.all[index].isCounted = true
         let hold = holders.all[index]
         let isExcusable =
             showsKeys(of: index)
             ? hold.touchedBy != nil || hasOtherLists
-            : findings.breaches.contains { $0.assumption.excuses(.overlap) && isInForce($0, since: hold.grantedAt) }
-        if !isExcusable { findings.unexcusedGrants += 1 }
+            : findings.breaches.contains { $0.assumption.explanations(.overlap) && isInForce($0, since: hold.grantedAt) }
+        if !isExcusable { findings.unexplainedGrants += 1 }
     }
 
     // MARK: Time
 
     /// How long the effects of a broken assumption can last: one hold, three ttls and a second.
-    private var excuseLength: Int64 { options.hold + 3 * longestTTL + WorldOptions.milliseconds(1_000) }
+    private var violatedAssumptionLength: Int64 { options.hold + 3 * longestTTL + WorldOptions.milliseconds(1_000) }
 
     /// Whether the effects of a broken assumption can last until a moment, or were in force since then.
     private func isInForce(_ breach: Breach, since moment: Int64) -> Bool {
@@ -113,7 +113,7 @@ extension Judge {
         case .clockRates where !clockRatesAgree: true
         case .bootClocks where clients.contains { $0.wall.isStopped }: true
         case .memory, .uptime, .clockSteps, .clockRates, .promptWrites, .longestTTL, .bootClocks:
-            moment - breach.latest <= excuseLength
+            moment - breach.latest <= violatedAssumptionLength
         }
     }
 }
