@@ -76,23 +76,23 @@ struct SweepReport {
             "\(Format.grouped(tally.events)) events in \(Format.decimal(Int64(milliseconds), per: 1_000)) s: "
                 + "\(Format.grouped(eventsPerSecondAndCore)) events/s on each core, "
                 + "\(Format.grouped(timesRealTime)) times real time on each core")
-        printJudged()
+        printChecked()
     }
 
-    /// Prints the evidence for the verdict: how much was judged without a violated assumption, and how often each oracle judged.
-    private func printJudged() {
+    /// Prints the evidence for the verdict: how much was checked without a violated assumption, and how often each oracle checked.
+    private func printChecked() {
         Console.say(
-            "judged without a violated assumption: \(share(tally.unexplainedGrants, of: tally.grants)) grants (overlap and margin, "
+            "checked without a violated assumption: \(share(tally.unexplainedGrants, of: tally.grants)) grants (overlap and margin, "
                 + "until the belief ends), \(share(tally.unexplainedFencedGrants, of: tally.fencedGrants)) fenced grants (order "
                 + "of tokens, at the grant)")
-        Console.say("oracle               judged    seeds that failed")
+        Console.say("oracle               checked    seeds that failed")
         for oracle in Oracle.allCases where oracle != .canary {
             let name = oracle.rawValue.padded(to: 18)
-            let count = tally.judged(by: oracle)
-            let judged = Format.grouped(count)
+            let count = tally.checked(by: oracle)
+            let checked = Format.grouped(count)
             let failures = Format.grouped(tally.failures(of: oracle))
-            let note = count == 0 ? "  never had anything to judge" : ""
-            Console.say(name + judged.padded(to: 12, onTheLeft: true) + failures.padded(to: 12, onTheLeft: true) + note)
+            let note = count == 0 ? "  never had anything to check" : ""
+            Console.say(name + checked.padded(to: 12, onTheLeft: true) + failures.padded(to: 12, onTheLeft: true) + note)
         }
     }
 
@@ -135,10 +135,10 @@ struct SweepReport {
         }
     }
 
-    /// How often each oracle judged something.
-    private var judged: JSON {
+    /// How often each oracle checked something.
+    private var checked: JSON {
         var members: [JSON.Member] = []
-        for oracle in Oracle.allCases { members.append(JSON.Member(oracle.rawValue, JSON(tally.judged(by: oracle)))) }
+        for oracle in Oracle.allCases { members.append(JSON.Member(oracle.rawValue, JSON(tally.checked(by: oracle)))) }
         return .object(members)
     }
 
@@ -151,7 +151,7 @@ struct SweepReport {
             "fenced_grants": JSON(tally.fencedGrants), "raises": JSON(tally.raises),
             "unexplained_grants": JSON(tally.unexplainedGrants),
             "unexplained_fenced_grants": JSON(tally.unexplainedFencedGrants),
-            "judged": judged,
+            "checked": checked,
             "attempts": JSON(tally.attempts), "losses": JSON(tally.losses),
             "extending_losses": JSON(tally.extendingLosses), "risks": JSON(tally.risks),
             "events": JSON(tally.events),

@@ -1,7 +1,7 @@
 internal import RedlockCore
 internal import RedlockSimulation
 
-/// Converts the records of a live run into a history for the ``Judge``, and counts what they contain.
+/// Converts the records of a live run into a history for the ``Checker``, and counts what they contain.
 ///
 /// Times of different processes can be compared, because all processes use one clock.
 struct LiveReading {
@@ -62,22 +62,22 @@ struct LiveReading {
         highestTokens = Array(repeating: 0, count: schedule.options.resources)
     }
 
-    func judged() -> LiveVerdict {
+    func checked() -> LiveVerdict {
         var reading = self
         reading.read()
-        var judge = Judge(schedule, evidence: .sights, tracing: true)
-        for record in reading.history { judge.take(record) }
-        judge.finish(at: moment(finish))
-        return reading.verdict(of: judge)
+        var checker = Checker(schedule, evidence: .sights, tracing: true)
+        for record in reading.history { checker.take(record) }
+        checker.finish(at: moment(finish))
+        return reading.verdict(of: checker)
     }
 
-    private func verdict(of judge: Judge) -> LiveVerdict {
+    private func verdict(of checker: Checker) -> LiveVerdict {
         var verdict = verdict
-        verdict.outcome.take(judge.findings)
-        verdict.counts = judge.findings.counts
+        verdict.outcome.take(checker.findings)
+        verdict.counts = checker.findings.counts
         verdict.outcome.attempts = attemptNumbers.count
         verdict.outcome.duration = finish - start
-        verdict.trace = (trace + judge.trace).enumerated()
+        verdict.trace = (trace + checker.trace).enumerated()
             .sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
         return verdict
     }

@@ -24,7 +24,7 @@ package final class LiveRun {
         package var program: String
         /// Used instead of servers of our own.
         package var cluster: ComposeCluster?
-        /// Whether clients connect by TLS. Their proxies end it, so that commands can be judged.
+        /// Whether clients connect by TLS. Their proxies end it, so that commands can be checked.
         package var usesTLS = false
         /// Called periodically; true ends the run early and in order.
         package var isInterrupted: @Sendable () -> Bool = { false }
@@ -113,7 +113,7 @@ package final class LiveRun {
         let reading = LiveReading(
             schedule, start: start, end: MachineClock.now(), wall: start + wallOffset, records: records, looks: looks)
         return LiveResult(
-            reading.judged(), notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
+            reading.checked(), notes: notes, leaks: usage.leaks, lateness: lateness.withLock { $0 },
             isInterrupted: isInterrupted)
     }
 

@@ -2,7 +2,7 @@ internal import RedlockIO
 internal import RedlockServers
 package import RedlockSimulation
 
-/// A server of another store than Redis. Nobody reads its keys before the end of a run, so the judge goes by what clients were told.
+/// A server of another store than Redis. Nobody reads its keys before the end of a run, so the checker goes by what clients were told.
 final class LiveStore: LiveServer {
     private let server: any LocalServer
 

@@ -1,4 +1,4 @@
-/// A safeguard that the simulator takes away, to check that its judge notices.
+/// A safeguard that the simulator takes away, to check that its check notices.
 ///
 /// Nothing that ships sets one. Each raw value is the name of a mutant, which `redlock-sim mutants` runs.
 package enum Defect: String, Sendable, CaseIterable {

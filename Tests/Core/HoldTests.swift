@@ -147,7 +147,7 @@ import Testing
         let last = Limits.fencingProposal
         var machine = machine(grants: 0, number: last)
         let votes = [(last + 1, 1), (last + 1, 0), (last, 0)].map { number, attempt in
-            machine.judged(.fencingTokenTooLow(number), of: 0, attempt: UInt32(attempt), policy)
+            machine.checked(.fencingTokenTooLow(number), of: 0, attempt: UInt32(attempt), policy)
         }
         #expect(
             votes == [.fencingTokenTooLow(last + 1), .failed(.implausibleNumber(last + 1)), .fencingTokenTooLow(last)])
@@ -166,13 +166,13 @@ import Testing
     func lastWord() {
         let high = Limits.fencingProposal + 1_000_000
         var (fencing, tally) = (Fencing(proposing: 1), Tally(nodes: 3))
-        _ = fencing.judge(.fencingTokenTooLow(high), of: 0, policy)
+        _ = fencing.check(.fencingTokenTooLow(high), of: 0, policy)
         var corrected = fencing
-        _ = corrected.judge(.fencingTokenTooLow(Limits.fencingProposal), of: 0, policy)
-        #expect(corrected.judge(.fencingTokenTooLow(high), of: 1, policy) == .failed(.implausibleNumber(high)))
+        _ = corrected.check(.fencingTokenTooLow(Limits.fencingProposal), of: 0, policy)
+        #expect(corrected.check(.fencingTokenTooLow(high), of: 1, policy) == .failed(.implausibleNumber(high)))
 
         tally.record(.missing, of: 0)
-        _ = fencing.hear(fencing.judge(.fencingTokenTooLow(high), of: 1, policy), of: 1, &tally, policy)
+        _ = fencing.hear(fencing.check(.fencingTokenTooLow(high), of: 1, policy), of: 1, &tally, policy)
         #expect(tally[0] == .missing)
     }
 

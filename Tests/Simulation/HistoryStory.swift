@@ -145,11 +145,11 @@ struct HistoryStory {
     }
 
     func findings(at end: Int64 = 10_000) -> Findings {
-        var judge = Judge(schedule)
+        var checker = Checker(schedule)
         for record in records.enumerated().sorted(by: { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }) {
-            judge.take(record.element)
+            checker.take(record.element)
         }
-        judge.finish(at: Self.time(end))
-        return judge.findings
+        checker.finish(at: Self.time(end))
+        return checker.findings
     }
 }

@@ -143,7 +143,7 @@ extension Clients {
         if let number = attempts.number(of: command.token) { return number }
         let number = attempts.add(command.token)
         timeline.outcome.attempts += 1
-        let resource = options.judged(SimulatedNode.resource(of: command))
+        let resource = options.checked(SimulatedNode.resource(of: command))
         attempts.makeLatest(number, client, resource)
         timeline.record(.attempt(number, client: client, resource: resource, ttl: milliseconds * 1_000_000))
         return number

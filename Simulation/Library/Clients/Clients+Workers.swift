@@ -82,7 +82,7 @@ extension Clients {
         let terms = workers[worker].random.terms(on: use, options)
         let names = use == .several ? names(for: worker) : []
         let keys = names.map { SimulatedNode.key(of: $0) }
-        let resource = options.judged(resource)
+        let resource = options.checked(resource)
         let request = AcquireRequest(
             key: keys.count > 1 ? NameList.joined(keys) : keys.first ?? SimulatedNode.key(of: resource),
             ttl: Nanoseconds(ttl), deadline: time + Nanoseconds(wait),
@@ -319,7 +319,7 @@ extension Clients {
 
     /// Counts a grant after the end of all faults. The run ends soon after every resource was granted a few times.
     private mutating func countHealed(_ resource: Int, _ timeline: inout Timeline) {
-        for other in healedGrants.indices where options.judged(other) == resource { healedGrants[other] += 1 }
+        for other in healedGrants.indices where options.checked(other) == resource { healedGrants[other] += 1 }
         guard healedGrants.allSatisfy({ $0 >= Self.enoughGrants }), !isEnding else { return }
         isEnding = true
         timeline.add(.end, 0, at: min(schedule.endAt, timeline.now + 2 * options.releaseGrace))

@@ -90,7 +90,7 @@ struct Clients {
         if options.window > 0 {
             parameters.window = options.window...options.window * Limits.window.upperBound / Limits.window.lowerBound
         }
-        // Reports cost time. Every eighth seed has them, for the judge of their durations.
+        // Reports cost time. Every eighth seed has them, for the checker of their durations.
         parameters.reports = isTracing || schedule.seed.isMultiple(of: 8)
         parameters.watchesClocks = options.guardsClocks
         parameters.retryJitter = Nanoseconds(options.retryJitter)

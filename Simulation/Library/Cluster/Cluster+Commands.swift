@@ -127,7 +127,7 @@ extension Cluster {
         case .numbered(let owner): return .numbered(owner: owner?.attempt)
         case .deleted(let entry): return .deleted(of: entry.attempt)
         case .left: return .left
-        // The judge does not look at keys that have several holders.
+        // The checker does not look at keys that have several holders.
         case .freed: return .none
         }
     }

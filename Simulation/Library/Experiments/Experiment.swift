@@ -64,7 +64,7 @@ package struct Experiment: Sendable {
         var random = Randomness(seed: seed, .experiment)
         faults(&schedule, amount, &random)
         schedule.faults.sort { $0.at < $1.at }
-        // There is no healing, and progress is not judged, because the measure is whether clients get the lock.
+        // There is no healing, and progress is not checked, because the measure is whether clients get the lock.
         // After the last pause, a client gets one more second in which it can do harm.
         let rest = WorldOptions.milliseconds(measure == .safety ? 1_000 : 0)
         schedule.endAt = max(Schedule.life, schedule.lastFaultEnd) + rest

@@ -23,9 +23,9 @@ package struct Tally: Sendable {
     /// The number of runs in which each oracle failed, by its place in `Oracle.allCases`. One run may count for
     /// several.
     package var failures: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
-    /// How often each oracle judged something, by its place in `Oracle.allCases`.
-    package var judged: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
-    /// Grants, and fenced grants, that were judged without a violated assumption in force: see ``Findings``.
+    /// How often each oracle checked something, by its place in `Oracle.allCases`.
+    package var checked: [Int] = Array(repeating: 0, count: Oracle.allCases.count)
+    /// Grants, and fenced grants, that were checked without a violated assumption in force: see ``Findings``.
     package var unexplainedGrants = 0
     package var unexplainedFencedGrants = 0
     package var nondeterministic: [UInt64] = []
@@ -59,7 +59,7 @@ package struct Tally: Sendable {
         }
         unexplainedGrants += outcome.unexplainedGrants
         unexplainedFencedGrants += outcome.unexplainedFencedGrants
-        for index in judged.indices { judged[index] += outcome.judged[index] }
+        for index in checked.indices { checked[index] += outcome.checked[index] }
         events += outcome.events
         duration += outcome.duration
         faults += schedule.faults.count
@@ -87,7 +87,7 @@ package struct Tally: Sendable {
         unexplainedFencedRuns += other.unexplainedFencedRuns
         unexplainedGrants += other.unexplainedGrants
         unexplainedFencedGrants += other.unexplainedFencedGrants
-        for index in judged.indices { judged[index] += other.judged[index] }
+        for index in checked.indices { checked[index] += other.checked[index] }
         events += other.events
         duration += other.duration
         faults += other.faults
@@ -100,8 +100,8 @@ package struct Tally: Sendable {
         nondeterministic += other.nondeterministic
     }
 
-    /// How often an oracle judged something.
-    package func judged(by oracle: Oracle) -> Int { judged[oracle.place] }
+    /// How often an oracle checked something.
+    package func checked(by oracle: Oracle) -> Int { checked[oracle.place] }
     /// The number of runs in which an oracle failed.
     package func failures(of oracle: Oracle) -> Int { failures[oracle.place] }
 

@@ -3,7 +3,7 @@ package import RedlockCore
 /// One event of a run, at a true time: a request or an answer of a caller, a message on the wire, or a change of a
 /// node, a clock or a process.
 ///
-/// Virtual and live runs write the same records; a live run writes those that it can see. The ``Judge`` reads nothing
+/// Virtual and live runs write the same records; a live run writes those that it can see. The ``Checker`` reads nothing
 /// else. Grants are numbered from zero in the order of the history. Tokens are numbered the same way: an *attempt* is
 /// the number of a token by its first appearance. Callers are numbered like the workers of a ``WorldOptions``.
 package struct HistoryRecord: Sendable {

@@ -20,8 +20,8 @@ extension WorldOptions {
     /// The resources that are locked together.
     var together: [Int] { uses.indices.filter { uses[$0] == .several } }
 
-    /// The resource that stands for this one in what the judge is told. Of those that are locked together, it is the first.
-    func judged(_ resource: Int) -> Int { use(of: resource) == .several ? together[0] : resource }
+    /// The resource that stands for this one in what the checker is told. Of those that are locked together, it is the first.
+    func checked(_ resource: Int) -> Int { use(of: resource) == .several ? together[0] : resource }
 
     /// The time from one slot of a job to the next, in nanoseconds.
     static let slotPeriod = milliseconds(3_600_000)

@@ -19,7 +19,7 @@ extension Schedule {
         if profile == .restarts { options.drawRestarts(seed) }
         fit(&options)
         healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun)
-        // Some seeds have no faults, to judge promises that hold only without faults, such as the limit on polling.
+        // Some seeds have no faults, to check promises that hold only without faults, such as the limit on polling.
         // Order is such a promise, so the profile of the kinds of locks has more of them.
         if seed % (profile == .modes ? Self.seedsForOneQuiet / 16 : Self.seedsForOneQuiet) != 0 || profile == .fencing {
             addFaults(profile)

@@ -6,21 +6,21 @@ struct Timeline: Sendable {
     /// The true time, in nanoseconds since the start of the run. Clients and nodes know only their own clocks.
     private(set) var now: Int64 = 0
     private var queue = EventQueue()
-    /// Judges the history while it is written. The run uses only one result: whether a promise is broken.
-    private var judge: Judge
+    /// Checks the history while it is written. The run uses only one result: whether a promise is broken.
+    private var checker: Checker
     var outcome = Outcome()
     private(set) var records: [TraceRecord] = []
     let isTracing: Bool
     /// Whether the run has ended. No event happens after that.
     var isOver = false
 
-    init(_ judge: Judge, tracing: Bool) {
-        self.judge = judge
+    init(_ checker: Checker, tracing: Bool) {
+        self.checker = checker
         isTracing = tracing
     }
 
     /// Whether a promise is broken that no broken assumption explains.
-    var isViolated: Bool { judge.findings.isViolated }
+    var isViolated: Bool { checker.findings.isViolated }
 
     // MARK: Events
 
@@ -47,7 +47,7 @@ struct Timeline: Sendable {
     /// Adds a record to the history.
     @inline(__always)
     mutating func record(_ what: HistoryRecord.What) {
-        judge.take(HistoryRecord(what, at: now))
+        checker.take(HistoryRecord(what, at: now))
         if isTracing { takeTrace() }
     }
 
@@ -77,16 +77,16 @@ struct Timeline: Sendable {
         outcome.hash = hash ^ (hash >> 29)
     }
 
-    /// Lets the judge finish, and completes the outcome.
+    /// Lets the checker finish, and completes the outcome.
     mutating func finish() {
-        judge.finish(at: now)
+        checker.finish(at: now)
         if isTracing { takeTrace() }
-        outcome.take(judge.findings)
+        outcome.take(checker.findings)
         outcome.duration = now
     }
 
     private mutating func takeTrace() {
-        records += judge.trace
-        judge.trace.removeAll(keepingCapacity: true)
+        records += checker.trace
+        checker.trace.removeAll(keepingCapacity: true)
     }
 }

@@ -29,7 +29,7 @@ package struct World {
         self.stopsAtViolation = stopsAtViolation
         stepLimit = schedule.stepLimit
         let mutant = schedule.mutant.flatMap(Mutant.named)
-        timeline = Timeline(Judge(schedule, tracing: tracing), tracing: tracing)
+        timeline = Timeline(Checker(schedule, tracing: tracing), tracing: tracing)
         clients = Clients(schedule, mutant, tracing: tracing)
         network = Network(schedule.options, seed: schedule.seed)
         cluster = Cluster(schedule, mutant)
@@ -92,7 +92,7 @@ package struct World {
         case .strobe: faults.strobe(subject, event.number, &cluster, &timeline)
         case .heal: timeline.record(.healed)
         case .end: timeline.isOver = true
-        // Only the judge's own queue has these.
+        // Only the checker's own queue has these.
         case .beliefEnd, .orphanCheck, .guardCheck: break
         }
     }

@@ -3,7 +3,7 @@ import RedlockIO
 import RedlockPlatform
 import RedlockRedis
 
-/// Asks one node all questions. It blocks, and judges nothing.
+/// Asks one node all questions. It blocks, and checks nothing.
 enum Probe {
     /// The number of clock readings. The one with the shortest round trip counts.
     static let clockSamples = 7

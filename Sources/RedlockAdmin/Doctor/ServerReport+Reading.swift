@@ -1,7 +1,7 @@
 package import RedlockCore
 import RedlockRedis
 
-// Converts answers to values. The only judgement here is the one that every client makes: whether the node votes.
+// Converts answers to values. The only verdict here is the one that every client makes: whether the node votes.
 
 extension ServerReport {
     /// - Parameter parameters: The parameters of the lock's clients.
@@ -57,14 +57,14 @@ extension ServerReport {
     private mutating func shakeHands(_ answers: NodeAnswers, _ parameters: Parameters) {
         do throws(NodeFactsReader.NotReady) {
             guard case .server(let facts) = try NodeFactsReader.handshake(answers.facts) else { return }
-            judge(facts, at: answers.answeredAt, parameters)
+            check(facts, at: answers.answeredAt, parameters)
         } catch {
             notReady = error
         }
     }
 
     /// Decides what a client would decide that connected now.
-    mutating func judge(_ facts: NodeFacts, at now: Instant, _ parameters: Parameters) {
+    mutating func check(_ facts: NodeFacts, at now: Instant, _ parameters: Parameters) {
         quarantine = Quarantine.atFirstSight(of: facts, at: now, parameters)
         if let quarantine { quarantineLeft = quarantine.until - now }
         (hidden, hasRecord) = (facts.hidden, facts.ownRecord != nil)

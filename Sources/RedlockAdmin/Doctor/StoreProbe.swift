@@ -16,7 +16,7 @@ struct StoreAnswers: Sendable {
 }
 
 extension Probe {
-    /// Asks a node of another store than Redis. It blocks, and judges nothing.
+    /// Asks a node of another store than Redis. It blocks, and checks nothing.
     static func ask(
         _ address: NodeAddress, by makeLinks: LinkMaker, until deadline: Int64
     ) throws(ProbeFailure) -> StoreAnswers {
@@ -69,7 +69,7 @@ extension ServerReport {
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
         guard case .server(let facts) = answers.handshake else { return }
-        judge(facts, at: answers.answeredAt, parameters)
+        check(facts, at: answers.answeredAt, parameters)
         runID = facts.name?.excerpt()
         remarks = facts.remarks
         isReplica = facts.isReplica

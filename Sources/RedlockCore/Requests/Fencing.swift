@@ -37,7 +37,7 @@ struct Fencing: Sendable {
     ///
     /// If more nodes confirm the number later, it becomes plausible, and ``hear(_:of:_:_:)`` corrects the earlier
     /// votes.
-    mutating func judge(_ vote: Vote, of node: Int, _ policy: Policy) -> Vote {
+    mutating func check(_ vote: Vote, of node: Int, _ policy: Policy) -> Vote {
         guard case .fencingTokenTooLow(let reported) = vote, Limits.isNearClocksEnd(reported) else { return vote }
         beyondClocks.removeAll { $0.node == node }
         beyondClocks.append((node, reported))

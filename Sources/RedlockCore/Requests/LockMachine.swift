@@ -375,13 +375,13 @@ extension LockMachine {
 
     /// Returns a failed vote if the number that the vote reports is not plausible. For an attempt that is over, no
     /// number above what a clock may propose is plausible.
-    mutating func judged(_ vote: Vote, of node: Int, attempt number: UInt32, _ policy: Policy) -> Vote {
-        guard number == attemptNumber, let judged = changeAttempt({ $0.fencing?.judge(vote, of: node, policy) ?? vote })
+    mutating func checked(_ vote: Vote, of node: Int, attempt number: UInt32, _ policy: Policy) -> Vote {
+        guard number == attemptNumber, let checked = changeAttempt({ $0.fencing?.check(vote, of: node, policy) ?? vote })
         else {
             guard case .fencingTokenTooLow(let reported) = vote, reported > Limits.fencingProposal else { return vote }
             return .failed(.implausibleNumber(reported))
         }
-        return judged
+        return checked
     }
 
     /// Counts a vote of an attempt, and decides as soon as the missing votes cannot change the outcome.

@@ -90,7 +90,7 @@ extension Requests {
         _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         var vote = vote
-        if case .fencingTokenTooLow(let highest) = vote { vote = judgeNumber(highest, of: node, lock, attempt: number) }
+        if case .fencingTokenTooLow(let highest) = vote { vote = checkNumber(highest, of: node, lock, attempt: number) }
         batch.report(.vote(lock, node: node, vote))
         guard let place = locks.place(of: lock) else { return }
         var remaining: Nanoseconds?
@@ -183,10 +183,10 @@ extension Requests {
 extension Requests {
     /// Returns the vote of a node that has this number: a failed one if the number is not plausible. Otherwise the next
     /// proposal is above it.
-    private mutating func judgeNumber(_ highest: Int64, of node: Int, _ lock: LockID, attempt: UInt32) -> Vote {
+    private mutating func checkNumber(_ highest: Int64, of node: Int, _ lock: LockID, attempt: UInt32) -> Vote {
         var vote = Vote.fencingTokenTooLow(highest)
         guard let place = locks.place(of: lock) else { return vote }
-        if Limits.isNearClocksEnd(highest) { vote = locks[place].judged(vote, of: node, attempt: attempt, policy) }
+        if Limits.isNearClocksEnd(highest) { vote = locks[place].checked(vote, of: node, attempt: attempt, policy) }
         if vote.isOurs { numbers.remember(highest, of: locks[place].request.key) }
         return vote
     }
@@ -210,7 +210,7 @@ extension Requests {
     ) {
         var vote = vote
         if case .fencingTokenTooLow(let highest) = vote {
-            vote = judgeNumber(highest, of: node, lock, attempt: attempt)
+            vote = checkNumber(highest, of: node, lock, attempt: attempt)
         }
         batch.report(.vote(lock, node: node, vote))
         guard let place = locks.place(of: lock) else { return }

@@ -3,8 +3,8 @@ import Testing
 
 @testable import RedlockLive
 
-/// Observations written by hand. The judge must find the violation in each, and nothing else.
-@Suite("The judgement of live runs")
+/// Observations written by hand. The checker must find the violation in each, and nothing else.
+@Suite("The verdict of live runs")
 struct LiveReadingTests {
     /// Milliseconds in nanoseconds.
     private static func time(_ milliseconds: Int64) -> Int64 { milliseconds * 1_000_000 }
@@ -50,7 +50,7 @@ struct LiveReadingTests {
         }
 
         func verdict() -> LiveVerdict {
-            LiveReading(schedule, start: 0, end: time(10_000), records: records, looks: looks).judged()
+            LiveReading(schedule, start: 0, end: time(10_000), records: records, looks: looks).checked()
         }
     }
 

@@ -1,4 +1,4 @@
-/// The oracles that judge a run. Each one checks one promise.
+/// The oracles that check a run. Each one checks one promise.
 package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// Two holders of one resource believed in their leases at the same moment.
     case overlap

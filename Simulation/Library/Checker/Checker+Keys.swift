@@ -2,8 +2,8 @@ import RedlockCore
 
 // Ownership, repairs, tokens and orphans: the keys that a command may change, and keys that are left behind.
 
-extension Judge {
-    mutating func judgeOwnership(
+extension Checker {
+    mutating func checkOwnership(
         _ effect: HistoryRecord.Effect, _ operation: Command.Operation, _ attempt: Int32, _ node: Int
     ) {
         switch effect {
@@ -31,13 +31,13 @@ extension Judge {
                     .ownership, "a release of \(name(attempt)) deleted the key of \(name(owner)) on node \(node)")
             }
         }
-        judged(.ownership)
+        checked(.ownership)
     }
 
-    /// Judges the token of an acquire. After the release of a token was sent to a node, the same token must not be sent
+    /// Checks the token of an acquire. After the release of a token was sent to a node, the same token must not be sent
     /// there again in an acquire. No other process may use the token.
-    mutating func judgeToken(_ attempt: Int32, _ client: Int, _ node: Int) {
-        judged(.tokenReuse)
+    mutating func checkToken(_ attempt: Int32, _ client: Int, _ node: Int) {
+        checked(.tokenReuse)
         let record = attempts[Int(attempt)]
         guard record.client != client || record.life != clients[client].life || record.releasedOn.contains(node) else {
             return
@@ -47,16 +47,16 @@ extension Judge {
 
     // MARK: Repairs
 
-    /// Judges a repair. It is allowed only for a lease in which its holder believes and that a quorum confirmed last.
+    /// Checks a repair. It is allowed only for a lease in which its holder believes and that a quorum confirmed last.
     /// Its key must not outlive the other keys of the lease. A reclaim is part of a renewal, and needs only the belief.
-    mutating func judgeRepair(_ operation: Command.Operation, of index: Int, on node: Int) {
+    mutating func checkRepair(_ operation: Command.Operation, of index: Int, on node: Int) {
         let attempt = attempts[index]
         switch operation {
         case .verb(.extend(let milliseconds)):
             attempts[index].keysUntil = max(
                 attempt.keysUntil, clientTime(attempt.client) + .milliseconds(milliseconds))
         case .verb(.repair(let milliseconds)):
-            judged(.repair)
+            checked(.repair)
             let isReclaim =
                 now < links[linkIndex(attempt.client, node)].mayWaitUntil
                 || evidence == .sights && nodes[node].faults.last > attempt.start
@@ -94,7 +94,7 @@ extension Judge {
         guard attempt.endedAt >= 0, now < attempt.endedAt + attempt.ttl, attempt.life == clients[attempt.client].life,
             !clients[attempt.client].isDown
         else { return }
-        judged(.orphanKey)
+        checked(.orphanKey)
         var isLeft = false
         for node in clients[attempt.client].view {
             guard let key = nodes[node].live(attempt.resource, at: now), key.attempt == Int32(index) else {
@@ -134,7 +134,7 @@ extension Judge {
     }
 
     mutating func recordStrangeExpiry(_ node: Int, _ resource: Int, _ left: Int64) {
-        judged(.orphanKey)
+        checked(.orphanKey)
         violate(
             .orphanKey,
             left < 0
@@ -144,7 +144,7 @@ extension Judge {
     }
 
     mutating func recordKeyLeft(_ node: Int, _ resource: Int, _ left: Int64) {
-        judged(.orphanKey)
+        checked(.orphanKey)
         violate(
             .orphanKey,
             "the key of resource \(Format.letter(resource)) is still on node \(node), though every ttl is over"

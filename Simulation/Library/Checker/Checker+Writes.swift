@@ -17,7 +17,7 @@ struct WriteRecords: Sendable {
     }
 }
 
-extension Judge {
+extension Checker {
     /// How late a report of a write may be after its planned time, in nanoseconds.
     private var writeTolerance: Int64 { evidence == .everything ? 0 : WorldOptions.milliseconds(5) }
 
@@ -45,11 +45,11 @@ extension Judge {
         guard isAccepted else { return mark(.writeFenced) }
         recordVisitor(grant, isVisit)
         guard !isVisit else { return }
-        if hold.fencingToken != nil { judgeOrder(grant) }
+        if hold.fencingToken != nil { checkOrder(grant) }
         // Between two holders with tokens only the order counts: the first write of the later holder shuts the earlier
         // one out.
         guard hold.fencingToken == nil || latest >= 0 && holders.all[latest].fencingToken == nil else { return }
-        judged(.staleWrite)
+        checked(.staleWrite)
         guard isLate else { return }
         violate(
             .staleWrite, violatedAssumption: violatedAssumption(for: .staleWrite, between: grant, latest),
@@ -68,14 +68,14 @@ extension Judge {
         }
     }
 
-    /// Judges whether a holder that asked after this one was granted has written before it.
-    private mutating func judgeOrder(_ writer: Int) {
+    /// Checks whether a holder that asked after this one was granted has written before it.
+    private mutating func checkOrder(_ writer: Int) {
         let hold = holders.all[writer]
         guard let own = fencing.grant(of: writer, on: hold.resource) else { return }
         guard let latest = fencing.grant(of: writes.latestFencedHold[hold.resource], on: hold.resource) else {
             return writes.latestFencedHold[hold.resource] = writer
         }
-        judged(.outOfOrderWrite)
+        checked(.outOfOrderWrite)
         if latest.began > own.grantedAt {
             violate(
                 .outOfOrderWrite,

@@ -10,12 +10,12 @@ struct WorkRecord: Sendable {
     var isRefused = false
 }
 
-extension Judge {
+extension Checker {
     mutating func recordWork(_ step: HistoryRecord.WorkStep, of caller: Int) {
         let (attempt, client) = (attempt(of: caller), callers[caller].client)
         switch step {
         case .choseSlot(let lead):
-            judged(.work)
+            checked(.work)
             guard lead > Limits.clockSkew.count || lead <= -WorldOptions.slotPeriod else { return }
             violate(.work, "client \(client) took a slot that is not due: its time is \(Format.length(abs(lead))) away")
         case .began: works[attempt] = WorkRecord()
@@ -23,7 +23,7 @@ extension Judge {
             let time = clientTime(client)
             works[attempt]?.end = (how, time)
         case .notRemembered:
-            judged(.work)
+            checked(.work)
             guard let work = works[attempt], let end = work.end, !work.isRefused else { return }
             let time = (clientTime(client) - end.at).count
             guard time < attempts[Int(attempt)].ttl - WorldOptions.milliseconds(1) else { return }
@@ -33,10 +33,10 @@ extension Judge {
         }
     }
 
-    /// Judges a release that leaves something. A client that only passes a marker on had no lease.
-    mutating func judgeRemains(_ remains: Remains, _ effect: HistoryRecord.Effect, _ attempt: Int32) {
+    /// Checks a release that leaves something. A client that only passes a marker on had no lease.
+    mutating func checkRemains(_ remains: Remains, _ effect: HistoryRecord.Effect, _ attempt: Int32) {
         guard attempt >= 0, attempts[Int(attempt)].hold >= 0 else { return }
-        judged(.work)
+        checked(.work)
         if effect != .left, effect != .errorReply { works[attempt]?.isRefused = true }
         if remains.isMarker, works[attempt]?.end?.how != .succeeded {
             violate(.work, "\(name(attempt)) marked work as done that did not end by itself and with success")

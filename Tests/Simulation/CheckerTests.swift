@@ -4,8 +4,8 @@ import Testing
 @testable import RedlockSimulation
 
 /// For each oracle, a history that breaks its promise and a similar one that keeps it.
-@Suite("The judge")
-struct JudgeTests {
+@Suite("The checker")
+struct CheckerTests {
     private struct Pair {
         var broken: HistoryStory
         var kept: HistoryStory
@@ -262,7 +262,7 @@ struct JudgeTests {
         let kept = stories.kept.findings(at: stories.end)
         #expect(kept.verdict == .held || oracle == .clockGuard, "\(kept.violations)")
         #expect(!kept.violations.contains { $0.oracle == oracle })
-        #expect(oracle == .canary || kept.judged[oracle.place] > 0, "it had nothing to judge")
+        #expect(oracle == .canary || kept.checked[oracle.place] > 0, "it had nothing to check")
     }
 
     // MARK: Violated assumptions
@@ -395,7 +395,7 @@ struct JudgeTests {
         #expect(story.findings(at: 2_700).violations.first { $0.oracle == .overlap }.map { $0.violatedAssumption == nil } == true)
     }
 
-    @Test("a grant counts as judged without a violated assumption unless a broken assumption has shortened one of its keys")
+    @Test("a grant counts as checked without a violated assumption unless a broken assumption has shortened one of its keys")
     func shares() {
         var story = HistoryStory()
         story.giveBack(0, story.hold(0, at: 100, until: 2_080), at: 200)

@@ -32,7 +32,7 @@ struct Hold: Sendable {
     var foundInvalidAt = Clock.never
     /// The nodes without the key at the last look, for histories that show only looks.
     var missedOn = NodeSet()
-    /// Whether the grant is already counted as judged with or without a violated assumption.
+    /// Whether the grant is already counted as checked with or without a violated assumption.
     var isCounted = false
     /// The broken assumption that took one of its keys early; nil if none did.
     var touchedBy: Assumption?
@@ -56,7 +56,7 @@ struct Holders: Sendable {
     func open() -> [Int] { believers.flatMap { $0 } }
 }
 
-extension Judge {
+extension Checker {
     /// Opens a lease: from now on the caller believes in it.
     mutating func openHold(
         _ caller: Int, _ resource: Int, _ attempt: Int32, _ validUntil: Instant, _ fencingToken: Int64?
@@ -72,7 +72,7 @@ extension Judge {
         callers[caller].hold = index
         holders.latest[resource] = index
         if attempt >= 0 {
-            judged(.tokenReuse)
+            checked(.tokenReuse)
             let other = attempts[Int(attempt)].hold
             if other >= 0 {
                 violate(
@@ -86,12 +86,12 @@ extension Judge {
         }
         checkOverlap(index, since: now)
         if !isPlain(resource) {
-            judgeReservations(of: resource, attempt, "was granted")
-            judgePassing(index)
+            checkReservations(of: resource, attempt, "was granted")
+            checkPassing(index)
         }
-        if isPlain(resource) { judgeFencing(index, on: resource) }
+        if isPlain(resource) { checkFencing(index, on: resource) }
         for name in 0..<options.resources where holders.all[index].names & 1 << UInt32(name) != 0 {
-            judgeFencing(index, on: name)
+            checkFencing(index, on: name)
         }
         holders.believers[resource].append(index)
         if evidence == .everything { tallyWait(resource) }
@@ -103,7 +103,7 @@ extension Judge {
     /// Extends the end of a lease.
     mutating func extendHold(_ index: Int, to validUntil: Instant) {
         guard index >= 0, validUntil > holders.all[index].validUntil else { return }
-        judged(.resurrection)
+        checked(.resurrection)
         let before = holders.all[index]
         holders.all[index].validUntil = validUntil
         recomputeEnd(index)
@@ -166,7 +166,7 @@ extension Judge {
         let resource = holders.all[index].resource
         holders.believers[resource].removeAll { $0 == index }
         if evidence == .everything {
-            judgePolling(index)
+            checkPolling(index)
             tallyWait(resource)
         }
         guard isTracing else { return }
@@ -194,7 +194,7 @@ extension Judge {
     private mutating func checkOverlap(_ index: Int, since: Int64) {
         let hold = holders.all[index]
         if options.use(of: hold.resource) == .permits { return countPermits(index) }
-        judged(.overlap)
+        checked(.overlap)
         guard hold.end > now else { return }
         if since < now {
             for other in holders.all.indices
@@ -232,7 +232,7 @@ extension Judge {
 
 // MARK: - Margin
 
-extension Judge {
+extension Checker {
     /// Counts the nodes from which another client could get the lock at this moment, while the holder believes in its
     /// lease.
     ///
@@ -250,11 +250,11 @@ extension Judge {
                 gone.insert(node)
             }
         }
-        judgeMargin(index, gone: gone, of: view, at: moment)
+        checkMargin(index, gone: gone, of: view, at: moment)
     }
 
-    private mutating func judgeMargin(_ index: Int, gone: NodeSet, of view: [Int], at moment: Int64) {
-        judged(.quorumMargin)
+    private mutating func checkMargin(_ index: Int, gone: NodeSet, of view: [Int], at moment: Int64) {
+        checked(.quorumMargin)
         let margin = clients[holders.all[index].client].margin(without: gone)
         findings.leastMargin = min(findings.leastMargin ?? margin, margin)
         if margin == 1 { mark(.keyOutlivedByLease) }
@@ -285,7 +285,7 @@ extension Judge {
         }
     }
 
-    /// Judges a look at a node's keys, for histories that show only looks. It counts for each holder that believed in
+    /// Checks a look at a node's keys, for histories that show only looks. It counts for each holder that believed in
     /// its lease during the whole look.
     mutating func recordLook(_ node: Int, _ since: Int64) {
         // A node that is quarantined gives nobody its vote.
@@ -301,7 +301,7 @@ extension Judge {
                 } else {
                     holders.all[index].missedOn.insert(node)
                 }
-                judgeMargin(index, gone: holders.all[index].missedOn, of: view, at: now)
+                checkMargin(index, gone: holders.all[index].missedOn, of: view, at: now)
             }
         }
     }

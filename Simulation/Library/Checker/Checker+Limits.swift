@@ -3,18 +3,18 @@ import RedlockCore
 // The limits of a request: no lease beyond its maximum hold, not too many attempts, and no extension that shortens the
 // validity.
 
-extension Judge {
+extension Checker {
     private func began(_ caller: Int) -> Instant? {
         let attempt = attempt(of: caller)
         return attempt < 0 ? nil : attempts[Int(attempt)].began
     }
 
-    /// Judges each grant and each extension: a lease must end by its maximum hold, counted from the start of its
+    /// Checks each grant and each extension: a lease must end by its maximum hold, counted from the start of its
     /// attempt on the holder's clock.
-    mutating func judgeMaximumHold(_ caller: Int) {
+    mutating func checkMaximumHold(_ caller: Int) {
         guard evidence == .everything, let maximum = callers[caller].request.maximumHold, let began = began(caller)
         else { return }
-        judged(.limits)
+        checked(.limits)
         let beyond = holders.all[callers[caller].hold].validUntil - (began + maximum)
         guard beyond > .zero else { return }
         violate(
@@ -23,10 +23,10 @@ extension Judge {
                 + "\(Format.length(beyond.count)) longer")
     }
 
-    /// Judges a loss by maximum hold: the request must have one, and the lease must end with it.
-    mutating func judgeEnd(_ caller: Int, _ validUntil: Instant) {
+    /// Checks a loss by maximum hold: the request must have one, and the lease must end with it.
+    mutating func checkEnd(_ caller: Int, _ validUntil: Instant) {
         guard evidence == .everything, let began = began(caller) else { return }
-        judged(.limits)
+        checked(.limits)
         let name = name(attempt(of: caller))
         guard let maximum = callers[caller].request.maximumHold else {
             return violate(.limits, "\(name) lost its lease by a maximum hold that it had not asked for")
@@ -40,21 +40,21 @@ extension Judge {
         violate(.limits, "\(name) lost its lease by its maximum hold, \(Format.length(early.count)) too early")
     }
 
-    /// Judges the number of attempts, with each attempt and with each number that a caller gets.
-    mutating func judgeAttempts(_ caller: Int, _ count: Int) {
+    /// Checks the number of attempts, with each attempt and with each number that a caller gets.
+    mutating func checkAttempts(_ caller: Int, _ count: Int) {
         guard let most = callers[caller].request.maximumAttempts else { return }
-        judged(.limits)
+        checked(.limits)
         guard count > most else { return }
         violate(
             .limits,
             "client \(callers[caller].client) made \(count) attempts for a request that may make \(most)")
     }
 
-    /// Judges an extension: a ttl that is shorter than the rest of the lease must not shorten it.
-    mutating func judgeExtension(_ caller: Int, to validUntil: Instant) {
+    /// Checks an extension: a ttl that is shorter than the rest of the lease must not shorten it.
+    mutating func checkExtension(_ caller: Int, to validUntil: Instant) {
         let hold = callers[caller].hold
         guard evidence == .everything, hold >= 0 else { return }
-        judged(.limits)
+        checked(.limits)
         let before = holders.all[hold]
         guard validUntil < before.validUntil, !before.isInDoubt else { return }
         violate(
@@ -69,7 +69,7 @@ extension Judge {
 // If a client's wall clock gains on its boot clock, time may have passed that the boot clock did not count. A lease
 // that would be over in this case must not be believed until a quorum has extended it.
 
-extension Judge {
+extension Checker {
     /// Finds, when the client's process acts, the open leases that are over if the gain since its last turn is time
     /// that passed.
     mutating func recordTurn(_ client: Int, last: Instant?) {
@@ -89,12 +89,12 @@ extension Judge {
         }
     }
 
-    /// Judges these leases at the end of the turn.
-    mutating func judgeOverdue(_ client: Int) {
+    /// Checks these leases at the end of the turn.
+    mutating func checkOverdue(_ client: Int) {
         let overdue = clients[client].overdue
         clients[client].overdue = []
         for (index, gain) in overdue {
-            judged(.clockGuard)
+            checked(.clockGuard)
             guard holders.all[index].isOpen, holders.all[index].end > now else { continue }
             violate(
                 .clockGuard,
@@ -126,14 +126,14 @@ extension Judge {
         reopen(hold)
     }
 
-    /// Judges a grant after a stop of the client's machine. If its wall clock was right again by then, the stop counts.
-    mutating func judgeAge(_ caller: Int) {
+    /// Checks a grant after a stop of the client's machine. If its wall clock was right again by then, the stop counts.
+    mutating func checkAge(_ caller: Int) {
         let client = callers[caller].client
         let attempt = attempt(of: caller)
         guard options.guardsClocks, evidence == .everything, attempt >= 0, let stop = clients[client].shownStop,
             attempts[Int(attempt)].start <= stop.at
         else { return }
-        judged(.clockGuard)
+        checked(.clockGuard)
         // On the client's clock, which did not count the stop. One millisecond for the resolution of the wall clock.
         let latest =
             attempts[Int(attempt)].began + Nanoseconds(attempts[Int(attempt)].ttl - stop.length) + .milliseconds(1)

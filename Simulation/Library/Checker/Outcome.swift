@@ -32,15 +32,15 @@ package struct Outcome: Sendable {
     package var heldTime: Int64 = 0
     package var marks = Marks()
     package var hash: UInt64 = 0
-    /// How often each oracle judged something, by its place in `Oracle.allCases`.
-    package var judged = Array(repeating: 0, count: Oracle.allCases.count)
-    /// Grants, and fenced grants, that were judged without a violated assumption in force: see ``Findings``.
+    /// How often each oracle checked something, by its place in `Oracle.allCases`.
+    package var checked = Array(repeating: 0, count: Oracle.allCases.count)
+    /// Grants, and fenced grants, that were checked without a violated assumption in force: see ``Findings``.
     package var unexplainedGrants = 0
     package var unexplainedFencedGrants = 0
 
     package init() {}
 
-    /// Copies the judge's findings.
+    /// Copies the checker's findings.
     package mutating func take(_ findings: Findings) {
         violations = findings.violations
         breaches = findings.breaches
@@ -48,7 +48,7 @@ package struct Outcome: Sendable {
         heldTime = findings.heldTime
         fencedGrants = findings.fencedGrants
         leastMargin = findings.leastMargin
-        judged = findings.judged
+        checked = findings.checked
         unexplainedGrants = findings.unexplainedGrants
         unexplainedFencedGrants = findings.unexplainedFencedGrants
         marks.formUnion(findings.marks)

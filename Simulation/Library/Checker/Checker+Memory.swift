@@ -4,7 +4,7 @@ import RedlockCore
 //
 // The checker does not repeat the clients' rules. It knows when a node lost data, and it knows what the node then told them.
 
-extension Judge {
+extension Checker {
     /// The time after a loss of data in which a lease may still rest on that data.
     private var dangerAfterLoss: Int64 { options.ttl + options.confirmationLifetime }
 
@@ -40,11 +40,11 @@ extension Judge {
         if nodes[node].metAt <= nodes[node].faults.last, isQuiet(client, node, since: now - grace) {
             nodes[node].metAt = now
         }
-        judgeEvidence(facts, client, node, isFirstSight: isFirstSight)
+        checkEvidence(facts, client, node, isFirstSight: isFirstSight)
     }
 
     /// Records a breach if a node that has just lost data says what hides that from a new client.
-    private mutating func judgeEvidence(_ facts: NodeFacts, _ client: Int, _ node: Int, isFirstSight: Bool) {
+    private mutating func checkEvidence(_ facts: NodeFacts, _ client: Int, _ node: Int, isFirstSight: Bool) {
         guard isRecovering(node) else { return }
         let age = now - nodes[node].beganAt
         let isTooOld = facts.uptime?.count ?? 0 > age + age / 10 + WorldOptions.milliseconds(1_000)
@@ -67,13 +67,13 @@ extension Judge {
     }
 
     /// A client that has seen a node's record vanish asks it for no new lock.
-    mutating func judgeQuarantine(of node: Int, in attempt: Int) {
+    mutating func checkQuarantine(of node: Int, in attempt: Int) {
         let client = attempts[attempt].client
         let vanishedAt = links[linkIndex(client, node)].vanishedAt
         guard evidence == .everything, vanishedAt > clients[client].beganAt, vanishedAt < attempts[attempt].start,
             clockRatesAgree
         else { return }
-        judged(.quarantine)
+        checked(.quarantine)
         guard now < vanishedAt + options.ttl(of: client) else { return }
         violate(.quarantine, "client \(client) asked node \(node) for a lock, although it had seen its record vanish")
     }
@@ -87,10 +87,10 @@ extension Judge {
     }
 
     /// Once the faults of a node have ended and a client has met it, it keeps new locks waiting for one quarantine at most.
-    mutating func judgeRecovery(of node: Int, for client: Int, until end: Int64) {
+    mutating func checkRecovery(of node: Int, for client: Int, until end: Int64) {
         let scene = nodes[node]
         guard findings.breaches.isEmpty, activeFaults == 0, scene.metAt > lastFaultAt else { return }
-        judged(.recovery)
+        checked(.recovery)
         // A client that was still on a deposed primary knows of later locks, and starts the quarantine anew.
         let latest = scene.metAt + options.longestQuarantine + options.confirmationLifetime
         guard end > latest, clients[client].beganAt > scene.metAt else { return }
@@ -101,7 +101,7 @@ extension Judge {
 
     /// A lease that renews itself is not lost to restarts and failovers, if its client is connected to the nodes in time. A
     /// node that comes back with the key of an earlier holder is excepted, because no holder overwrites another's key.
-    mutating func judgeRetention(_ caller: Int) {
+    mutating func checkRetention(_ caller: Int) {
         let (client, index) = (callers[caller].client, callers[caller].hold)
         guard evidence == .everything, options.toleratesAmnesia, findings.breaches.isEmpty, index >= 0,
             callers[caller].request.renews, callers[caller].request.maximumHold == nil, !clients[client].isShuttingDown,

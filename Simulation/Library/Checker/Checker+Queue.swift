@@ -3,7 +3,7 @@ import RedlockCore
 // What waiters are promised while nothing fails: they are served in order of arrival, a lock does not lie unused beside them, and of
 // the contenders for a free lock one wins.
 
-/// What the judge knows of the turns at one resource.
+/// What the checker knows of the turns at one resource.
 struct Turns: Sendable {
     /// Since when the caller that has waited longest could have the resource; nil if it cannot, or if there is none.
     var idleSince: Int64?
@@ -17,7 +17,7 @@ struct Turns: Sendable {
     var refusedClient: Int?
 }
 
-extension Judge {
+extension Checker {
     /// Whether nothing in this world disturbs the queues.
     var isCalm: Bool {
         faults.isEmpty && evidence == .everything && options.rollout == nil && options.views.isEmpty
@@ -56,12 +56,12 @@ extension Judge {
     }
 
     /// Must be called when a caller has begun or ceased to wait or to hold.
-    mutating func judgeIdleness(after caller: Int) {
+    mutating func checkIdleness(after caller: Int) {
         guard isCalm else { return }
         let resource = callers[caller].resource
         if callers[caller].phase != .waiting { turns[resource].movedAt[callers[caller].client] = now }
         if let since = turns[resource].idleSince {
-            judged(.idle)
+            checked(.idle)
             if now - since > handOverBound {
                 violate(
                     .idle,
@@ -97,8 +97,8 @@ extension Judge {
         if !callers[caller].wasValid { turns[callers[caller].resource].expiredAt = now }
     }
 
-    /// Judges a grant: no caller that it excludes may have come earlier, and have had the time to get its entries.
-    mutating func judgeOvertaking(by caller: Int) {
+    /// Checks a grant: no caller that it excludes may have come earlier, and have had the time to get its entries.
+    mutating func checkOvertaking(by caller: Int) {
         let (winner, resource) = (callers[caller], callers[caller].resource)
         turns[resource].refusedClient = nil
         let followsExpiry =
@@ -115,7 +115,7 @@ extension Judge {
                 other.request.deadline - clientTime(other.client) < Nanoseconds(arrivalBound) || isHopeless(other)
             let hasGivenWay = other.request.mode == .several && now - other.askedAt >= Limits.firstReservation.count
             guard isHead, hasEntries, !isEnding, !hasGivenWay, other.request.maximumAttempts == nil else { continue }
-            judged(.overtaking)
+            checked(.overtaking)
             guard other.askedAt + orderMargin(of: other) + errorAtStart(winner) < winner.askedAt else { continue }
             violate(
                 .overtaking,
@@ -124,15 +124,15 @@ extension Judge {
         }
     }
 
-    /// Judges the end of a request: if one was refused because of others, one of these must get the lock.
-    mutating func judgeWinner(after caller: Int, wasOutvoted: Bool) {
+    /// Checks the end of a request: if one was refused because of others, one of these must get the lock.
+    mutating func checkWinner(after caller: Int, wasOutvoted: Bool) {
         let (loser, resource) = (callers[caller], callers[caller].resource)
         guard isCalm, options.use(of: resource) != .kept else { return }
         let others = callers.filter { $0.resource == resource && $0.phase != .idle }
         if !wasOutvoted || loser.request.maximumAttempts != nil || others.contains(where: { $0.phase != .waiting }) {
             (turns[resource].leftAt, turns[resource].refusedClient) = (now, nil)
         } else if turns[resource].leftAt + arrivalBound < loser.askedAt {
-            judged(.winner)
+            checked(.winner)
             turns[resource].refusedClient = loser.client
         }
         guard others.isEmpty, let client = turns[resource].refusedClient.take() else { return }

@@ -6,10 +6,10 @@ import RedlockCore
 // client must notice it within a second and a round trip, provided that it could read the clock in all of this time:
 // the client, the node and the link between them were well. A fault of another node, client or link does not count. After
 // a fault that counts, the bound begins again, as long as the holder believes in its lease. A node that was
-// restarted since the attempt began is not judged here, because the quarantine covers it. Nor is a clock that was set
+// restarted since the attempt began is not checked here, because the quarantine covers it. Nor is a clock that was set
 // back in time, because no look shows it.
 
-extension Judge {
+extension Checker {
     private var guardBound: Int64 { WorldOptions.milliseconds(1_100) + grace }
 
     /// Schedules checks after a node's clock was set forward. Holders that lose their quorum by this must be notified
@@ -36,24 +36,24 @@ extension Judge {
             }
         }
         guard clients[hold.client].margin(without: gone) <= 0 else {
-            if isUnread { checks.add(.guardCheck, index, 0, at: now + guardBound) } else { judged(.clockGuard) }
+            if isUnread { checks.add(.guardCheck, index, 0, at: now + guardBound) } else { checked(.clockGuard) }
             return
         }
-        judged(.clockGuard)
+        checked(.clockGuard)
         violate(
             .clockGuard,
             "\(name(ofHold: index)) believes that it holds resource \(Format.letter(hold.resource)) a second after "
                 + "clocks were set forward, and \(gone.count) of \(view.count) nodes do not have its key")
     }
 
-    /// Judges that a client has quarantined a node for its clock or for a lost key. If a majority is quarantined, nobody gets a lock for
+    /// Checks that a client has quarantined a node for its clock or for a lost key. If a majority is quarantined, nobody gets a lock for
     /// the longest ttl.
-    mutating func judgeSuspicion(of node: Int, by client: Int) {
+    mutating func checkSuspicion(of node: Int, by client: Int) {
         // Clocks that ran apart stay apart. The client sees it at its next prompt reading, however late that is.
         guard clients[client].stoppedAt == Clock.never,
             !findings.breaches.contains(where: { $0.assumption == .clockRates })
         else { return }
-        judged(.falseAlarm)
+        checked(.falseAlarm)
         guard nodes[node].doubtfulUntil == -Clock.never else { return }
         violate(.falseAlarm, "client \(client) quarantined node \(node), and nothing had happened to its clock or its keys")
     }
@@ -89,7 +89,7 @@ extension Judge {
     }
 
     /// Checks whether a holder acted on such an answer. This is required if nothing went wrong on the answer's way. The
-    /// next answer is judged separately.
+    /// next answer is checked separately.
     mutating func checkAnswered(_ index: Int) {
         let hold = holders.all[index]
         guard hold.isOpen, hold.end > now, clients[hold.client].isRunning, !clients[hold.client].isShuttingDown else {
@@ -102,7 +102,7 @@ extension Judge {
             return checks.add(.guardCheck, index, 1, at: now + grace)
         }
         let gone = NodeSet(view.filter { !record.setOn.contains($0) || isKnownGone(from: $0, record) })
-        judged(.clockGuard)
+        checked(.clockGuard)
         guard clients[hold.client].margin(without: gone) <= 0 else { return }
         violate(
             .clockGuard,
@@ -116,7 +116,7 @@ extension Judge {
 // A client may learn from two readings that a node's clock was set far forward. It then must not count votes that the
 // node gave before the jump, even if the attempt is still under way.
 
-extension Judge {
+extension Checker {
     /// Records that a node reads its clock for a client, and the place of the reply among the replies of the
     /// connection.
     mutating func recordClockReading(
@@ -147,7 +147,7 @@ extension Judge {
     }
 
     /// Checks at each grant that a quorum has the key on clocks that the client has no reason to doubt.
-    mutating func judgeCountedVotes(_ index: Int) {
+    mutating func checkCountedVotes(_ index: Int) {
         let hold = holders.all[index]
         guard options.guardsClocks, evidence == .everything, hold.attempt >= 0 else { return }
         let attempt = attempts[Int(hold.attempt)]
@@ -162,7 +162,7 @@ extension Judge {
             return false
         }
         guard isDoubtful else { return }
-        judged(.clockGuard)
+        checked(.clockGuard)
         let voters = NodeSet(counted)
         guard clients[hold.client].lists.contains(where: { $0.intersection(voters).count < $0.count / 2 + 1 }) else {
             return

@@ -2,7 +2,7 @@ import RedlockCore
 
 // The assumptions that a history breaks.
 
-extension Judge {
+extension Checker {
     mutating func breach(_ assumption: Assumption, _ subject: String) {
         if let place = findings.breaches.firstIndex(where: { $0.assumption == assumption }) {
             findings.breaches[place].latest = now
@@ -17,7 +17,7 @@ extension Judge {
 
     // MARK: Configuration and clock rates
 
-    mutating func judgeOptions() {
+    mutating func checkOptions() {
         if let first = clients.first?.view, clients.contains(where: { $0.view != first }) {
             breach(.oneNodeList, "the configuration")
         }
@@ -68,7 +68,7 @@ extension Judge {
         }
         if step < 0 {
             setBack -= step
-            // From now on, a look may not show the jump. So it is not judged, however small this step is.
+            // From now on, a look may not show the jump. So it is not checked, however small this step is.
             nodes[node].jumpedAt = -Clock.never
         }
         if step != 0 { doubt(node) }
@@ -82,7 +82,7 @@ extension Judge {
 
     /// Records that a lock was lost too early. Clients cannot see this, unless the node has a new process and they quarantine
     /// the node.
-    mutating func judgeLostKey(_ node: Int, _ cause: HistoryRecord.Cause) {
+    mutating func checkLostKey(_ node: Int, _ cause: HistoryRecord.Cause) {
         switch cause {
         case .expired: break
         case .restart where options.toleratesAmnesia: doubt(node)
@@ -97,12 +97,12 @@ extension Judge {
     mutating func recordNumberLost(_ what: HistoryRecord.What, _ resource: Int, _ number: Int64?) {
         guard case .numberLost(let node, _, _) = what else { return }
         fencing.loseNumber(upTo: number ?? .max, of: resource, on: node, at: now)
-        judgeLostNumbers("node \(node)")
+        checkLostNumbers("node \(node)")
     }
 
     /// Records a breach if lost numbers can do harm: if a client may propose a lower number by its clock. An attempt
     /// under way may have read the clock up to a ttl ago.
-    mutating func judgeLostNumbers(_ subject: @autoclosure () -> String) {
+    mutating func checkLostNumbers(_ subject: @autoclosure () -> String) {
         guard options.fencedClients > 0, let lost = fencing.highestLostToken else { return }
         var lowest = Int64.max
         for client in clients.indices.prefix(options.fencedClients) {

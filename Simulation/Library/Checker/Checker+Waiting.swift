@@ -13,7 +13,7 @@ struct Starvation: Sendable {
     var triedAt: Int64 = 0
 }
 
-extension Judge {
+extension Checker {
     /// Must be called when a resource begins or ceases to be wanted or held.
     mutating func tallyWait(_ resource: Int) {
         if waits[resource].since >= 0 {
@@ -24,10 +24,10 @@ extension Judge {
         let isStarving =
             hasRoom(resource) && activeFaults == 0 && clockRatesAgree && isWanted(resource)
         if !isStarving || waits[resource].since < 0 { waits[resource].triedAt = now }
-        if isStarving { judgeWakeUp(resource) }
+        if isStarving { checkWakeUp(resource) }
         waits[resource].since = isStarving ? now : -1
-        if isStarving { judged(waits[resource].attempts > 20 ? .livelock : .liveness) }
-        judgeWait(resource)
+        if isStarving { checked(waits[resource].attempts > 20 ? .livelock : .liveness) }
+        checkWait(resource)
     }
 
     private func isWanted(_ resource: Int) -> Bool {
@@ -36,7 +36,7 @@ extension Judge {
         }
     }
 
-    private mutating func judgeWait(_ resource: Int) {
+    private mutating func checkWait(_ resource: Int) {
         let reserved = isPlain(resource) ? 0 : options.memory
         guard waits[resource].total > options.livenessBound + setBack + reserved else { return }
         let attempts = waits[resource].attempts
@@ -65,10 +65,10 @@ extension Judge {
 
     // MARK: Wake-ups
 
-    /// Judges wake-ups while a resource is wanted and nobody believes in a lease of it.
-    private mutating func judgeWakeUp(_ resource: Int) {
+    /// Checks wake-ups while a resource is wanted and nobody believes in a lease of it.
+    private mutating func checkWakeUp(_ resource: Int) {
         guard isPlain(resource), options.lyingLines == 0 else { return }
-        judged(.lostWakeUp)
+        checked(.lostWakeUp)
         let since = waits[resource].triedAt
         let bound = options.wakeUpBound(hasFaults: !faults.isEmpty || options.rollout != nil) + setBack
         guard now - since > bound, let free = quorumFreeSince(resource), now - max(since, free) > bound else { return }
@@ -129,23 +129,23 @@ extension Judge {
         }
         if options.workersPerClient == 1 {
             callers[client].attempts += 1
-            judgeAttempts(client, callers[client].attempts)
+            checkAttempts(client, callers[client].attempts)
         }
         waits[resource].triedAt = now
         for hold in holders.believers[resource] { holders.all[hold].attemptsOfOthers += 1 }
         tallyWait(resource)
     }
 
-    /// Judges polling. While a client holds the lock, each other process may ask only a few times: once at first; once
+    /// Checks polling. While a client holds the lock, each other process may ask only a few times: once at first; once
     /// to learn for how long the lock is held; when its subscription is complete; when it woke too late; when the keys
     /// could have expired but were extended; and at each fallback.
-    mutating func judgePolling(_ index: Int) {
+    mutating func checkPolling(_ index: Int) {
         guard faults.isEmpty, options.rollout == nil, !options.scripted, options.lyingLines == 0,
             isPlain(holders.all[index].resource)
         else {
             return
         }
-        judged(.polling)
+        checked(.polling)
         let length = now - holders.all[index].grantedAt
         let requests = Int64(callers.count { $0.ticket > 0 }) + Int64(tickets - holders.all[index].ticketsAtGrant)
         let expiries = length * 3 / max(options.shortestTTL / 2, 1) + 1
@@ -158,11 +158,11 @@ extension Judge {
                 + "\(Format.length(length)), others tried \(holders.all[index].attemptsOfOthers) times")
     }
 
-    /// Judges the order of a grant: no caller of the same process may have waited longer.
-    mutating func judgeTurn(_ caller: Int) {
+    /// Checks the order of a grant: no caller of the same process may have waited longer.
+    mutating func checkTurn(_ caller: Int) {
         // Callers that want different names of several do not wait for each other.
         guard options.workersPerClient > 1, callers[caller].request.names == 0 else { return }
-        judged(.order)
+        checked(.order)
         let client = callers[caller].client
         for other in callers.indices
         where other != caller && callers[other].client == client && callers[other].resource == callers[caller].resource

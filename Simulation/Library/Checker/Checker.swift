@@ -1,11 +1,11 @@
 import RedlockCore
 
-/// Judges a history: the answers to callers and their times, the messages on the wire, and the faults of the world.
+/// Checks a history: the answers to callers and their times, the messages on the wire, and the faults of the world.
 ///
 /// It has no access to the run that wrote the history. It derives what a client may know from the messages that reached
 /// the client's process, and the client's conclusions from a second implementation of the rules in docs/algorithm.md.
 /// So a client that forgets or misjudges a message has no violated assumption.
-package struct Judge: Sendable {
+package struct Checker: Sendable {
     /// How much of a run the history shows.
     package enum Evidence: Sendable {
         /// Everything: what each node executed, and when.
@@ -85,7 +85,7 @@ package struct Judge: Sendable {
         waits = Array(repeating: Starvation(), count: resources)
         uses = Array(repeating: UseRecords(), count: resources)
         turns = Array(repeating: Turns(), count: resources)
-        judgeOptions()
+        checkOptions()
     }
 
     /// Takes the next record. Records must come in order of time.
@@ -95,7 +95,7 @@ package struct Judge: Sendable {
         follow(record.what)
     }
 
-    /// Judges everything that is still open at the end.
+    /// Checks everything that is still open at the end.
     package mutating func finish(at end: Int64) {
         advance(to: end)
         now = end
@@ -105,10 +105,10 @@ package struct Judge: Sendable {
             countHeldTime(index, until: end)
         }
         // The run came to its end, so the promise of progress is kept.
-        judged(.progress)
+        checked(.progress)
         guard evidence == .everything else { return }
         for resource in waits.indices { tallyWait(resource) }
-        judgeAnswers()
+        checkAnswers()
     }
 
     /// Performs all checks that are due.
@@ -132,20 +132,20 @@ package struct Judge: Sendable {
 
 // MARK: - Findings
 
-/// The findings of a judge.
+/// The findings of a checker.
 package struct Findings: Sendable {
     package var violations: [Violation] = []
     package var breaches: [Breach] = []
     /// How often each oracle found a broken promise, and how often without a violated assumption.
     package var counts: [(oracle: Oracle, count: Int, unexplained: Int)] = []
-    /// How often each oracle judged something, by its place in `Oracle.allCases`.
-    package var judged = Array(repeating: 0, count: Oracle.allCases.count)
+    /// How often each oracle checked something, by its place in `Oracle.allCases`.
+    package var checked = Array(repeating: 0, count: Oracle.allCases.count)
     package var leastMargin: Int?
     package var damages = 0
     package var fencedGrants = 0
     /// The time in which somebody believed in a lease, in nanoseconds.
     package var heldTime: Int64 = 0
-    /// Grants that were judged without a violated assumption. For overlap and margin: no broken assumption took one of its keys
+    /// Grants that were checked without a violated assumption. For overlap and margin: no broken assumption took one of its keys
     /// before the end of the belief. For fenced grants: no lost number could have explained a token that is too low.
     package var unexplainedGrants = 0
     package var unexplainedFencedGrants = 0
@@ -157,11 +157,11 @@ package struct Findings: Sendable {
     }
 }
 
-extension Judge {
-    /// Counts that an oracle judged something.
+extension Checker {
+    /// Counts that an oracle checked something.
     @inline(__always)
-    mutating func judged(_ oracle: Oracle) {
-        findings.judged[oracle.place] += 1
+    mutating func checked(_ oracle: Oracle) {
+        findings.checked[oracle.place] += 1
     }
 
     mutating func mark(_ mark: Mark) { findings.marks.insert(mark) }

@@ -2,7 +2,7 @@ import RedlockCore
 
 // Why a promise was broken, in words: the faults of the nodes and clients that took part.
 
-extension Judge {
+extension Checker {
     /// The nodes that set the keys of both leases, and the faults that these nodes had; nil if the history does not
     /// show them.
     func doubleVoters(_ other: Int, _ index: Int) -> String? {

@@ -139,7 +139,7 @@ struct ClientScene: Sendable {
     var shownStop: (at: Int64, length: Int64)?
     /// How far its wall clock is behind because of stops, in nanoseconds.
     var wallIsBehind: Int64 = 0
-    /// The leases to judge at the end of the turn: the hold, and the gain.
+    /// The leases to check at the end of the turn: the hold, and the gain.
     var overdue: [(hold: Int, gain: Int64)] = []
 
     init(lists: [[Int]], rules: ClientRules) {
@@ -256,7 +256,7 @@ struct ClockReadings: Sendable {
 
 // MARK: - Records
 
-extension Judge {
+extension Checker {
     func linkIndex(_ client: Int, _ node: Int) -> Int { client * options.nodes + node }
     func clientTime(_ client: Int) -> Instant { Instant(nanoseconds: clients[client].clock.reading(at: now)) }
     func trueTime(of instant: Instant, _ client: Int) -> Int64 { clients[client].clock.time(of: instant.nanoseconds) }
@@ -285,8 +285,8 @@ extension Judge {
             .unanswered:
             recordCaller(what)
         case .attempt, .sent, .executed, .replied, .met, .looked: break
-        case .suspected(let client, let node): judgeSuspicion(of: node, by: client)
-        case .toldOfQuarantine(let client, let node, let end): judgeRecovery(of: node, for: client, until: end)
+        case .suspected(let client, let node): checkSuspicion(of: node, by: client)
+        case .toldOfQuarantine(let client, let node, let end): checkRecovery(of: node, for: client, until: end)
         case .nodeDeposed(let node):
             for client in clients.indices { endConnection(client, node) }
             // Without the quarantine, nothing keeps clients of the old and of the new primary apart.
@@ -294,15 +294,15 @@ extension Judge {
         case .connectionEnded(let client, let node): endConnection(client, node)
         case .key(let node, let resource, let key, let cause): recordKey(node, resource, key, cause)
         case .keysLost(let node, let cause):
-            judgeLostKey(node, cause)
+            checkLostKey(node, cause)
             if cause == .restart, options.toleratesAmnesia { nodes[node].forgotAt = now }
         case .nodeStopped, .nodeServes, .nodePaused, .nodeIsReplica, .nodeForgot, .nodeClock: recordNode(what)
         case .numberLost(_, let resource, let number): recordNumberLost(what, resource, number)
         case .clientBegan, .clientEnded, .clientClock, .clientPaused, .clientShutsDown: recordClient(what)
         case .turnBegan(let client, let last): recordTurn(client, last: last)
-        case .turnEnded(let client): judgeOverdue(client)
+        case .turnEnded(let client): checkOverdue(client)
         case .noProgress(let text):
-            judged(.progress)
+            checked(.progress)
             violate(.progress, text)
         case .faultBegan(let index): recordFault(index, isBeginning: true)
         case .faultEnded(let index): recordFault(index, isBeginning: false)
@@ -314,10 +314,10 @@ extension Judge {
         case .strangeExpiry(let node, let resource, let left): recordStrangeExpiry(node, resource, left)
         case .keyLeft(let node, let resource, let left): recordKeyLeft(node, resource, left)
         case .starved(let resources):
-            judged(.liveness)
+            checked(.liveness)
             violate(.liveness, "all faults are over, and these resources are not granted: \(resources)")
         case .canary:
-            judged(.canary)
+            checked(.canary)
             violate(.canary, "this failure is made on purpose")
         }
     }
@@ -340,14 +340,14 @@ extension Judge {
         guard attempt >= 0 else { return }
         switch operation {
         case .verb(.take):
-            judgeToken(attempt, client, node)
-            judgeQuarantine(of: node, in: Int(attempt))
+            checkToken(attempt, client, node)
+            checkQuarantine(of: node, in: Int(attempt))
         case .verb(.release):
             // An operator's release does not end the attempt: its client does not know of it.
             guard attempts[Int(attempt)].client == client else { return }
             attempts[Int(attempt)].releasedOn.insert(node)
             endAttempt(Int(attempt))
-        case .verb(.extend), .verb(.repair): judgeRepair(operation, of: Int(attempt), on: node)
+        case .verb(.extend), .verb(.repair): checkRepair(operation, of: Int(attempt), on: node)
         case .verb(.raise), .requestHandOver, .note, .ask, .replaceRecord: break
         }
     }
@@ -361,11 +361,11 @@ extension Judge {
         if case .replaceRecord = operation { nodes[node].recordedAt = now }
         recordClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
-        if case .verb(.release(let remains)) = operation, remains != .nothing { judgeRemains(remains, effect, attempt) }
+        if case .verb(.release(let remains)) = operation, remains != .nothing { checkRemains(remains, effect, attempt) }
         guard isPlain(resource) else { return recordUse(effect, attempt, node, resource) }
-        judgeOwnership(effect, operation, attempt, node)
+        checkOwnership(effect, operation, attempt, node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {
-            judgeLostKey(node, .unseen)
+            checkLostKey(node, .unseen)
         }
         if case .set = effect, attempt >= 0, case let hold = attempts[Int(attempt)].hold, hold >= 0 {
             markIfTouched(hold, at: now)
@@ -421,7 +421,7 @@ extension Judge {
                 key.map { $0.attempt == before.attempt && $0.expiresAt >= before.expiresAt } ?? false
             if isKept { return }
             if cause != .expired { measureAll() }
-            judgeLostKey(node, cause)
+            checkLostKey(node, cause)
             if cause == .restart, options.toleratesAmnesia, before.attempt >= 0 {
                 attempts[Int(before.attempt)].forgottenOn.insert(node)
             }
@@ -483,7 +483,7 @@ extension Judge {
             measureAll()
             recordClocks(client, clock, wall)
             updateRates("client \(client)")
-            judgeLostNumbers("client \(client)")
+            checkLostNumbers("client \(client)")
             for index in holders.open() where holders.all[index].client == client { recomputeEnd(index) }
         case .clientPaused(let client, let isPaused):
             clients[client].pauses += isPaused ? 1 : -1

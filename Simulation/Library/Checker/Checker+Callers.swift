@@ -2,7 +2,7 @@ import RedlockCore
 
 // Requests of callers and their answers: one answer for each request, and the right one.
 
-extension Judge {
+extension Checker {
     mutating func recordCaller(_ what: HistoryRecord.What) {
         switch what {
         case .asked(let caller, let request):
@@ -18,43 +18,43 @@ extension Judge {
             callers[caller].isFailing = false
             callers[caller].hold = -1
             changed(request.resource)
-            judgeIdleness(after: caller)
+            checkIdleness(after: caller)
         case .granted(let caller, let resource, let attempt, let validUntil, let token, let attempts):
             recordGrant(caller, resource, attempt, validUntil, token)
-            judgeOvertaking(by: caller)
-            judgeIdleness(after: caller)
-            judgeAttempts(caller, attempts)
+            checkOvertaking(by: caller)
+            checkIdleness(after: caller)
+            checkAttempts(caller, attempts)
             callers[caller].attempts = attempts
-            judgeMaximumHold(caller)
-            judgeAge(caller)
-            if options.hasCapacity { judged(.load) }
-            judgeCountedVotes(callers[caller].hold)
+            checkMaximumHold(caller)
+            checkAge(caller)
+            if options.hasCapacity { checked(.load) }
+            checkCountedVotes(callers[caller].hold)
         case .refused(let caller, let attempts, let wasOutvoted):
-            judgeAttempts(caller, attempts)
+            checkAttempts(caller, attempts)
             recordRefusal(caller)
-            judgeIdleness(after: caller)
-            judgeWinner(after: caller, wasOutvoted: wasOutvoted)
-            judgeLoad(caller, "was refused a lock")
+            checkIdleness(after: caller)
+            checkWinner(after: caller, wasOutvoted: wasOutvoted)
+            checkLoad(caller, "was refused a lock")
         case .extended(let caller, let validUntil):
-            judged(.answers)
+            checked(.answers)
             guard callers[caller].phase == .held else { return }
             (callers[caller].isFailing, callers[caller].renewedAt) = (false, now)
-            if lastFaultAt > callers[caller].askedAt { judged(.retention) }
-            judgeExtension(caller, to: validUntil)
+            if lastFaultAt > callers[caller].askedAt { checked(.retention) }
+            checkExtension(caller, to: validUntil)
             endDoubt(caller, validUntil)
             extendHold(callers[caller].hold, to: validUntil)
-            judgeMaximumHold(caller)
+            checkMaximumHold(caller)
         case .notExtended(let caller, let isByNodes):
-            judged(.answers)
+            checked(.answers)
             if isByNodes { callers[caller].isFailing = true }
         case .extensionAsked(let caller): callers[caller].extensionsPending += 1
         case .extensionAnswered(let caller):
             callers[caller].extensionsPending -= 1
             if callers[caller].extensionsPending < 0 { violate(.answers, "an extension was answered twice") }
         case .lost(let caller, let byMaximumHold, let validUntil):
-            if !byMaximumHold { judgeRetention(caller) }
+            if !byMaximumHold { checkRetention(caller) }
             recordLoss(caller, validUntil)
-            if byMaximumHold { judgeEnd(caller, validUntil) } else { judgeLoad(caller, "lost a lease") }
+            if byMaximumHold { checkEnd(caller, validUntil) } else { checkLoad(caller, "lost a lease") }
         case .doubted(let caller, let validUntil): doubt(caller, until: validUntil)
         case .releasing(let caller):
             let hold = callers[caller].hold
@@ -68,16 +68,16 @@ extension Judge {
         case .released(let caller):
             if !isPlain(callers[caller].resource) { recordKept(caller) }
             recordReleased(caller)
-            judgeIdleness(after: caller)
-            judgeWinner(after: caller, wasOutvoted: false)
+            checkIdleness(after: caller)
+            checkWinner(after: caller, wasOutvoted: false)
         case .finished(let caller, let remembered): recordFinished(caller, remembered: remembered)
         case .work(let caller, let step): recordWork(step, of: caller)
         case .foundInvalid(let grant): holders.all[grant].foundInvalidAt = min(holders.all[grant].foundInvalidAt, now)
-        case .toldOfWait(let caller, let length): judgeDuration(length, since: callers[caller].askedOnClock, caller)
-        case .toldOfHold(let caller, let length): judgeDuration(length, since: callers[caller].grantedOnClock, caller)
+        case .toldOfWait(let caller, let length): checkDuration(length, since: callers[caller].askedOnClock, caller)
+        case .toldOfHold(let caller, let length): checkDuration(length, since: callers[caller].grantedOnClock, caller)
         case .toldOfPause(let client, let length):
             // The reported length is a lower bound. Clocks that are up to twice as fast are allowed.
-            judged(.answers)
+            checked(.answers)
             guard length / 2 > clients[client].pausedTime else { return }
             violate(
                 .answers,
@@ -85,17 +85,17 @@ extension Judge {
                     + Format.length(clients[client].pausedTime))
         case .strayAnswer(let client, let text): violate(.answers, "client \(client) was \(text)")
         case .unanswered(let client):
-            judged(.answers)
+            checked(.answers)
             violate(.answers, "client \(client) did not end: somebody waits for an answer")
         default: break
         }
     }
 
-    /// Judges a refusal or a loss in a world whose nodes can serve all requests.
-    private mutating func judgeLoad(_ caller: Int, _ failure: String) {
+    /// Checks a refusal or a loss in a world whose nodes can serve all requests.
+    private mutating func checkLoad(_ caller: Int, _ failure: String) {
         let client = callers[caller].client
         guard options.hasCapacity, !clients[client].isShuttingDown else { return }
-        judged(.load)
+        checked(.load)
         violate(.load, "client \(client) \(failure), although the nodes could have served all its requests in time")
     }
 
@@ -107,7 +107,7 @@ extension Judge {
     private mutating func recordGrant(
         _ caller: Int, _ resource: Int, _ attempt: Int32, _ validUntil: Instant, _ token: Int64?
     ) {
-        judged(.answers)
+        checked(.answers)
         let client = callers[caller].client
         if evidence == .everything, callers[caller].phase != .waiting {
             violate(.answers, "client \(client) was granted a lock that it does not wait for")
@@ -117,17 +117,17 @@ extension Judge {
         callers[caller].resource = resource
         waits[resource] = Starvation()
         waits[resource].triedAt = now
-        if evidence == .everything { judgeTurn(caller) }
+        if evidence == .everything { checkTurn(caller) }
         openHold(caller, resource, attempt, validUntil, token)
     }
 
     private mutating func recordRefusal(_ caller: Int) {
-        judged(.answers)
+        checked(.answers)
         let client = callers[caller].client
         if evidence == .everything, callers[caller].phase != .waiting {
             violate(.answers, "client \(client) was refused a lock that it does not wait for")
         }
-        judgePromptness(caller)
+        checkPromptness(caller)
         callers[caller].phase = .idle
         let resource = callers[caller].resource
         // The attempt is over, unless it is for another caller of the process.
@@ -137,9 +137,9 @@ extension Judge {
         changed(resource)
     }
 
-    /// Judges whether a refusal is in time. It must come at the end of the wait, or at the end of the attempt that is
+    /// Checks whether a refusal is in time. It must come at the end of the wait, or at the end of the attempt that is
     /// under way then. This may be the attempt of an earlier caller in the same process.
-    private mutating func judgePromptness(_ caller: Int) {
+    private mutating func checkPromptness(_ caller: Int) {
         let client = callers[caller].client
         let deadline = callers[caller].request.deadline
         guard evidence == .everything, deadline < .distantFuture, clients[client].isRunning,
@@ -167,9 +167,9 @@ extension Judge {
                 + "from telling before")
     }
 
-    /// Judges a duration of an event. The clock is that of the client's machine, but read outside of its process.
-    private mutating func judgeDuration(_ length: Nanoseconds, since start: Instant, _ caller: Int) {
-        judged(.durations)
+    /// Checks a duration of an event. The clock is that of the client's machine, but read outside of its process.
+    private mutating func checkDuration(_ length: Nanoseconds, since start: Instant, _ caller: Int) {
+        checked(.durations)
         let measured = clientTime(callers[caller].client) - start
         guard abs((length - measured).count) > WorldOptions.milliseconds(1) else { return }
         violate(
@@ -179,7 +179,7 @@ extension Judge {
     }
 
     private mutating func recordLoss(_ caller: Int, _ validUntil: Instant) {
-        judged(.answers)
+        checked(.answers)
         if evidence == .everything, callers[caller].phase != .held || callers[caller].isLost {
             return violate(
                 .answers, "client \(callers[caller].client) was told of the loss of a lock that it does not hold")
@@ -191,7 +191,7 @@ extension Judge {
     }
 
     private mutating func recordReleased(_ caller: Int) {
-        judged(.answers)
+        checked(.answers)
         let hold = callers[caller].hold
         // A shutdown takes only leases that are no longer valid.
         let isOverAtShutdown =
@@ -207,7 +207,7 @@ extension Judge {
     }
 
     /// Checks at the end that no caller waits for an overdue answer.
-    mutating func judgeAnswers() {
+    mutating func checkAnswers() {
         let grace =
             (options.nodeTimeout + options.fallbackDelay) * Int64(Limits.splitVotes) + options.ttl
             + WorldOptions.milliseconds(1_000)

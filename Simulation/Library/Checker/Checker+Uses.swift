@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Locks that are more than one holder at a time. Their keys are not judged, but what clients are told is.
+// Locks that are more than one holder at a time. Their keys are not checked, but what clients are told is.
 
 /// Why nobody may get a resource for a time, though nobody holds it.
 struct Reservation: Sendable {
@@ -19,7 +19,7 @@ struct Reservation: Sendable {
     var isForgotten = false
 }
 
-/// What the judge knows of a resource that is not a plain lock.
+/// What the checker knows of a resource that is not a plain lock.
 struct UseRecords: Sendable {
     /// The nodes in whose keys a release left something, for the attempt that did so last.
     var left: (attempt: Int32, nodes: NodeSet) = (-1, NodeSet())
@@ -28,7 +28,7 @@ struct UseRecords: Sendable {
     var forgotAt = -Clock.never
 }
 
-extension Judge {
+extension Checker {
     func isPlain(_ resource: Int) -> Bool { options.use(of: resource) == .plain }
 
     /// Notes the effect of a command on a resource that is not a plain lock.
@@ -43,9 +43,9 @@ extension Judge {
             }
         case .errorReply: nodes[node].erredAt = now
         case .partlySet:
-            judged(.allOrNone)
+            checked(.allOrNone)
             violate(.allOrNone, "node \(node) set some of the names that \(name(attempt)) wants, and not all")
-        case .set: if options.use(of: resource) == .several { judged(.allOrNone) }
+        case .set: if options.use(of: resource) == .several { checked(.allOrNone) }
         case .none, .created, .raised, .numbered, .deleted, .missing: break
         }
     }
@@ -66,9 +66,9 @@ extension Judge {
 
     /// Notes that a client was told that the nodes remember its work.
     mutating func recordFinished(_ caller: Int, remembered: Nanoseconds) {
-        judged(.once)
+        checked(.once)
         let resource = callers[caller].resource
-        judgeReservations(of: resource, attempt(of: caller), "was done again", besides: .minimumHold)
+        checkReservations(of: resource, attempt(of: caller), "was done again", besides: .minimumHold)
         // The nodes were told when the release began.
         reserve(caller, .done, until: callers[caller].releaseAsked + remembered.count)
     }
@@ -77,7 +77,7 @@ extension Judge {
     mutating func recordKept(_ caller: Int) {
         guard let minimum = callers[caller].request.minimumHold, callers[caller].wasValid else { return }
         let attempt = attempt(of: caller)
-        judged(.minimumHold)
+        checked(.minimumHold)
         guard attempt >= 0, works[attempt] != nil, activeFaults == 0, lastFaultAt <= attempts[Int(attempt)].start else {
             return
         }
@@ -92,9 +92,9 @@ extension Judge {
         return options.use(of: resource) == .permits ? count < options.permits : count == 0
     }
 
-    /// Judges the number of holders that believe in a permit.
+    /// Checks the number of holders that believe in a permit.
     mutating func countPermits(_ index: Int) {
-        judged(.permits)
+        checked(.permits)
         let resource = holders.all[index].resource
         let others = holders.believers[resource].filter { $0 != index && holders.all[$0].end > now }
         guard holders.all[index].end > now, others.count >= options.permits else { return }
@@ -104,9 +104,9 @@ extension Judge {
                 + "\(options.permits) permits")
     }
 
-    /// Judges a grant to a reader. It must not pass a writer that has waited for long: the writer had time to ask all nodes,
+    /// Checks a grant to a reader. It must not pass a writer that has waited for long: the writer had time to ask all nodes,
     /// which let no new readers in from then on.
-    mutating func judgePassing(_ index: Int) {
+    mutating func checkPassing(_ index: Int) {
         let hold = holders.all[index]
         guard hold.mode == .shared, hold.attempt >= 0, options.lyingLines == 0 else { return }
         let start = attempts[Int(hold.attempt)].start
@@ -116,7 +116,7 @@ extension Judge {
             else {
                 continue
             }
-            judged(.passing)
+            checked(.passing)
             let wait = start - caller.askedAt
             guard wait > passingBound else { continue }
             violate(
@@ -149,8 +149,8 @@ extension Judge {
                 isForgotten: uses[resource].forgotAt >= attempts[Int(attempt)].start))
     }
 
-    /// Judges a grant, or the end of work that is done once.
-    mutating func judgeReservations(
+    /// Checks a grant, or the end of work that is done once.
+    mutating func checkReservations(
         of resource: Int, _ attempt: Int32, _ event: String, besides other: Reservation.Cause? = nil
     ) {
         uses[resource].reservations.removeAll { $0.until <= now }

@@ -54,7 +54,7 @@ struct FencingRecords: Sendable {
     }
 }
 
-extension Judge {
+extension Checker {
     /// A number of raises that no run reaches.
     static let longestChain: Int64 = 1 << 20
 
@@ -70,13 +70,13 @@ extension Judge {
     ///
     /// The token must always be higher than those that were granted before this attempt began, whatever clocks and keys
     /// do. It must also be higher than those granted since then, as long as no two clients hold the lock at once.
-    mutating func judgeFencing(_ index: Int, on resource: Int) {
+    mutating func checkFencing(_ index: Int, on resource: Int) {
         let hold = holders.all[index]
         guard let token = hold.fencingToken else {
             guard hold.client < options.fencedClients else { return }
             return violate(.answers, "client \(hold.client) asked for a fencing token and was granted none")
         }
-        judged(.fencingRange)
+        checked(.fencingRange)
         if token > Limits.fencingProposal + Self.longestChain {
             violate(
                 .fencingRange,
@@ -91,7 +91,7 @@ extension Judge {
         var highestLost: Int64 = -1
         for earlier in fencing.grants[resource] {
             let isOrdered = earlier.grantedAt <= began || earlier.token == token
-            judged(isOrdered ? .fencingOrder : .fencingOvertaken)
+            checked(isOrdered ? .fencingOrder : .fencingOvertaken)
             if earlier.isLost {
                 highestLost = max(highestLost, earlier.token)
             } else if isOrdered {
@@ -111,7 +111,7 @@ extension Judge {
         if violatedAssumption(for: .fencingOrder, isNumberLost: highestLost >= least) == nil { findings.unexplainedFencedGrants += 1 }
         if fencing.add(grant, on: resource) {
             let node = fencing.lastLoser(of: resource)
-            judgeLostNumbers("node \(node)")
+            checkLostNumbers("node \(node)")
         }
     }
 

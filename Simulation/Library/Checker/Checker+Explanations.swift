@@ -5,7 +5,7 @@ import RedlockCore
 // A node that sets or extends a key promises to keep it for the ttl less the drift, on the holder's clock. A key that is gone
 // before that is *short*. A lease rests on a quorum of such promises, so a lost key or a wrong clock can harm it only by a short key.
 
-extension Judge {
+extension Checker {
     /// The broken assumption that can explain a failure of this oracle now, for any lease; nil if there is none.
     ///
     /// - Parameter isNumberLost: Whether lost fencing numbers explain this failure. This depends on the tokens, and not
@@ -87,7 +87,7 @@ extension Judge {
         holders.all[index].touchedBy = cause?.assumption
     }
 
-    /// Counts a grant when its belief, or the run, is over: it was judged without a violated assumption if none has touched it.
+    /// Counts a grant when its belief, or the run, is over: it was checked without a violated assumption if none has touched it.
     mutating func countExplained(_ index: Int) {
         guard !holders.all[index].isCounted else { return }
         holders.all[index].isCounted = true
