@@ -68,16 +68,16 @@ enum LockToken {
     /// Splits a script for many keys, which has all tokens in one word, into a command for each key.
     static func commands(in words: [[UInt8]]) -> [[[UInt8]]] {
         guard words.count > 4, let count = Int(String(decoding: words[2], as: UTF8.self)),
-            (2..<words.count - 3).contains(count), case let tokens = words[3 + count],
-            case let names = tokens.count / length,
-            names >= 2, [names, 2 * names].contains(count), !tokens.contains(0x20)
+            (2..<words.count - 3).contains(count), case let ownerIDs = words[3 + count],
+            case let names = ownerIDs.count / length,
+            names >= 2, [names, 2 * names].contains(count), !ownerIDs.contains(0x20)
         else { return [words] }
         let argument = words[(4 + count)...].prefix(1).filter { !$0.isEmpty }
-        return (0..<names).map { [words[0], words[3 + $0], Array(tokens[($0 * length)...].prefix(length))] + argument }
+        return (0..<names).map { [words[0], words[3 + $0], Array(ownerIDs[($0 * length)...].prefix(length))] + argument }
     }
 
     struct Sight: Hashable, Sendable {
-        let token: String
+        let ownerID: String
         let resource: Int
         /// Whether the command only gives up the token: nothing follows the token, or only `quietly`. A release may be
         /// the first command seen of an attempt, if a connection died with all earlier ones.
@@ -91,7 +91,7 @@ enum LockToken {
         else { return nil }
         guard let index = words[(place + 1)...].firstIndex(where: isToken) else { return nil }
         return Sight(
-            token: String(decoding: words[index].prefix(length), as: UTF8.self), resource: resource,
+            ownerID: String(decoding: words[index].prefix(length), as: UTF8.self), resource: resource,
             isRelease: index == words.count - 1 || words.last == [UInt8]("quietly".utf8))
     }
 }

@@ -68,11 +68,11 @@ final class KeyWatch: Sendable {
 
     private func record(_ values: [BlockingClient.Answer], _ known: inout [String], at time: Int64) {
         for (resource, value) in values.enumerated() {
-            var token = ""
-            if case .string(let text) = value { token = LiveKeys.token(in: text) }
-            guard token != known[resource] else { continue }
-            known[resource] = token
-            history.add(LiveRecord(.key(node: node.index, resource: resource, token: token), at: time))
+            var ownerID = ""
+            if case .string(let text) = value { ownerID = LiveKeys.ownerID(in: text) }
+            guard ownerID != known[resource] else { continue }
+            known[resource] = ownerID
+            history.add(LiveRecord(.key(node: node.index, resource: resource, ownerID: ownerID), at: time))
         }
     }
 

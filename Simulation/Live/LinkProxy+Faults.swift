@@ -5,7 +5,7 @@ extension LinkProxy {
     /// What the proxy of one client saw on the wire.
     enum Sight: Sendable {
         /// A token was sent with a command.
-        case token(LockToken.Sight, node: Int)
+        case ownerID(LockToken.Sight, node: Int)
         /// A command on this resource was delivered from a connection that the client had given up.
         case late(resource: Int, node: Int)
     }
@@ -24,7 +24,7 @@ extension LinkProxy {
                     sniffer.feed(bytes) { words in
                         guard let sight = LockToken.find(in: words, resources: resources) else { return }
                         touched = sight.resource
-                        seen(.token(sight, node: node), time)
+                        seen(.ownerID(sight, node: node), time)
                     }
                     return touched
                 }

@@ -4,7 +4,7 @@ internal import RedlockPlatform
 final class LiveHistory: Sendable {
     private struct State {
         var records: [LiveRecord] = []
-        var tokens: Set<String> = []
+        var ownerIDs: Set<String> = []
         /// When the keys of each node were read: from the request to the answer.
         var looks: [[Look]]
     }
@@ -28,10 +28,10 @@ final class LiveHistory: Sendable {
     }
 
     /// Records the first appearance of a token.
-    func saw(token: String, resource: Int, client: Int, at time: Int64) {
+    func saw(ownerID: String, resource: Int, client: Int, at time: Int64) {
         state.withLock { state in
-            guard state.tokens.insert(token).inserted else { return }
-            state.records.append(LiveRecord(.attempt(token: token, resource: resource), at: time, client: client))
+            guard state.ownerIDs.insert(ownerID).inserted else { return }
+            state.records.append(LiveRecord(.attempt(ownerID: ownerID, resource: resource), at: time, client: client))
         }
     }
 

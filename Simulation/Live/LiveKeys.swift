@@ -15,7 +15,7 @@ enum LiveKeys {
     }
 
     /// The token in the value of a key. Empty for a reservation, because nobody holds the lock then.
-    static func token(in value: String) -> String {
+    static func ownerID(in value: String) -> String {
         isReservation(value) ? "" : String(value.prefix(LockToken.length))
     }
 

@@ -88,7 +88,7 @@ struct LiveReading {
 
     private mutating func read() {
         for record in records {
-            if case .attempt(let token, _) = record.content { attemptNumbers[token] = Int32(attemptNumbers.count) }
+            if case .attempt(let ownerID, _) = record.content { attemptNumbers[ownerID] = Int32(attemptNumbers.count) }
         }
         for node in nodeClocks.indices { add(.nodeClock(node, nodeClocks[node], step: 0), at: start) }
         for client in 0..<options.clients { begin(client, at: start) }
@@ -117,15 +117,15 @@ struct LiveReading {
         case .clientGone:
             add(.clientEnded(record.client, HistoryRecord.crashed), at: record.at)
             trace.append(TraceRecord(.client, at: at, client: record.client, text: "its process is gone"))
-        case .attempt(let token, let resource):
-            let number = attemptNumbers[token] ?? -1
+        case .attempt(let ownerID, let resource):
+            let number = attemptNumbers[ownerID] ?? -1
             latestAttempts[record.client * options.resources + resource] = number
             add(.attempt(number, client: record.client, resource: resource, ttl: options.ttl), at: record.at)
         case .lateCommand: verdict.outcome.marks.insert(.setOnOldConnection)
-        case .key(let node, let resource, let token):
-            let attempt = attemptNumbers[token] ?? -1
+        case .key(let node, let resource, let ownerID):
+            let attempt = attemptNumbers[ownerID] ?? -1
             let key =
-                token.isEmpty
+                ownerID.isEmpty
                 ? nil : HistoryRecord.Key(attempt: attempt, expiresAt: HistoryRecord.Key.unknown)
             add(.key(node: node, resource: resource, key, .unseen), at: record.at)
             trace.append(

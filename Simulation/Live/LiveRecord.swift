@@ -5,11 +5,11 @@ struct LiveRecord: Sendable {
         /// The process is gone, so its leases no longer count.
         case clientGone
         /// A token was sent to a node for the first time, in a command that is not a release.
-        case attempt(token: String, resource: Int)
+        case attempt(ownerID: String, resource: Int)
         /// A command was delivered after its client had closed the connection.
         case lateCommand(resource: Int, node: Int)
         /// The token that a node has for a resource from now on, according to a look at the node.
-        case key(node: Int, resource: Int, token: String)
+        case key(node: Int, resource: Int, ownerID: String)
         /// A fault of the schedule began; the value is its index.
         case faultBegan(Int)
         case faultEnded(Int)

@@ -133,9 +133,9 @@ extension LiveRun {
         let resources = LiveKeys.numbers(options.resources)
         try proxy.start(of: client, seed: schedule.seed, resources: resources) { [history] sight, time in
             switch sight {
-            case .token(let sight, _):
+            case .ownerID(let sight, _):
                 guard !sight.isRelease else { return }
-                history.saw(token: sight.token, resource: sight.resource, client: client, at: time)
+                history.saw(ownerID: sight.ownerID, resource: sight.resource, client: client, at: time)
             case .late(let resource, let node):
                 history.add(LiveRecord(.lateCommand(resource: resource, node: node), at: time, client: client))
             }

@@ -13,7 +13,7 @@ extension Redlock.Configuration {
         /// Host and process, and then this text, such as the name of a job: at most 40 bytes of printable ASCII.
         public static func process(adding text: String) -> Holder { Holder(isNamed: true, text: text) }
 
-        /// No name. A key holds a token alone, and connections have no name.
+        /// No name. A key holds an owner ID alone, and connections have no name.
         public static let anonymous = Holder(isNamed: false, text: "")
 
         /// The name of this process now: a child process has another one.

@@ -36,7 +36,7 @@ public class Lease: @unchecked Sendable {
 
     package static let idDigits = 12
 
-    static func id(of token: Token) -> String { String(token.description.prefix(idDigits)) }
+    static func id(of token: OwnerID) -> String { String(token.description.prefix(idDigits)) }
 
     deinit {
         if !state.releaseBegun { driver.post(.drop(lock), here: false) }

@@ -15,7 +15,7 @@ public struct LeaseTicket: Hashable, Sendable {
     public let ttl: Duration
     /// The fencing token of the lease; nil for none.
     public let fencingToken: Int64?
-    let token: Token
+    let ownerID: OwnerID
     /// Nil in a ticket that ends after the resource.
     let origin: TicketOrigin?
 
@@ -26,7 +26,7 @@ public struct LeaseTicket: Hashable, Sendable {
         resource = lease.resource
         ttl = Duration(lease.ttl)
         fencingToken = lease.fencingTokenIfAny
-        token = lease.state.token
+        ownerID = lease.state.ownerID
         origin = TicketOrigin(lease.redlock)
     }
 }
@@ -38,7 +38,7 @@ extension LeaseTicket: LosslessStringConvertible {
     public var description: String {
         let milliseconds = Int64(ttl / .milliseconds(1))
         let lease = [
-            token.description, String(milliseconds), fencingToken.map(String.init) ?? "-", Self.digits(resource.bytes),
+            ownerID.description, String(milliseconds), fencingToken.map(String.init) ?? "-", Self.digits(resource.bytes),
         ]
         let place = origin.map { [Self.digits($0.keyPrefix), $0.nodesText] } ?? []
         return ([Self.mark] + lease + place).joined(separator: ".")
@@ -47,7 +47,7 @@ extension LeaseTicket: LosslessStringConvertible {
     /// Reads a ticket; nil if the text is none.
     public init?(_ description: String) {
         let parts = description.split(separator: ".", omittingEmptySubsequences: false)
-        guard [5, 7].contains(parts.count), parts[0] == Self.mark, let token = Token([UInt8](parts[1].utf8)),
+        guard [5, 7].contains(parts.count), parts[0] == Self.mark, let ownerID = OwnerID([UInt8](parts[1].utf8)),
             let milliseconds = Int64(parts[2]), milliseconds > 0,
             .milliseconds(milliseconds) <= Redlock.Configuration.longestTTL,
             let name = Self.bytes(parts[4]), !name.isEmpty
@@ -62,7 +62,7 @@ extension LeaseTicket: LosslessStringConvertible {
             parts.count == 5 ? nil : Self.bytes(parts[5]).flatMap { TicketOrigin(keyPrefix: $0, nodesText: parts[6]) }
         guard parts.count == 5 || origin != nil else { return nil }
         guard name.count + (origin?.keyPrefix.count ?? 0) <= Limits.resourceBytes else { return nil }
-        self.token = token
+        self.ownerID = ownerID
         ttl = .milliseconds(milliseconds)
         resource = Resource(bytes: name)
     }
@@ -154,7 +154,7 @@ extension Redlock {
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ticket.ttl), driver.clock.now())
         (details.maximumAttempts, details.extendsItself) = (1, autoRenew)
         driver.post(
-            .adopt(request, ticket.resource, details, Adoption(ticket.token, fencingToken: ticket.fencingToken)))
+            .adopt(request, ticket.resource, details, Adoption(ticket.ownerID, fencingToken: ticket.fencingToken)))
         // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.
         await Suspension.wait { request.suspend($0) }
         do throws(RedlockError) {
@@ -174,7 +174,7 @@ extension Redlock {
         }
     }
 
-    /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's token.
+    /// Releases the lock of a ticket: deletes its key on each node where the key still has the ticket's owner ID.
     ///
     /// It never extends the lock, and nodes in quarantine count. It uses the ticket's key prefix. It takes the time of
     /// two commands at most (see ``Configuration/nodeTimeout``), and can be repeated.
@@ -186,7 +186,7 @@ extension Redlock {
         let origin = ticket.origin ?? TicketOrigin(self)
         let key = origin.keyPrefix + ticket.resource.bytes
         let looks = await look(at: [key])[0]
-        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ticket.token)), looks).map {
+        let votes = zip(await driver(for: key).adminRequest(.release(key: key, ticket.ownerID)), looks).map {
             answers, look -> Vote in
             if let answer = answers.all.first { return answer.vote }
             // The look knows why there is no connection.
@@ -214,7 +214,7 @@ extension Redlock {
         guard ticket.origin?.sharesList(with: self) != false else { return false }
         let keys = await look(at: [key])[0].map { try? $0.get() }
         let possible = NodeSet(first: keys.count).filter {
-            keys[$0] == nil || keys[$0]?.value?.owner?.token == ticket.token
+            keys[$0] == nil || keys[$0]?.value?.owner?.ownerID == ticket.ownerID
         }
         return !Quorum(nodes: keys.count, lists: lists).isMetInOneList(by: possible)
     }

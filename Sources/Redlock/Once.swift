@@ -95,7 +95,7 @@ extension Lease {
             String(decoding: resource.bytes[(end + 1)...], as: UTF8.self),
             milliseconds: Nanoseconds(time).millisecondsRoundedUp)
         let command = Command(
-            note, key: redlock.configuration.keyPrefixBytes + resource.bytes[...end], token: .anonymous)
+            note, key: redlock.configuration.keyPrefixBytes + resource.bytes[...end], ownerID: .anonymous)
         driver.post(.adminRequest(.send([command]), Answering()))
     }
 

@@ -6,37 +6,37 @@ package struct Break: Sendable {
 
     /// The holder's name on most nodes.
     package let label: String
-    /// The commands for all nodes. Each changes only a key with its token.
+    /// The commands for all nodes. Each changes only a key with its owner ID.
     package private(set) var commands: [Command] = []
 
-    /// Nil if no node has a token that begins with the digits.
+    /// Nil if no node has an owner ID that begins with the digits.
     ///
     /// - Parameter keys: What each node says; nil for a node that did not answer.
     package init?(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], digits: String) throws(AmbiguousToken) {
-        func tokens(_ values: [StoredValue]) -> Set<Token> {
-            Set(values.compactMap { $0.owner?.token }.filter { $0.description.utf8.starts(with: digits.utf8) })
+        func ownerIDs(_ values: [StoredValue]) -> Set<OwnerID> {
+            Set(values.compactMap { $0.owner?.ownerID }.filter { $0.description.utf8.starts(with: digits.utf8) })
         }
         let values = keys.compactMap { $0?.value }
-        let held = tokens(LockReport(keys, lists: lists).holders)
-        let found = held.isEmpty ? tokens(values.flatMap(\.holders)) : held
+        let held = ownerIDs(LockReport(keys, lists: lists).holders)
+        let found = held.isEmpty ? ownerIDs(values.flatMap(\.holders)) : held
         guard found.count <= 1 else { throw AmbiguousToken() }
-        // Of very many readers, the nodes list only some. A whole token needs no list.
+        // Of very many readers, the nodes list only some. A whole owner ID needs no list.
         let isListCut = keys.contains { $0?.rowCount ?? 0 > Limits.reportedRows }
-        guard let token = found.first ?? (isListCut ? Token(digits.utf8) : nil) else { return nil }
+        guard let ownerID = found.first ?? (isListCut ? OwnerID(digits.utf8) : nil) else { return nil }
 
-        let entries = values.compactMap { value in value.holders.first { $0.owner?.token == token } }
+        let entries = values.compactMap { value in value.holders.first { $0.owner?.ownerID == ownerID } }
         let entry = entries.mostCommon { $0 }
         label = entry?.owner?.label ?? ""
-        // Copies of the slot's marker have other tokens. An old marker that one node has kept stands only for itself.
+        // Copies of the slot's marker have other owner IDs. An old marker that one node has kept stands only for itself.
         let isSlot = entry?.isMarker == true && !held.isEmpty
         for value in values {
             switch value {
-            case .done(let marker, _) where isSlot || marker == token:
+            case .done(let marker, _) where isSlot || marker == ownerID:
                 add(.marker(marker, key: key, milliseconds: 0))
-            case .lock(token, _):
-                add(Command(.verb(.release()), key: key, token: token))
+            case .lock(ownerID, _):
+                add(Command(.verb(.release()), key: key, ownerID: ownerID))
             case .rows(let want, _):
-                add(Command(.verb(.release()), key: key, token: token, mode: want.mode))
+                add(Command(.verb(.release()), key: key, ownerID: ownerID, mode: want.mode))
             case .done, .lock, .reserved, .other: break
             }
         }

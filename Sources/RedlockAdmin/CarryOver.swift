@@ -29,14 +29,14 @@ package enum CarryOver: Hashable, Sendable {
         // For how long clients are kept out. Fewer nodes than a quorum do that, if the others are too few or away.
         let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedRemains) } }
         let longest = times.filter { quorum.isOutOfReach(without: nodes(lasting: $0).union(silent)) }.max()
-        guard let token = report.value?.owner?.token, let time = longest else {
+        guard let ownerID = report.value?.owner?.ownerID, let time = longest else {
             self = .nothing
             return
         }
         let command =
             report.value?.isMarker == true
-            ? Command.marker(token, key: key, milliseconds: time.millisecondsRoundedUp)
-            : Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, token: token)
+            ? Command.marker(ownerID, key: key, milliseconds: time.millisecondsRoundedUp)
+            : Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, ownerID: ownerID)
         // The keys were not all set in the same moment.
         let having = nodes(lasting: time - maximumTTL)
         let isConfirmed = quorum.isOutOfReach(without: having)

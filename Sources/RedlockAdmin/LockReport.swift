@@ -46,10 +46,10 @@ package struct LockReport: Hashable, Sendable {
         var values: [StoredValue] = []
         var nodes = NodeSet()
 
-        /// The most common label of the most common token.
+        /// The most common label of the most common owner ID.
         var value: StoredValue? {
-            let token = values.mostCommon { $0.owner?.token }?.owner?.token
-            return values.filter { $0.owner?.token == token }.mostCommon { $0 }
+            let ownerID = values.mostCommon { $0.owner?.ownerID }?.owner?.ownerID
+            return values.filter { $0.owner?.ownerID == ownerID }.mostCommon { $0 }
         }
     }
 
@@ -133,11 +133,11 @@ extension StoredValue {
     }
 
     /// The same for all keys of one holder, whatever their labels. All markers of a slot count as one, because a client that
-    /// passes a marker on gives it its own token.
+    /// passes a marker on gives it its own owner ID.
     fileprivate var identity: StoredValue {
         switch self {
-        case .lock(let token, _): .lock(token, label: "")
-        case .done: .done(Token(number: 0), label: "")
+        case .lock(let ownerID, _): .lock(ownerID, label: "")
+        case .done: .done(OwnerID(number: 0), label: "")
         case .rows, .reserved, .other: self
         }
     }

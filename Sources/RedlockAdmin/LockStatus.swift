@@ -197,8 +197,8 @@ extension LockStatus {
 extension LockStatus.Owner {
     init(_ value: StoredValue) {
         switch value {
-        case .lock(let token, let label), .done(let token, let label):
-            self.init(id: token.description, name: label, isForeign: false)
+        case .lock(let ownerID, let label), .done(let ownerID, let label):
+            self.init(id: ownerID.description, name: label, isForeign: false)
         case .other(let bytes): self.init(id: StoredValue.cut(bytes), name: "", isForeign: true)
         case .rows, .reserved: preconditionFailure("it has not one owner")
         }

@@ -83,7 +83,7 @@ extension Redlock {
                 found = try Break(key, reports.map { try? $0.get() }, lists: lists, digits: digits)
             } catch {
                 throw RedlockError(
-                    .invalidArgument, "several owner IDs begin with \(digits): give all \(Token.digits) digits",
+                    .invalidArgument, "several owner IDs begin with \(digits): give all \(OwnerID.digits) digits",
                     resource: resource)
             }
             if let holder, let name = found?.label, !name.contains(holder) {

@@ -12,7 +12,7 @@ package enum Defect: String, Sendable, CaseIterable {
     case noDrift = "no-drift"
     case lapsedLeaseExtended = "lapsed-lease-extended"
 
-    // Tokens and releases
+    // Owner IDs and releases
     case oneToken = "one-token"
     case noReleaseOnFailure = "no-release-on-failure"
     case releaseWhereGranted = "release-where-granted"

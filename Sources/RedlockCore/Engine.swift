@@ -244,9 +244,9 @@ extension Engine {
 // MARK: - What shells may read
 
 extension Engine {
-    /// The token of the request's current attempt; nil if the request is over or has not begun.
-    package func token(of lock: LockID) -> Token? {
-        requests.locks.place(of: lock).flatMap { requests.locks[$0].readAttempt(\.token) }
+    /// The owner ID of the request's current attempt; nil if the request is over or has not begun.
+    package func ownerID(of lock: LockID) -> OwnerID? {
+        requests.locks.place(of: lock).flatMap { requests.locks[$0].readAttempt(\.ownerID) }
     }
 
     /// Why a node casts no votes; nil if it does.

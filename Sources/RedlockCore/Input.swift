@@ -110,7 +110,7 @@ package enum Report: Sendable {
     case queued(LockID, behind: Int)
     /// `waited`: the time since the request.
     case refused(LockID, Refusal, retryAt: Instant?, waited: Nanoseconds)
-    case granted(LockID, Grant, Token, waited: Nanoseconds)
+    case granted(LockID, Grant, OwnerID, waited: Nanoseconds)
     case extended(LockID, validUntil: Instant, votes: [Vote])
     case notExtended(LockID, ExtensionRefusal)
     case repaired(LockID, node: Int)

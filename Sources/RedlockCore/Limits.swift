@@ -36,7 +36,7 @@ package enum Limits {
     /// Bytes of one resource name, including its prefix.
     package static let resourceBytes = 1_024
 
-    /// Bytes of the label that follows the token in the value of a key.
+    /// Bytes of the label that follows the owner ID in the value of a key.
     package static let labelBytes = 128
     /// Bytes of the text that a user adds to that label. Host name, process ID and start time take the rest.
     package static let holderBytes = 40

@@ -65,12 +65,12 @@ package struct AcquireRequest: Hashable, Sendable {
 
 /// The lease that a request adopts.
 package struct Adoption: Hashable, Sendable {
-    package let token: Token
+    package let ownerID: OwnerID
     /// The fencing token of the lease; nil for none.
     package let fencingToken: Int64?
 
-    package init(_ token: Token, fencingToken: Int64?) {
-        self.token = token
+    package init(_ ownerID: OwnerID, fencingToken: Int64?) {
+        self.ownerID = ownerID
         self.fencingToken = fencingToken
     }
 }

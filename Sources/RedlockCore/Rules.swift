@@ -72,7 +72,7 @@ package struct Rules: Sendable {
 
     /// The token of an attempt: always a fresh one. If all attempts had one token, a delayed release of the first
     /// attempt would delete the key of the second.
-    package func token(previous: Token?, fresh: Token) -> Token {
+    package func ownerID(previous: OwnerID?, fresh: OwnerID) -> OwnerID {
         if defect == .oneToken { return previous ?? fresh }
         return fresh
     }

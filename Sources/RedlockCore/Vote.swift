@@ -6,7 +6,7 @@ package enum Vote: Hashable, Sendable {
     case granted
     /// Our key is set, but the node has this fencing number, which is not lower than the proposed one.
     case fencingTokenTooLow(Int64)
-    /// The key holds another token.
+    /// The key holds another owner ID.
     case heldByAnother
     /// The key is not there. Only for extensions and releases.
     case missing

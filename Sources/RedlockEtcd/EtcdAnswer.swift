@@ -10,7 +10,7 @@ struct EtcdFailure: Error, Hashable, Sendable {
     /// Nil unless etcd answered. Then nothing was done, and other requests may succeed.
     var errorKind: NodeError.Kind?
     var isLeaseMissing = false
-    /// The token of the client is over, or etcd has forgotten it.
+    /// The owner ID of the client is over, or etcd has forgotten it.
     var isSignedOut = false
     /// The cluster does not check users yet.
     var hasNoUsers = false

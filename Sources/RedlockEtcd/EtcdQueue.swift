@@ -57,8 +57,8 @@ struct EtcdQueue {
     private var leases: EtcdLeases
     /// The leases whose time is being asked for.
     private var questions: Set<Int64> = []
-    /// The numbers of the acquires that are not sent yet, and that no other command with their token follows.
-    private var unsentAcquires: [Token: Int] = [:]
+    /// The numbers of the acquires that are not sent yet, and that no other command with their owner ID follows.
+    private var unsentAcquires: [OwnerID: Int] = [:]
     /// When the next command gives up.
     private(set) var deadline: Int64?
 
@@ -74,8 +74,8 @@ struct EtcdQueue {
             return entry.state = .answered(answer)
         }
         guard let command = script.command else { return }
-        let acquire = unsentAcquires.removeValue(forKey: command.token)
-        if script.isAcquire { unsentAcquires[command.token] = answered + entries.count }
+        let acquire = unsentAcquires.removeValue(forKey: command.ownerID)
+        if script.isAcquire { unsentAcquires[command.ownerID] = answered + entries.count }
         // Otherwise many requests for one resource that are cancelled at once would each take two transactions.
         if case .release(.nothing) = command.verb, let acquire {
             fail(acquire - answered, "not sent, because the lock is released already")
@@ -97,8 +97,8 @@ struct EtcdQueue {
 
     private mutating func setState(_ state: Entry.State, of index: Int) {
         entries[index].state = state
-        if let token = entries[index].script.command?.token, unsentAcquires[token] == answered + index {
-            unsentAcquires[token] = nil
+        if let ownerID = entries[index].script.command?.ownerID, unsentAcquires[ownerID] == answered + index {
+            unsentAcquires[ownerID] = nil
         }
     }
 }

@@ -72,35 +72,35 @@ extension EtcdScript {
     }
 
     private init(_ verb: Verb, of command: Command, _ label: String) {
-        let (key, token) = (command.key, command.token)
+        let (key, ownerID) = (command.key, command.ownerID)
         let place = EtcdKeys.lock(key)
-        let value = [UInt8]("\(token) \(label)".utf8)
+        let value = [UInt8]("\(ownerID) \(label)".utf8)
         switch verb {
         case .take(let milliseconds, let take):
             self.init(taking: key, value, seconds: Self.seconds(milliseconds), take)
         case .raise(let number):
             self.init(key) { _ in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(place, by: token), [Self.raise(key, to: number)], else: [EtcdRequest.range(place)])
+                    if: Self.isHeld(place, by: ownerID), [Self.raise(key, to: number)], else: [EtcdRequest.range(place)])
             } answer: { result in
                 guard let response = result.responses.first else { return Self.tooFewResponses }
                 guard result.succeeded else { return response.pair == nil ? .missing : .refused() }
                 return Self.raised(response)
             }
         case .extend(let milliseconds):
-            self.init(extending: key, token, seconds: Self.seconds(milliseconds))
+            self.init(extending: key, ownerID, seconds: Self.seconds(milliseconds))
         case .repair(let milliseconds):
-            self.init(repairing: key, token, value, seconds: Self.seconds(milliseconds))
+            self.init(repairing: key, ownerID, value, seconds: Self.seconds(milliseconds))
         case .release(.nothing):
             self.init(key) { _ in
-                EtcdRequest.transaction(if: Self.isHeld(place, by: token), [EtcdRequest.delete(place)])
+                EtcdRequest.transaction(if: Self.isHeld(place, by: ownerID), [EtcdRequest.delete(place)])
             } answer: {
                 $0.succeeded ? .released : .missing
             }
         case .release(let remains):
             self.init(key, seconds: Self.seconds(remains.milliseconds)) { context in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(place, by: token), [EtcdRequest.put(place, nil, lease: context.lease)],
+                    if: Self.isHeld(place, by: ownerID), [EtcdRequest.put(place, nil, lease: context.lease)],
                     else: [EtcdRequest.range(place)])
             } answer: {
                 $0.succeeded ? .granted : $0.responses.first?.pair == nil ? .missing : .refused()
@@ -123,9 +123,9 @@ extension EtcdScript {
 
     private static func seconds(_ milliseconds: Int64) -> Int64 { (milliseconds + 999) / 1_000 }
 
-    /// The value of a lock is the token, a space and a label.
-    private static func isHeld(_ place: [UInt8], by token: Token) -> [JSON] {
-        let value = [UInt8](token.description.utf8)
+    /// The value of a lock is the owner ID, a space and a label.
+    private static func isHeld(_ place: [UInt8], by ownerID: OwnerID) -> [JSON] {
+        let value = [UInt8](ownerID.description.utf8)
         return [
             EtcdRequest.value(of: place, is: .greater, value),
             EtcdRequest.value(of: place, is: .less, value + [UInt8(ascii: " ") + 1]),
@@ -148,7 +148,7 @@ extension EtcdScript {
             let responses = result.responses
             guard result.succeeded else {
                 guard take != .plain else { return .answer(.refused()) }
-                let owner = responses.first?.pair.flatMap { Token($0.value.prefix(Token.digits)) } ?? .anonymous
+                let owner = responses.first?.pair.flatMap { OwnerID($0.value.prefix(OwnerID.digits)) } ?? .anonymous
                 return Self.remaining(of: responses.first?.pair) { .refused(remaining: $0, owner: owner) }
             }
             guard responses.count == 1 + raise.count else { return .answer(Self.tooFewResponses) }
@@ -156,14 +156,14 @@ extension EtcdScript {
         }
     }
 
-    /// Raises the expiry of the key to this time from now if it holds the token, and never lowers it.
+    /// Raises the expiry of the key to this time from now if it holds the owner ID, and never lowers it.
     ///
     /// A lease runs from its grant. So a request that arrives late must not replace the lease of a later one.
-    private init(extending key: [UInt8], _ token: Token, seconds: Int64) {
+    private init(extending key: [UInt8], _ ownerID: OwnerID, seconds: Int64) {
         let place = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: Self.isHeld(place, by: token) + [
+                if: Self.isHeld(place, by: ownerID) + [
                     Self.isNotLonger(place, than: seconds),
                     EtcdRequest.revision(of: place, is: .less, context.revision + 1),
                 ],
@@ -171,12 +171,12 @@ extension EtcdScript {
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair else { return .answer(.missing) }
-            guard pair.token == token else { return .answer(.refused()) }
-            return .instead(EtcdScript(extending: key, token, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+            guard pair.ownerID == ownerID else { return .answer(.refused()) }
+            return .instead(EtcdScript(extending: key, ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 
-    private init(repairing key: [UInt8], _ token: Token, _ value: [UInt8], seconds: Int64) {
+    private init(repairing key: [UInt8], _ ownerID: OwnerID, _ value: [UInt8], seconds: Int64) {
         let place = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
@@ -184,8 +184,8 @@ extension EtcdScript {
                 else: [EtcdRequest.range(place)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
-            guard let pair = result.responses.first?.pair, pair.token == token else { return .answer(.refused()) }
-            return .instead(EtcdScript(extending: key, token, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+            guard let pair = result.responses.first?.pair, pair.ownerID == ownerID else { return .answer(.refused()) }
+            return .instead(EtcdScript(extending: key, ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 
@@ -206,8 +206,8 @@ extension EtcdScript {
 }
 
 extension EtcdPair {
-    /// The token of the holder; nil for a key of another program.
-    fileprivate var token: Token? { if case .lock(let token, _) = StoredValue(value) { token } else { nil } }
+    /// The owner ID of the holder; nil for a key of another program.
+    fileprivate var ownerID: OwnerID? { if case .lock(let ownerID, _) = StoredValue(value) { ownerID } else { nil } }
 }
 
 // MARK: - Fencing numbers

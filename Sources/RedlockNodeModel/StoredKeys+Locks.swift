@@ -13,10 +13,10 @@ extension StoredKeys {
         guard knows(command) else { return (Self.unknownScript, .nothing) }
         for resource in resources { dropExpired(resource, at: reading) }
         let wall = Self.wall(reading)
-        let isForeign = resources.contains { held($0).map { $0.token != command.token || $0.form != .lock } ?? false }
+        let isForeign = resources.contains { held($0).map { $0.ownerID != command.ownerID || $0.form != .lock } ?? false }
         let isGone = resources.contains { held($0) == nil }
         func entry(_ milliseconds: Int64) -> Entry {
-            Entry(token: command.token, expiresAt: wall + milliseconds, origin: origin)
+            Entry(ownerID: command.ownerID, expiresAt: wall + milliseconds, origin: origin)
         }
         switch command.verb {
         case .take(let milliseconds, .plain):
@@ -58,7 +58,7 @@ extension StoredKeys {
         var deleted: Entry?
         for resource in resources {
             let entry = held(resource).flatMap {
-                $0.token == command.token && $0.form == .lock || defects.deletesWithoutCheck ? $0 : nil
+                $0.ownerID == command.ownerID && $0.form == .lock || defects.deletesWithoutCheck ? $0 : nil
             }
             if entry != nil { forget(resource) }
             deleted = deleted ?? entry
@@ -71,12 +71,12 @@ extension StoredKeys {
     {
         let current = held(resource)
         guard remains != .marker(milliseconds: 0) else {
-            guard current?.form == .marker, current?.token == entry.token else { return (.missing, .nothing) }
+            guard current?.form == .marker, current?.ownerID == entry.ownerID else { return (.missing, .nothing) }
             forget(resource)
             return (.granted, .left)
         }
         if let current {
-            guard current.token == entry.token || defects.marksOverOthers && remains.isMarker else {
+            guard current.ownerID == entry.ownerID || defects.marksOverOthers && remains.isMarker else {
                 return (.refused(), .nothing)
             }
             if current.form == .marker, !defects.marksOverOthers {

@@ -6,8 +6,8 @@ extension StoredKeys {
     /// What the server has in the key.
     func value(of entry: Entry) -> String {
         switch entry.form {
-        case .lock: entry.token.description
-        case .marker: Command.markerPrefix + entry.token.reversed.description
+        case .lock: entry.ownerID.description
+        case .marker: Command.markerPrefix + entry.ownerID.reversed.description
         case .reserved(let order): "\(StoredValue.reservedPrefix)\(order)"
         case .rows(let want): want.permits.map { "\(StoredValue.permitsPrefix)\($0)" } ?? StoredValue.readers
         }
@@ -23,7 +23,7 @@ extension StoredKeys {
         let isOther = !isRows && held(resource).map { !(defects.readersIgnoreWriters && $0.form == .lock) } == true
         var others = isRows ? rows[resource].filter { $0.expiresAt >= wall } : []
         // A holder is known by its permit too, but not to an operator.
-        let own = others.firstIndex { $0.token == command.token && ($0.permit == permit || command.isForeign) }
+        let own = others.firstIndex { $0.ownerID == command.ownerID && ($0.permit == permit || command.isForeign) }
         if command.isTake || command.setsKey && own == nil, let error = memoryError { return (.error(error), .nothing) }
         let ttl: Int64
         switch command.verb {
@@ -51,7 +51,7 @@ extension StoredKeys {
         }
         let earlier = own.map { others.remove(at: $0).expiresAt } ?? 0
         others.append(
-            Row(token: command.token, expiresAt: max(command.isTake ? 0 : earlier, wall + ttl), permit: permit))
+            Row(ownerID: command.ownerID, expiresAt: max(command.isTake ? 0 : earlier, wall + ttl), permit: permit))
         store(others, want, origin, resource, wall)
         guard command.isTake else { return (.granted, .nothing) }
         leave(command, resource)
@@ -74,7 +74,7 @@ extension StoredKeys {
             return .refused(.otherPermits(Int(count)))
         }
         let room = want.permits.map { $0 - holders.count } ?? .max
-        let (obstacle, end, owner): (Obstacle, Int64, Token?)
+        let (obstacle, end, owner): (Obstacle, Int64, OwnerID?)
         if isOther, let key = keys[resource] {
             (obstacle, end, owner) = (.holder, key.expiresAt, key.owner)
         } else if room > 0, let entry = firstNotPassed(by: command, resource, room: room, wall) {
@@ -82,7 +82,7 @@ extension StoredKeys {
         } else if isTaken(permit, want, holders), let count = want.permits {
             let free = (0..<count).map { number in !holders.contains { $0.permit.map(Int.init) == number } }
             (obstacle, end) = (.permitTaken(free: free), holders.map(\.expiresAt).min() ?? wall)
-            owner = holders.first { $0.permit == permit }?.token
+            owner = holders.first { $0.permit == permit }?.ownerID
         } else {
             return nil
         }
@@ -118,7 +118,7 @@ extension StoredKeys {
             for index in rows.indices { self.rows[resource][index].expiresAt = last }
         }
         keys[resource] = last.map {
-            var entry = Entry(token: Token(number: 0), expiresAt: max($0, wall + 1), origin: origin)
+            var entry = Entry(ownerID: OwnerID(number: 0), expiresAt: max($0, wall + 1), origin: origin)
             entry.form = .rows(want)
             return entry
         }

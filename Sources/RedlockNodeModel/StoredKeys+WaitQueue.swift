@@ -77,7 +77,7 @@ extension StoredKeys {
         if isFree, !defects.reservesNothing {
             recordChange(resource)
             keys[resource] = Entry(
-                token: .anonymous, expiresAt: max(head.expiresAt, wall + 1), origin: Origin(attempt: -1))
+                ownerID: .anonymous, expiresAt: max(head.expiresAt, wall + 1), origin: Origin(attempt: -1))
             keys[resource]?.form = .reserved(order)
         }
         let isNews = isFree ? form != .reserved(order) : mayShare && form == .rows(head.waiter.want)
@@ -98,5 +98,5 @@ extension Command {
 
 extension StoredKeys.Entry {
     /// The owner that a refusal names.
-    var owner: Token { form == .lock ? token : .anonymous }
+    var owner: OwnerID { form == .lock ? ownerID : .anonymous }
 }

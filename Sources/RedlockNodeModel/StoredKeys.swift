@@ -7,16 +7,16 @@ package import RedlockCore
 ///
 /// Resources are numbered from zero. A resource has a key, a fencing number, or both.
 package struct StoredKeys: Sendable {
-    /// A key as Redis stores it. Its value is the token.
+    /// A key as Redis stores it. Its value is the owner ID.
     package struct Entry: Sendable {
-        package var token: Token
+        package var ownerID: OwnerID
         package var form = Form.lock
         /// In milliseconds of the node's wall clock. The key is gone when the clock reads more.
         package var expiresAt: Int64
         package var origin: Origin
 
-        package init(token: Token, expiresAt: Int64, origin: Origin) {
-            self.token = token
+        package init(ownerID: OwnerID, expiresAt: Int64, origin: Origin) {
+            self.ownerID = ownerID
             self.expiresAt = expiresAt
             self.origin = origin
         }
@@ -26,19 +26,19 @@ package struct StoredKeys: Sendable {
 
     /// What the value is.
     package enum Form: Hashable, Sendable {
-        /// A token.
+        /// An owner ID.
         case lock
-        /// A marker that the token's client has done the work.
+        /// A marker that the owner ID's client has done the work.
         case marker
-        /// Rows for holders that share the resource. The token is nobody's.
+        /// Rows for holders that share the resource. The owner ID is nobody's.
         case rows(Want)
-        /// The key is kept for the head of the wait queue. The token is nobody's.
+        /// The key is kept for the head of the wait queue. The owner ID is nobody's.
         case reserved(WaitQueue.Order)
     }
 
     /// A holder of a resource that others can hold too.
     package struct Row: Hashable, Sendable {
-        package var token: Token
+        package var ownerID: OwnerID
         /// In milliseconds of the node's wall clock. The row counts until the clock reads more.
         package var expiresAt: Int64
         /// Nil for a reader.
@@ -331,7 +331,7 @@ extension StoredKeys {
             return executeOnRows(command, origin, resource, Self.wall(reading))
         case .note: return (.granted, .nothing)
         case .requestHandOver:
-            published.append((resource, .stepDown(command.token)))
+            published.append((resource, .stepDown(command.ownerID)))
             return (.granted, .nothing)
         case .ask(.key): return (.key(report(resource, Self.wall(reading), subscribers)), .nothing)
         case .ask, .replaceRecord: preconditionFailure("the keys do not know their server")
@@ -359,7 +359,7 @@ extension StoredKeys {
         var report = KeyReport()
         if let entry = keys[resource] {
             let live = rows[resource].filter { $0.expiresAt >= wall }
-            let listed = live.suffix(Limits.reportedRows).map { StoredValue.Row(token: $0.token) }
+            let listed = live.suffix(Limits.reportedRows).map { StoredValue.Row(ownerID: $0.ownerID) }
             report = KeyReport(
                 stored: value(of: entry).utf8, rows: listed, remaining: .milliseconds(entry.expiresAt - wall))
             if case .rows = report.value { report.rowCount = live.count }

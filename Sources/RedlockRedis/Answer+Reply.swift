@@ -42,7 +42,7 @@ extension Answer {
         guard let time = integer(1), let owner = text(2), let ahead = integer(3) else { return nil }
         return .refused(
             obstacle, remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time),
-            owner: Token(owner.utf8) ?? .anonymous, ahead: min(Int(UInt16(clamping: ahead)), Limits.waiters))
+            owner: OwnerID(owner.utf8) ?? .anonymous, ahead: min(Int(UInt16(clamping: ahead)), Limits.waiters))
     }
 
     /// Reads the replies to a question: ``Question/replies`` of them.
@@ -104,7 +104,7 @@ extension Answer {
             guard words.count >= 2, let order = WaitQueue.Order(words[0]) else { return nil }
             return WaitQueue.Waiter(order: order, want: Want(words[1]), label: words.count > 2 ? words[2] : "")
         }
-        return (Int(clamping: count), holders.map { StoredValue.Row(token: $0.token, label: $0.label) }, entries)
+        return (Int(clamping: count), holders.map { StoredValue.Row(ownerID: $0.ownerID, label: $0.label) }, entries)
     }
 }
 

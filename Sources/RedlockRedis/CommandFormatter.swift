@@ -8,7 +8,7 @@ package struct CommandFormatter {
 
     private var text: [UInt8] = []
     private var lengths: [Int] = []
-    /// Indices of the lock's key and of its token among the arguments.
+    /// Indices of the lock's key and of its owner ID among the arguments.
     private var keyWord = 0
     private var tokenWord = 0
     private(set) var layouts: [(form: CommandLayout.Form, layout: CommandLayout)] = []
@@ -16,7 +16,7 @@ package struct CommandFormatter {
     private var written: [UInt8] = []
     /// The next layout replaces this one.
     private var oldestLayout = 0
-    /// Follows the token in the value of every key that is set: a space and the holder's label, or nothing.
+    /// Follows the owner ID in the value of every key that is set: a space and the holder's label, or nothing.
     private let label: [UInt8]
     private let keys: KeySpace
 
@@ -68,7 +68,7 @@ package struct CommandFormatter {
             return format(["SET"].words + [command.key] + [text, "PX", String(milliseconds)].words)
         case .requestHandOver:
             return format(
-                ["PUBLISH"].words + [Channel.name(of: command.key), Channel.Message.stepDown(command.token).payload])
+                ["PUBLISH"].words + [Channel.name(of: command.key), Channel.Message.stepDown(command.ownerID).payload])
         }
     }
 
@@ -91,11 +91,11 @@ package struct CommandFormatter {
             addRequest(command)
         case .release(let remains):
             add(Script.leave, keys: names, for: command)
-            add(command.token)
+            add(command.ownerID)
             add([String(remains.milliseconds)] + (remains.isMarker ? ["done"] : []))
         case .extend(let milliseconds):
             add(Script.extend, keys: names, for: command)
-            add(command.token)
+            add(command.ownerID)
             add(String(milliseconds))
         case .repair(let milliseconds):
             add(Script.repair, keys: names, for: command)
@@ -103,7 +103,7 @@ package struct CommandFormatter {
             add(String(milliseconds))
         case .raise(let number):
             add(Script.raise, keys: names + counters, for: command)
-            add(command.token)
+            add(command.ownerID)
             add(String(number))
         }
     }
@@ -204,18 +204,18 @@ package struct CommandFormatter {
         lengths.append(bytes.count)
     }
 
-    private mutating func add(_ token: Token) {
+    private mutating func add(_ ownerID: OwnerID) {
         tokenWord = lengths.count
-        token.write(to: &text)
-        lengths.append(Token.digits)
+        ownerID.write(to: &text)
+        lengths.append(OwnerID.digits)
     }
 
-    /// Adds what the key is to hold: the token and the label.
+    /// Adds what the key is to hold: the owner ID and the label.
     private mutating func addValue(_ command: Command) {
         tokenWord = lengths.count
-        command.token.write(to: &text)
+        command.ownerID.write(to: &text)
         text.append(contentsOf: label)
-        lengths.append(Token.digits + label.count)
+        lengths.append(OwnerID.digits + label.count)
     }
 
     private func end() -> WireCommand {

@@ -1,9 +1,9 @@
 import RedlockCore
 
-/// A formatted command, used as a template for others that differ only in key and token.
+/// A formatted command, used as a template for others that differ only in key and owner ID.
 ///
 /// Formatting a command with hiredis takes thousands of instructions. A template copies the bytes before and after the
-/// key, inserts the key and its length, and overwrites the token, whose length is constant.
+/// key, inserts the key and its length, and overwrites the owner ID, whose length is constant.
 ///
 /// It is a class because using a struct with arrays from within an array would retain each of them.
 final class CommandLayout {
@@ -11,7 +11,7 @@ final class CommandLayout {
     private let head: [UInt8]
     /// The bytes after the key.
     private let tail: [UInt8]
-    /// Offset of the token in ``tail``, in bytes.
+    /// Offset of the owner ID in ``tail``, in bytes.
     private let tokenPlace: Int
 
     /// The properties that commands with the same layout share.
@@ -19,7 +19,7 @@ final class CommandLayout {
         private let isExtension: Bool
         private let milliseconds: Int64
 
-        /// Nil unless the command is frequent, and contains key and token exactly once.
+        /// Nil unless the command is frequent, and contains key and owner ID exactly once.
         init?(_ command: Command) {
             guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
             switch command.verb {
@@ -33,7 +33,7 @@ final class CommandLayout {
     /// - Parameters:
     ///   - lengths: Lengths of the command's arguments, in bytes.
     ///   - keyWord: Index of the key among them.
-    ///   - tokenWord: Index of the later argument that begins with the token.
+    ///   - tokenWord: Index of the later argument that begins with the owner ID.
     init(_ formatted: WireCommand, lengths: [Int], keyWord: Int, tokenWord: Int) {
         let bytes = formatted.bytes
         // The command begins with a line that has the number of arguments. Each argument has a line with its length
@@ -60,7 +60,7 @@ final class CommandLayout {
             _ = unsafe bytes.storeLine(command.key.count, digits: digits, at: head.count)
             unsafe bytes.copy(command.key, to: keyPlace)
             unsafe bytes.copy(tail, to: tailPlace)
-            unsafe bytes.store(command.token, at: tailPlace + tokenPlace)
+            unsafe bytes.store(command.ownerID, at: tailPlace + tokenPlace)
         }
     }
 }
@@ -79,9 +79,9 @@ extension UnsafeMutableRawBufferPointer {
         unsafe source.withUnsafeBytes { unsafe Self(rebasing: self[place...]).copyMemory(from: $0) }
     }
 
-    func store(_ token: Token, at place: Int) {
+    func store(_ ownerID: OwnerID, at place: Int) {
         var place = place
-        token.forEachEightDigits { digits in
+        ownerID.forEachEightDigits { digits in
             unsafe storeBytes(of: digits.bigEndian, toByteOffset: place, as: UInt64.self)
             place += 8
         }

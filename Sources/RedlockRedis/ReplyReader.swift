@@ -289,7 +289,7 @@ extension Push {
 }
 
 extension String {
-    /// Redis quotes the arguments of an unknown command, among them our tokens and passwords.
+    /// Redis quotes the arguments of an unknown command, among them our owner IDs and passwords.
     fileprivate var withoutArguments: String {
         let mark = ", with args"
         var start = startIndex

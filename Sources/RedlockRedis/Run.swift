@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// Releases or extensions that follow each other on a connection, and differ only in key and token. A node gets them as one
+/// Releases or extensions that follow each other on a connection, and differ only in key and owner ID. A node gets them as one
 /// script, which costs it a fraction of as many scripts.
 package struct Run {
     /// Fewer commands are sent one by one, and more begin another run.
@@ -45,8 +45,8 @@ package struct Run {
         let keys = commands.map(\.key) + (isRelease ? commands.map { Command.SideKey.queue.beside($0.key) } : [])
         buffer += "*\(5 + keys.count)\r\n".utf8
         for word in ["EVAL", script, String(keys.count)].words + keys { buffer.append(word: word) }
-        unsafe buffer.appendWord(length: commands.count * Token.digits) { bytes in
-            for index in commands.indices { unsafe bytes.store(commands[index].token, at: index * Token.digits) }
+        unsafe buffer.appendWord(length: commands.count * OwnerID.digits) { bytes in
+            for index in commands.indices { unsafe bytes.store(commands[index].ownerID, at: index * OwnerID.digits) }
         }
         buffer.append(word: [UInt8](argument.utf8))
     }

@@ -3,7 +3,7 @@ internal import RedlockCore
 /// A take without contention, or a release. A server does many of them in one statement at a fraction of the cost.
 struct SQLChange: Hashable, Sendable {
     var key: [UInt8]
-    var token: Token
+    var ownerID: OwnerID
     /// The ttl of a take; zero for a release.
     var milliseconds: Int64 = 0
     var label = ""
@@ -13,10 +13,10 @@ struct SQLChange: Hashable, Sendable {
     /// Nil for any other statement.
     init?(_ statement: SQLStatement) {
         switch statement {
-        case .take(let key, let token, let milliseconds, let label, isContended: false):
-            (self.key, self.token, self.milliseconds, self.label) = (key, token, milliseconds, label)
-        case .free(let key, let token):
-            (self.key, self.token) = (key, token)
+        case .take(let key, let ownerID, let milliseconds, let label, isContended: false):
+            (self.key, self.ownerID, self.milliseconds, self.label) = (key, ownerID, milliseconds, label)
+        case .free(let key, let ownerID):
+            (self.key, self.ownerID) = (key, ownerID)
         default:
             return nil
         }
@@ -50,7 +50,7 @@ extension SQLStatement {
             rows[result.row[start]] = result.row[start + 1...start + 2]
         }
         return changes.map { change in
-            guard let row = rows[change.key.hexadecimal], row.first == change.token.description else {
+            guard let row = rows[change.key.hexadecimal], row.first == change.ownerID.description else {
                 return SQLResult()
             }
             return SQLResult(row: Array(row.suffix(1)), changed: 1)

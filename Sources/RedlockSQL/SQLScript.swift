@@ -43,47 +43,47 @@ extension SQLScript {
     }
 
     private init(_ verb: Verb, of command: Command, _ label: String) {
-        let (key, token) = (command.key, command.token)
+        let (key, ownerID) = (command.key, command.ownerID)
         let state = SQLStatement.state(key: key)
         switch verb {
         case .take(let milliseconds, .plain):
             // Most keys are free, and one statement takes them. Only a refusal needs to know more.
             let take = SQLStatement.take(
-                key: key, token: token, milliseconds: milliseconds, label: label, isContended: false)
+                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
             self.init(key, [take]) { $0[0].isTaken ? .granted : .refused() }
-            sequel = { $0[0].isTaken ? nil : SQLScript(taking: key, token, milliseconds, .plain, label) }
+            sequel = { $0[0].isTaken ? nil : SQLScript(taking: key, ownerID, milliseconds, .plain, label) }
         case .take(let milliseconds, let take):
-            self.init(taking: key, token, milliseconds, take, label)
+            self.init(taking: key, ownerID, milliseconds, take, label)
         case .raise(let number):
-            self.init(key, [.raise(key: key, token: token, number: number), state]) { results in
+            self.init(key, [.raise(key: key, ownerID: ownerID, number: number), state]) { results in
                 guard let state = KeyState(results[1]) else { return .missing }
-                guard state.owner == token else { return .refused() }
+                guard state.owner == ownerID else { return .refused() }
                 return results[0].changed > 0 ? .granted : .tooLow(state.number)
             }
         case .extend(let milliseconds):
-            self.init(extending: key, token, milliseconds, after: [], without: .missing)
+            self.init(extending: key, ownerID, milliseconds, after: [], without: .missing)
         case .repair(let milliseconds):
             let take = SQLStatement.take(
-                key: key, token: token, milliseconds: milliseconds, label: label, isContended: true)
-            self.init(extending: key, token, milliseconds, after: [take], without: .refused())
+                key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
+            self.init(extending: key, ownerID, milliseconds, after: [take], without: .refused())
         case .release(.nothing):
             // While another process with the same ticket commits an extension, the key may look expired.
-            let last: [SQLStatement] = command.isForeign ? [.clear(key: key, token: token)] : []
-            self.init(key, [.free(key: key, token: token)] + last) { $0[0].changed > 0 ? .released : .missing }
+            let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
+            self.init(key, [.free(key: key, ownerID: ownerID)] + last) { $0[0].changed > 0 ? .released : .missing }
         case .release(let remains):
-            self.init(key, [.shorten(key: key, token: token, milliseconds: remains.milliseconds), state]) {
+            self.init(key, [.shorten(key: key, ownerID: ownerID, milliseconds: remains.milliseconds), state]) {
                 $0[0].changed > 0 ? .granted : KeyState($0[1]) == nil ? .missing : .refused()
             }
         }
     }
 
     private init(
-        taking key: [UInt8], _ token: Token, _ milliseconds: Int64, _ take: Verb.Take, _ label: String
+        taking key: [UInt8], _ ownerID: OwnerID, _ milliseconds: Int64, _ take: Verb.Take, _ label: String
     ) {
         var statements: [SQLStatement] = [
-            .take(key: key, token: token, milliseconds: milliseconds, label: label, isContended: true)
+            .take(key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
         ]
-        if let number = take.number { statements.append(.raise(key: key, token: token, number: number)) }
+        if let number = take.number { statements.append(.raise(key: key, ownerID: ownerID, number: number)) }
         let last = statements.count
         statements.append(.state(key: key))
         self.init(key, statements) { results in
@@ -98,7 +98,7 @@ extension SQLScript {
         }
         sequel = { results in
             guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
-            return SQLScript(taking: key, token, milliseconds, take, label)
+            return SQLScript(taking: key, ownerID, milliseconds, take, label)
         }
     }
 
@@ -107,13 +107,13 @@ extension SQLScript {
     ///
     /// - Parameter absent: The answer if there is no key.
     private init(
-        extending key: [UInt8], _ token: Token, _ milliseconds: Int64, after first: [SQLStatement],
+        extending key: [UInt8], _ ownerID: OwnerID, _ milliseconds: Int64, after first: [SQLStatement],
         without absent: Answer
     ) {
-        let extend = SQLStatement.extend(key: key, token: token, milliseconds: milliseconds)
+        let extend = SQLStatement.extend(key: key, ownerID: ownerID, milliseconds: milliseconds)
         let answer: @Sendable ([SQLResult]) -> Answer? = { results in
             guard let state = KeyState(results[first.count + 1]) else { return absent }
-            guard state.owner == token else { return .refused() }
+            guard state.owner == ownerID else { return .refused() }
             // MariaDB counts no row that lasts long enough already.
             return results[first.count].changed > 0 || state.milliseconds > milliseconds ? .granted : nil
         }
@@ -121,7 +121,7 @@ extension SQLScript {
             answer($0) ?? .failed(.other, "another process was extending the key")
         }
         sequel = {
-            answer($0) == nil ? SQLScript(extending: key, token, milliseconds, after: first, without: absent) : nil
+            answer($0) == nil ? SQLScript(extending: key, ownerID, milliseconds, after: first, without: absent) : nil
         }
     }
 
@@ -175,16 +175,16 @@ extension LinkEvent {
 
 /// A key that has not expired, as ``SQLStatement/state(key:)`` reads it.
 private struct KeyState {
-    var owner: Token
+    var owner: OwnerID
     var milliseconds: Int64
     /// The highest fencing number that the node accepted.
     var number: Int64
 
     init?(_ result: SQLResult) {
-        guard case let token?? = result.row.first, let milliseconds = result[1], let number = result[2] else {
+        guard case let ownerID?? = result.row.first, let milliseconds = result[1], let number = result[2] else {
             return nil
         }
-        owner = Token(token.utf8) ?? .anonymous
+        owner = OwnerID(ownerID.utf8) ?? .anonymous
         self.milliseconds = max(milliseconds, 0)
         self.number = number
     }

@@ -1,27 +1,27 @@
 internal import RedlockCore
 
-/// What a SQL server is asked to do, whatever its dialect. One row of the table is one resource: its key, the token of its holder,
+/// What a SQL server is asked to do, whatever its dialect. One row of the table is one resource: its key, the owner ID of its holder,
 /// when that expires by the server's clock, and its fencing number.
 enum SQLStatement: Hashable, Sendable {
-    /// Gives the key this token, and the label of its holder, if it is free. See ``SQLResult/isTaken``.
+    /// Gives the key this owner ID, and the label of its holder, if it is free. See ``SQLResult/isTaken``.
     ///
     /// - Parameter isContended: If so, a refusal must lock no row. Otherwise contenders would wait for each other's commits.
-    case take(key: [UInt8], token: Token, milliseconds: Int64, label: String, isContended: Bool)
-    /// Raises the expiry of the key to this time from now, and never lowers it, if it holds the token.
-    case extend(key: [UInt8], token: Token, milliseconds: Int64)
-    /// Sets the expiry of the key to this time from now, if it holds the token. Changes a row if so.
-    case shorten(key: [UInt8], token: Token, milliseconds: Int64)
-    /// Raises the fencing number of the key, if it holds the token and has a lower number. Changes a row if so.
-    case raise(key: [UInt8], token: Token, number: Int64)
-    /// Reads a key: its token, for how many more milliseconds, and the highest fencing number. No row if the key
+    case take(key: [UInt8], ownerID: OwnerID, milliseconds: Int64, label: String, isContended: Bool)
+    /// Raises the expiry of the key to this time from now, and never lowers it, if it holds the owner ID.
+    case extend(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
+    /// Sets the expiry of the key to this time from now, if it holds the owner ID. Changes a row if so.
+    case shorten(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
+    /// Raises the fencing number of the key, if it holds the owner ID and has a lower number. Changes a row if so.
+    case raise(key: [UInt8], ownerID: OwnerID, number: Int64)
+    /// Reads a key: its owner ID, for how many more milliseconds, and the highest fencing number. No row if the key
     /// is free.
     case state(key: [UInt8])
-    /// Takes the token out of the row of the key, whether or not it has expired. No extension can succeed after that.
-    case clear(key: [UInt8], token: Token)
-    /// Frees the key if it holds the token, and notifies its subscribers. Returns or changes a row if so.
-    case free(key: [UInt8], token: Token)
+    /// Takes the owner ID out of the row of the key, whether or not it has expired. No extension can succeed after that.
+    case clear(key: [UInt8], ownerID: OwnerID)
+    /// Frees the key if it holds the owner ID, and notifies its subscribers. Returns or changes a row if so.
+    case free(key: [UInt8], ownerID: OwnerID)
     /// Takes and frees different keys, in their order. Reads three columns for each key that it changed: the key in hexadecimal
-    /// digits, the token, and a zero. It may also read other keys, with their own tokens.
+    /// digits, the owner ID, and a zero. It may also read other keys, with their own owner IDs.
     case together([SQLChange])
     /// Reads who holds a key, as ``StoredValue`` has it, and for how many more milliseconds. No row if the key is free.
     case holder(key: [UInt8])
@@ -50,7 +50,7 @@ struct SQLResult: Hashable, Sendable {
     /// How many rows were changed.
     var changed = 0
 
-    /// Whether a take changed its row, and read its token there. A change alone may be that of a trigger, or of a table with versions.
+    /// Whether a take changed its row, and read its owner ID there. A change alone may be that of a trigger, or of a table with versions.
     var isTaken: Bool { changed > 0 && !row.isEmpty }
 
     subscript(column: Int) -> Int64? {

@@ -265,13 +265,13 @@ extension InMemoryNodes.State {
         return UInt32(labels.count - 1)
     }
 
-    /// The value of a key as a server stores it: the token and the label.
+    /// The value of a key as a server stores it: the owner ID and the label.
     func labelled(_ answer: Answer, _ key: ResourceKey, _ node: Int) -> Answer {
         guard case .key(var report) = answer else { return answer }
         let label = labels[nodes[node].client(of: key)]
         switch report.value {
-        case .lock(let token, _): report.value = .lock(token, label: label)
-        case .done(let token, _): report.value = .done(token, label: label)
+        case .lock(let ownerID, _): report.value = .lock(ownerID, label: label)
+        case .done(let ownerID, _): report.value = .done(ownerID, label: label)
         case .rows(let want, var rows) where !rows.isEmpty:
             rows[rows.count - 1].label = label
             report.value = .rows(want, rows)

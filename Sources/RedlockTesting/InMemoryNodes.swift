@@ -57,7 +57,7 @@ public final class InMemoryNodes: Sendable {
     /// What a node stores under a key.
     public struct Key: Hashable, Sendable {
         /// A random value that names the attempt which set the key.
-        public let token: String
+        public let ownerID: String
         /// How long the node keeps the key.
         public let remaining: Duration
     }
@@ -94,20 +94,20 @@ extension InMemoryNodes {
             state.nodes.map { node -> Key? in
                 guard let resource = node.resources[key], let entry = node.live(resource, now) else { return nil }
                 let left = entry.expiresAt * 1_000_000 - now.wall - node.clockLead
-                return Key(token: entry.token.description, remaining: .nanoseconds(left))
+                return Key(ownerID: entry.ownerID.description, remaining: .nanoseconds(left))
             }
         }
     }
 
-    /// Whether a quorum of the nodes has the key with the same token.
+    /// Whether a quorum of the nodes has the key with the same owner ID.
     public func isHeld(_ key: some ResourceConvertible) -> Bool {
         holder(of: key) != nil
     }
 
-    /// The token that a quorum of the nodes has under the key; nil if none has.
+    /// The owner ID that a quorum of the nodes has under the key; nil if none has.
     public func holder(of key: some ResourceConvertible) -> String? {
         var votes: [String: Int] = [:]
-        for case let found? in keys(of: key) { votes[found.token, default: 0] += 1 }
+        for case let found? in keys(of: key) { votes[found.ownerID, default: 0] += 1 }
         return votes.first { $0.value >= count / 2 + 1 }?.key
     }
 
@@ -182,20 +182,20 @@ extension InMemoryNodes {
 
     /// Sets a key on all nodes that do not have it, as another process that takes the lock. Nobody extends or releases it.
     ///
-    /// - Returns: The token of that process, as in ``holder(of:)``.
+    /// - Returns: The owner ID of that process, as in ``holder(of:)``.
     @discardableResult
     public func occupy(_ key: some ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
-        let token = Self.newToken()
+        let ownerID = Self.newOwnerID()
         change { state, now in
-            for node in state.nodes.indices { state.nodes[node].occupy(key.bytes, token, for: time, now) }
+            for node in state.nodes.indices { state.nodes[node].occupy(key.bytes, ownerID, for: time, now) }
         }
-        return token.description
+        return ownerID.description
     }
 
-    fileprivate static func newToken() -> Token {
+    fileprivate static func newOwnerID() -> OwnerID {
         var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
-        return Token(using: &generator)
+        return OwnerID(using: &generator)
     }
 }
 
@@ -208,13 +208,13 @@ extension InMemoryNode {
 
     /// Sets a key on this node alone if it does not have it, as another process whose attempt got no quorum.
     ///
-    /// - Returns: The token of that process.
+    /// - Returns: The owner ID of that process.
     @discardableResult
     public func occupy(_ key: some ResourceConvertible, for time: Duration) -> String {
         let key = key.lockResource
-        let token = InMemoryNodes.newToken()
-        nodes.change(index) { node, now in node.occupy(key.bytes, token, for: time, now) }
-        return token.description
+        let ownerID = InMemoryNodes.newOwnerID()
+        nodes.change(index) { node, now in node.occupy(key.bytes, ownerID, for: time, now) }
+        return ownerID.description
     }
 }
 
@@ -226,10 +226,10 @@ extension InMemoryNodes.Node {
     }
 
     fileprivate mutating func occupy(
-        _ key: [UInt8], _ token: Token, for time: Duration, _ now: InMemoryNodes.Moment
+        _ key: [UInt8], _ ownerID: OwnerID, for time: Duration, _ now: InMemoryNodes.Moment
     ) {
         let milliseconds = Nanoseconds(time.limitedNanoseconds).millisecondsRoundedUp
-        let command = Command(.verb(.take(milliseconds: milliseconds)), key: key, token: token)
+        let command = Command(.verb(.take(milliseconds: milliseconds)), key: key, ownerID: ownerID)
         _ = execute(command, on: ResourceKey(bytes: key), now)
     }
 }

@@ -5,7 +5,7 @@ import Testing
 @testable import Redlock
 
 @Suite struct LeaseStateTests {
-    private let state = LeaseState(Token(number: 1), validUntil: .distantFuture)
+    private let state = LeaseState(OwnerID(number: 1), validUntil: .distantFuture)
     private let loss = RedlockError(.lost, "lost")
 
     @Test("The caller of a release is returned once, also if the lease is lost meanwhile", arguments: [false, true])

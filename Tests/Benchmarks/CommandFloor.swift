@@ -38,7 +38,7 @@ extension CommandFloor {
 
 /// The commands of a floor: one acquire and one release for each key of a pipeline.
 struct FloorCommands {
-    private static let token = "0123456789012345678901234567890123456789"
+    private static let ownerID = "0123456789012345678901234567890123456789"
 
     let acquires: [[String]]
     let releases: [[String]]
@@ -49,8 +49,8 @@ struct FloorCommands {
         "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0")
 
     init(keyPrefix: String, depth: Int) {
-        acquires = (0..<depth).map { ["SET", "\(keyPrefix)\($0)", Self.token, "NX", "PX", "10000"] }
-        releases = (0..<depth).map { ["EVALSHA", Self.release.digest, "1", "\(keyPrefix)\($0)", Self.token] }
+        acquires = (0..<depth).map { ["SET", "\(keyPrefix)\($0)", Self.ownerID, "NX", "PX", "10000"] }
+        releases = (0..<depth).map { ["EVALSHA", Self.release.digest, "1", "\(keyPrefix)\($0)", Self.ownerID] }
     }
 
     /// Connects to the nodes, and loads the script on each of them.

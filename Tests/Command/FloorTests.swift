@@ -11,7 +11,7 @@ import Testing
     private func formatted(_ operation: Command.Operation, _ key: String) -> String {
         var formatter = CommandFormatter()
         var bytes: [UInt8] = []
-        let command = Command(operation, key: Array(key.utf8), token: Token(number: 0))
+        let command = Command(operation, key: Array(key.utf8), ownerID: OwnerID(number: 0))
         formatter.format(command).append(to: &bytes)
         return String(decoding: bytes, as: UTF8.self)
     }

@@ -15,9 +15,9 @@ import Testing
                 case "-": return KeyReport()
                 case "F": return KeyReport(value: .other([UInt8]("foreign".utf8)), remaining: remaining)
                 default:
-                    let token = Token(number: UInt64(sign.asciiValue!))
+                    let ownerID = OwnerID(number: UInt64(sign.asciiValue!))
                     // Labels are no part of a holder's identity.
-                    return KeyReport(value: .lock(token, label: "label \(index)"), remaining: remaining)
+                    return KeyReport(value: .lock(ownerID, label: "label \(index)"), remaining: remaining)
                 }
             })
     }
@@ -52,7 +52,7 @@ import Testing
     }
 
     private func readers(_ labels: [String] = ["r"], waiting: [Want] = [], count: Int = 0) -> KeyReport {
-        var key = KeyReport(value: .rows(.share, labels.map { .init(token: Token(number: 1), label: $0) }))
+        var key = KeyReport(value: .rows(.share, labels.map { .init(ownerID: OwnerID(number: 1), label: $0) }))
         key.waiters = waiting.enumerated().map {
             WaitQueue.Waiter(order: WaitQueue.Order(arrival: .seconds(Int64($0))), want: $1)
         }
@@ -91,16 +91,16 @@ import Testing
         func made(_ keys: [KeyReport], _ digits: String) throws -> Break? {
             try Break([1], keys, lists: [], digits: digits)
         }
-        let two = [1, 2].map { KeyReport(value: .lock(Token(number: $0), label: "holder \($0)")) }
+        let two = [1, 2].map { KeyReport(value: .lock(OwnerID(number: $0), label: "holder \($0)")) }
         #expect(throws: Break.AmbiguousToken.self) { try made(two, "0") }
-        #expect(try made(two, "\(Token(number: 2))")?.label == "holder 2")
-        let unlisted = try [0, 1].map { try made([readers(count: Limits.reportedRows + $0)], "\(Token(number: 9))") }
+        #expect(try made(two, "\(OwnerID(number: 2))")?.label == "holder 2")
+        let unlisted = try [0, 1].map { try made([readers(count: Limits.reportedRows + $0)], "\(OwnerID(number: 9))") }
         #expect(unlisted.map { $0 != nil } == [false, true])
     }
 
     @Test("a marker without time left is not carried over")
     func expiredMarker() {
-        let key = KeyReport(value: .done(Token(number: 1), label: ""))
+        let key = KeyReport(value: .done(OwnerID(number: 1), label: ""))
         #expect(CarryOver([1], [key], lists: [], maximumTTL: .seconds(1)) == .nothing)
     }
 
@@ -114,7 +114,7 @@ import Testing
     @Test("the client with most keys is named, and the nodes that have them")
     func owner() {
         let report = report("-abb?")
-        #expect(report.value == .lock(Token(number: 98), label: "label 2"))
+        #expect(report.value == .lock(OwnerID(number: 98), label: "label 2"))
         #expect(Array(report.nodes) == [2, 3])
     }
 }

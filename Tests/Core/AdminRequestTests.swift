@@ -24,9 +24,9 @@ import Testing
             #expect(script.answers(adminRequest) == nil, "one node has not answered")
             script.serve(2)
             let report = LockReport(try reports(script, adminRequest))
-            let token = try #require(script.engine.token(of: lock))
+            let ownerID = try #require(script.engine.ownerID(of: lock))
             #expect(report.state == .held)
-            #expect(report.value == .lock(token, label: ""))
+            #expect(report.value == .lock(ownerID, label: ""))
             #expect(report.remaining == .seconds(10))
             script.release(lock)
             for node in 0..<3 { script.serve(node) }
@@ -100,8 +100,8 @@ import Testing
         try play { script in
             let first = script.acquire()
             for node in 0..<3 { script.serve(node) }
-            let token = try #require(script.engine.token(of: first))
-            let adminRequest = script.adminRequest(.release(key: key, token))
+            let ownerID = try #require(script.engine.ownerID(of: first))
+            let adminRequest = script.adminRequest(.release(key: key, ownerID))
             for node in 0..<3 { script.serve(node) }
             #expect(
                 try #require(script.answers(adminRequest)).map(\.all)
@@ -117,7 +117,7 @@ import Testing
 
             let second = script.acquire()
             for node in 0..<3 { script.serve(node) }
-            let again = script.adminRequest(.release(key: key, token))
+            let again = script.adminRequest(.release(key: key, ownerID))
             for node in 0..<3 { script.serve(node) }
             #expect(
                 try #require(script.answers(again)).map(\.all) == [[.missing], [.missing], [.missing]])
@@ -132,9 +132,9 @@ import Testing
         try play { script in
             let lock = script.acquire()
             for node in 0..<3 { script.serve(node) }
-            let token = try #require(script.engine.token(of: lock))
+            let ownerID = try #require(script.engine.ownerID(of: lock))
             script.disconnect(2)
-            let adminRequest = script.adminRequest(.release(key: key, token))
+            let adminRequest = script.adminRequest(.release(key: key, ownerID))
             for node in 0..<2 { script.serve(node) }
             #expect(try #require(script.answers(adminRequest)).map { $0.failure == nil } == [true, true, false])
             #expect(script.hasKey(2))
@@ -164,7 +164,7 @@ import Testing
     func lateRelease() {
         play(nodes: 2) { script in
             script.disconnect(0)
-            let adminRequest = script.adminRequest(.release(key: [1], Token(number: 1)))
+            let adminRequest = script.adminRequest(.release(key: [1], OwnerID(number: 1)))
             while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
             script.connected(0)
             for node in 0..<2 { script.serve(node) }

@@ -14,15 +14,15 @@ import Testing
     }
 
     /// A lease that is detached, and its token.
-    private func detached(_ script: Script) throws -> Token {
+    private func detached(_ script: Script) throws -> OwnerID {
         let lock = held(script)
-        let token = try #require(script.engine.token(of: lock))
+        let ownerID = try #require(script.engine.ownerID(of: lock))
         let sent = script.sent(0).count
         script.detach(lock)
         serve(script)
         #expect(script.sent(0).count == sent, "no release")
         #expect((0..<script.nodeCount).allSatisfy { script.hasKey($0) })
-        return token
+        return ownerID
     }
 
     private func isGranted(_ lock: LockID, _ script: Script) -> Bool {
@@ -37,9 +37,9 @@ import Testing
     @Test("a detached lease keeps its keys, and is a lease again when a quorum has extended them")
     func handOn() throws {
         try play { script in
-            let token = try detached(script)
+            let ownerID = try detached(script)
             script.advance(by: .seconds(9))
-            let lock = script.adopt(token, fencingToken: 42)
+            let lock = script.adopt(ownerID, fencingToken: 42)
             #expect(script.unanswered(0).map(\.operation) == [.verb(.extend(milliseconds: 10_000))])
             script.serve(0)
             #expect(!isGranted(lock, script))
@@ -60,14 +60,14 @@ import Testing
     @Test("a lease that has expired, or is another's now, is not adopted, and nothing is set or deleted")
     func tooLate() throws {
         try play { script in
-            let token = try detached(script)
+            let ownerID = try detached(script)
             script.advance(by: .seconds(11))
-            let late = script.adopt(token)
+            let late = script.adopt(ownerID)
             serve(script)
             #expect(refusal(of: late, script)?.reason == .heldByAnother)
             #expect((0..<3).allSatisfy { !script.hasKey($0) })
             let successor = held(script)
-            let later = script.adopt(token)
+            let later = script.adopt(ownerID)
             serve(script)
             #expect(refusal(of: later, script)?.reason == .heldByAnother)
             #expect((0..<3).allSatisfy { script.hasKey($0) })
@@ -79,15 +79,15 @@ import Testing
     @Test("an adoption that too few nodes answer leaves the keys, and can be tried again")
     func tryAgain() throws {
         try play { script in
-            let token = try detached(script)
-            let first = script.adopt(token)
+            let ownerID = try detached(script)
+            let first = script.adopt(ownerID)
             script.serve(0)
             script.advance(by: .milliseconds(100))
             #expect(refusal(of: first, script)?.reason == .unavailable)
             for node in 1..<3 { script.serve(node) }
             #expect((0..<3).allSatisfy { script.hasKey($0) })
             #expect(!script.operations(0).contains(.verb(.release())))
-            let second = script.adopt(token)
+            let second = script.adopt(ownerID)
             serve(script)
             #expect(isGranted(second, script))
             script.release(second)
@@ -98,10 +98,10 @@ import Testing
     @Test("an adoption does not queue behind requests that wait for the same lock")
     func noQueue() throws {
         try play { script in
-            let token = try detached(script)
+            let ownerID = try detached(script)
             let waiting = script.acquire(wait: .seconds(60))
             serve(script)
-            let lock = script.adopt(token)
+            let lock = script.adopt(ownerID)
             serve(script)
             #expect(isGranted(lock, script))
             #expect(!isGranted(waiting, script))
@@ -127,8 +127,8 @@ import Testing
     @Test("a shutdown refuses an adoption, and releases nothing")
     func shutdown() throws {
         try play { script in
-            let token = try detached(script)
-            let lock = script.adopt(token)
+            let ownerID = try detached(script)
+            let lock = script.adopt(ownerID)
             script.shutdown()
             #expect(refusal(of: lock, script)?.reason == .shutDown)
             #expect(!script.operations(0).contains(.verb(.release())))

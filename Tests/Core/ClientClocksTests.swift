@@ -100,7 +100,7 @@ struct ClientClocksTests {
     @Test("An attempt that may be older than it seems keeps the time at which it asked the nodes")
     func askedAt() {
         let start = Instant(nanoseconds: 0) + .seconds(5)
-        var attempt = Attempt(number: 1, token: Token(number: 1), start: start, tally: Tally(nodes: 1))
+        var attempt = Attempt(number: 1, ownerID: OwnerID(number: 1), start: start, tally: Tally(nodes: 1))
         for _ in 0..<2 { attempt.moveStart(back: .seconds(1)) }
         #expect(attempt.start == start - .seconds(2))
         #expect(attempt.askedAt == start)

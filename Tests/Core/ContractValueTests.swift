@@ -17,7 +17,7 @@ import Testing
     @Test("A delayed release leaves what is left of its time, and still deletes a marker")
     func delayed() {
         func remains(_ milliseconds: Int64) -> Verb? {
-            Command.marker(Token(number: 1), key: [1], milliseconds: milliseconds).delayed(by: .milliseconds(5)).verb
+            Command.marker(OwnerID(number: 1), key: [1], milliseconds: milliseconds).delayed(by: .milliseconds(5)).verb
         }
         #expect(remains(6) == .release(leaving: .marker(milliseconds: 1)))
         #expect(remains(5) == .release())

@@ -26,7 +26,7 @@ import Testing
             #expect(reports(script).joined(separator: " ") == expected)
         }
         play(nodes: 1) { script in
-            script.adopt(Token(number: 1))
+            script.adopt(OwnerID(number: 1))
             #expect(reports(script) == ["attempt"])
         }
     }
@@ -127,11 +127,11 @@ import Testing
         play(nodes: 1) { script in
             script.release(script.hold())
             script.serve(0)
-            let adopted = script.adopt(Token(number: 1))
+            let adopted = script.adopt(OwnerID(number: 1))
             script.reply(0, .granted)
             script.release(adopted)
-            script.adminRequest(.release(key: [1], Token(number: 2)))
-            #expect(script.sent(0).filter(\.isForeign).map(\.token) == [Token(number: 1), Token(number: 2)])
+            script.adminRequest(.release(key: [1], OwnerID(number: 2)))
+            #expect(script.sent(0).filter(\.isForeign).map(\.ownerID) == [OwnerID(number: 1), OwnerID(number: 2)])
         }
     }
 

@@ -35,10 +35,10 @@ import Testing
             #expect(waited(script).count == 2)
             #expect(waited(script)[0] == .zero)
             #expect(waited(script)[1] == script.now - start)
-            let tokens = script.reports.compactMap {
-                if case .granted(lock, _, let token, _) = $0 { token } else { nil }
+            let ownerIDs = script.reports.compactMap {
+                if case .granted(lock, _, let ownerID, _) = $0 { ownerID } else { nil }
             }
-            #expect(tokens == [script.engine.token(of: lock)])
+            #expect(ownerIDs == [script.engine.ownerID(of: lock)])
         }
     }
 

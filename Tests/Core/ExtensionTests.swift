@@ -113,7 +113,7 @@ import Testing
             for node in 0..<3 {
                 let command = script.sent(node).last
                 #expect(command?.operation == .verb(.extend(milliseconds: 20_000)))
-                #expect(command?.token == script.sent(node)[0].token)
+                #expect(command?.ownerID == script.sent(node)[0].ownerID)
                 #expect(command?.spelling == .digest)
             }
         }

@@ -93,7 +93,7 @@ private struct Fuzzer {
     private var ended: [LockID] = []
     private var validUntil: [LockID: Instant] = [:]
     /// The last fencing token of each key.
-    private var tokens: [String: Int64] = [:]
+    private var ownerIDs: [String: Int64] = [:]
     /// An earlier connection, for late events.
     private var stale: ConnectionID?
 
@@ -164,8 +164,8 @@ private struct Fuzzer {
     /// People look at locks, and release one that is over. That changes nothing for anybody else.
     private mutating func adminRequest() {
         let key = [UInt8](Self.keys.randomElement(using: &random)!.utf8)
-        let token = Token(number: UInt64.random(in: 0...9, using: &random))
-        script.adminRequest(chance(50) ? .look([key]) : .release(key: key, token))
+        let ownerID = OwnerID(number: UInt64.random(in: 0...9, using: &random))
+        script.adminRequest(chance(50) ? .look([key]) : .release(key: key, ownerID))
     }
 
     /// Short ttls that expire during the run, and ttls that outlast it.
@@ -272,7 +272,7 @@ private struct Fuzzer {
                 held.append(lock)
                 validUntil[lock] = grant.validUntil
                 if areHonest { checkAlone(lock) }
-                if areHonest, let token = grant.fencingToken { checkRising(token, lock) }
+                if areHonest, let ownerID = grant.fencingToken { checkRising(ownerID, lock) }
             case .refused(let lock, _):
                 waiting.removeAll { $0 == lock }
             case .extended(let lock, let until, _):
@@ -288,9 +288,9 @@ private struct Fuzzer {
         }
     }
 
-    private mutating func checkRising(_ token: Int64, _ lock: LockID) {
-        if let last = tokens[key[lock]!], token <= last { script.complain("the token \(token) after \(last)") }
-        tokens[key[lock]!] = token
+    private mutating func checkRising(_ ownerID: Int64, _ lock: LockID) {
+        if let last = ownerIDs[key[lock]!], ownerID <= last { script.complain("the token \(ownerID) after \(last)") }
+        ownerIDs[key[lock]!] = ownerID
     }
 
     private func checkAlone(_ lock: LockID) {

@@ -20,7 +20,7 @@ import Testing
         change(&request)
         var machine = LockMachine(request: request)
         var now = at(0)
-        machine.beginAttempt(at: &now, fresh: Token(number: 1), proposing: number)
+        machine.beginAttempt(at: &now, fresh: OwnerID(number: 1), proposing: number)
         for node in 0..<grants { _ = machine.count(.granted, of: node, attempt: 1, at: &now) }
         return machine
     }

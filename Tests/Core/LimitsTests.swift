@@ -5,8 +5,8 @@ import Testing
 
 @Suite struct LimitsTests {
     private var moment: Moment { Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
-    private let acquire = Command(.verb(.take(milliseconds: 1_000)), key: [1], token: Token(number: 1))
-    private let release = Command(.verb(.release()), key: [1], token: Token(number: 1))
+    private let acquire = Command(.verb(.take(milliseconds: 1_000)), key: [1], ownerID: OwnerID(number: 1))
+    private let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1))
     private let broadcast = BroadcastID(number: 1)
     private let connection = ConnectionID(number: 1)
 
@@ -61,7 +61,7 @@ import Testing
     func owedReleases() throws {
         var session = session(ready: false)
         func submit(_ number: Int) -> NodeSession.Submission {
-            let release = Command(.verb(.release()), key: [1], token: Token(number: UInt64(number)))
+            let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: UInt64(number)))
             return session.submit(.init(release, .none, broadcast, at: moment))
         }
         for number in 0..<Limits.owedReleasesPerNode {
@@ -73,8 +73,8 @@ import Testing
         #expect(session.owedCount == Limits.owedReleasesPerNode)
         let send = session.connected(connection, at: moment).send
         #expect(send.count == Limits.owedReleasesPerNode)
-        #expect(send.first?.token == Token(number: 1), "number 0 is left to its ttl")
-        #expect(send.last?.token == Token(number: UInt64(Limits.owedReleasesPerNode)))
+        #expect(send.first?.ownerID == OwnerID(number: 1), "number 0 is left to its ttl")
+        #expect(send.last?.ownerID == OwnerID(number: UInt64(Limits.owedReleasesPerNode)))
     }
 
     @Test("The vote of an overloaded node fails at once")

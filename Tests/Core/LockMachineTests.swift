@@ -58,8 +58,8 @@ import Testing
         var phase: Phase { Phase(machine.state) }
         var deadline: Instant { machine.deadline(moment.policy) }
 
-        func beginAttempt(_ token: UInt64) {
-            machine.beginAttempt(at: &moment, fresh: Token(number: token))
+        func beginAttempt(_ ownerID: UInt64) {
+            machine.beginAttempt(at: &moment, fresh: OwnerID(number: ownerID))
         }
         func count(_ vote: Vote, of node: Int, attempt: UInt32 = 1) -> LockMachine.AcquireStep? {
             machine.count(vote, of: node, attempt: attempt, at: &moment)
@@ -114,7 +114,7 @@ import Testing
         stage.beginAttempt(2)
         #expect(stage.phase == .acquiring)
         #expect(stage.machine.attempt?.number == 2)
-        #expect(stage.machine.attempt?.token == Token(number: 2))
+        #expect(stage.machine.attempt?.ownerID == OwnerID(number: 2))
         #expect(stage.machine.attempt?.start == again)
         #expect(stage.machine.attempt?.tally.votes == [.pending, .pending, .pending])
         #expect(stage.machine.attempt?.asked.isEmpty == true)

@@ -669,7 +669,7 @@ import Testing
     func owedReleases() {
         play(nodes: 3) { script in
             let lock = script.hold()
-            let token = script.sent(0)[0].token
+            let ownerID = script.sent(0)[0].ownerID
             script.disconnect(0)
             script.release(lock)
             script.advance(by: .milliseconds(10))
@@ -677,7 +677,7 @@ import Testing
             script.connected(0)
             #expect(
                 script.unanswered(0).map(\.operation) == [.verb(.release()), .verb(.take(milliseconds: 10_000))])
-            #expect(script.unanswered(0).first?.token == token)
+            #expect(script.unanswered(0).first?.ownerID == ownerID)
             #expect(script.engine.nodes.owedReleases(of: 0) == 0)
         }
     }
@@ -718,7 +718,7 @@ import Testing
     func unansweredAcquire() {
         play(nodes: 3) { script in
             let lock = script.acquire()
-            let token = script.sent(0)[0].token
+            let ownerID = script.sent(0)[0].ownerID
             for node in 0..<3 { script.disconnect(node) }
             guard case .refused(lock, _) = script.news().last else {
                 Issue.record("not refused")
@@ -728,7 +728,7 @@ import Testing
             for node in 0..<3 {
                 script.connected(node)
                 #expect(script.unanswered(node).map(\.operation) == [.verb(.release())])
-                #expect(script.unanswered(node).first?.token == token)
+                #expect(script.unanswered(node).first?.ownerID == ownerID)
             }
         }
     }

@@ -69,7 +69,7 @@ import Testing
             for node in 0..<3 {
                 #expect(
                     script.unanswered(node).map(\.operation) == [.verb(.release()), .verb(.take(milliseconds: 10_000))])
-                #expect(script.unanswered(node)[0].token != script.unanswered(node)[1].token)
+                #expect(script.unanswered(node)[0].ownerID != script.unanswered(node)[1].ownerID)
             }
             serveAll(script)
             #expect(isGranted(second, script))

@@ -295,7 +295,7 @@ import Testing
     @Test("An attempt that begins when a pause ends has its votes")
     func votesFromEndOfPause() {
         var attempt = Attempt(
-            number: 1, token: Token(number: 1), start: Instant(nanoseconds: 5), tally: Tally(nodes: 1))
+            number: 1, ownerID: OwnerID(number: 1), start: Instant(nanoseconds: 5), tally: Tally(nodes: 1))
         attempt.tally.record(.granted, of: 0)
         #expect([5, 6].map { attempt.votes(on: Instant(nanoseconds: $0)) } == [[.granted], [.pending]])
     }

@@ -99,7 +99,7 @@ import Testing
         }
         all["an adoption has one attempt"] = {
             $0.requests.adopt(
-                $0.free, $0.request, Adoption($0.attempt.token, fencingToken: nil), &$0.nodes, &$0.waiting, &$0.batch)
+                $0.free, $0.request, Adoption($0.attempt.ownerID, fencingToken: nil), &$0.nodes, &$0.waiting, &$0.batch)
         }
         all["no attempt begins during the shutdown"] = {
             $0.batch.isShuttingDown = true
@@ -135,7 +135,7 @@ import Testing
         all["has no token"] = { _ = $0.machine.command(.release()) }
         all["cannot wait"] = { $0.ended.wait(until: .distantFuture, at: .distantPast) }
         all["is not in the queue"] = { $0.ended.endInQueue() }
-        all["an attempt cannot begin"] = { $0.ended.beginAttempt(at: &$0.batch.moment, fresh: $0.attempt.token) }
+        all["an attempt cannot begin"] = { $0.ended.beginAttempt(at: &$0.batch.moment, fresh: $0.attempt.ownerID) }
         all["cannot be extended"] = {
             _ = $0.machine.extend(ExtensionID(number: 1), ttl: .seconds(1), at: $0.batch.moment)
         }
@@ -163,7 +163,7 @@ private final class Parts {
     let connection = ConnectionID(number: 1)
     let used = LockID(generation: 0, place: 0)
     let free = LockID(generation: 0, place: 1)
-    var attempt = Attempt(number: 1, token: Token(number: 1), start: Instant(nanoseconds: 0), tally: Tally(nodes: 1))
+    var attempt = Attempt(number: 1, ownerID: OwnerID(number: 1), start: Instant(nanoseconds: 0), tally: Tally(nodes: 1))
     var machine = LockMachine.none
     var ended = LockMachine.none
     var nodes = Nodes(count: 1)

@@ -33,11 +33,11 @@ import Testing
             let lock = script.acquire()
             script.reply(0...2, .granted)
             script.reply(3, .refused())
-            let token = script.sent(0)[0].token
+            let ownerID = script.sent(0)[0].ownerID
             script.release(lock)
             for node in 0..<5 {
                 #expect(script.operations(node).last == .verb(.release()))
-                #expect(script.sent(node).last?.token == token)
+                #expect(script.sent(node).last?.ownerID == ownerID)
             }
         }
     }

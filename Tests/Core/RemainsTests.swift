@@ -99,7 +99,7 @@ import Testing
 
     @Test("What a release leaves does not last longer because it is late, and is not missed when it is over")
     func late() {
-        let command = Command(.verb(.release(leaving: .lock(milliseconds: 1_500))), key: [1], token: Token(number: 1))
+        let command = Command(.verb(.release(leaving: .lock(milliseconds: 1_500))), key: [1], ownerID: OwnerID(number: 1))
         #expect(
             [1, 2].map { command.delayed(by: .seconds($0)).operation } == [
                 .verb(.release(leaving: .lock(milliseconds: 500))), .verb(.release()),
@@ -193,8 +193,8 @@ import Testing
     /// A letter for each node: a marker with one of two tokens, a short one, a long lock, a foreign key, no key, or `-` for no answer.
     private func keys(_ letters: String) -> [KeyReport?] {
         let values: [Character: StoredValue] = [
-            "1": .done(Token(number: 1), label: ""), "2": .done(Token(number: 2), label: ""),
-            "l": .lock(Token(number: 1), label: ""), "f": .other([1]),
+            "1": .done(OwnerID(number: 1), label: ""), "2": .done(OwnerID(number: 2), label: ""),
+            "l": .lock(OwnerID(number: 1), label: ""), "f": .other([1]),
         ]
         return letters.map {
             $0 == "-"
@@ -232,7 +232,7 @@ import Testing
     func oldMarker() throws {
         #expect(throws: Break.AmbiguousToken.self) { try Break([1], keys("l2."), lists: [], digits: "00") }
         for (number, count) in [(1, 1), (2, 2)] {
-            let digits = Token(number: UInt64(number)).description
+            let digits = OwnerID(number: UInt64(number)).description
             #expect(try Break([1], keys("122"), lists: [], digits: digits)?.commands.count == count)
         }
     }

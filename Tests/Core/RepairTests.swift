@@ -32,7 +32,7 @@ import Testing
             // A tenth of the ttl is longer than the first pause and its random part.
             script.advance(to: start + .milliseconds(1_000))
             #expect(script.sent(4).count == 1)
-            #expect(script.sent(4)[0].token == script.sent(0)[0].token)
+            #expect(script.sent(4)[0].ownerID == script.sent(0)[0].ownerID)
             #expect(script.sent(4)[0].spelling == .source)
             let left = repairs(script, 4)[0]
             #expect((9_000...9_750).contains(left), "the ttl, less the fortieth to twentieth that has passed")

@@ -86,11 +86,11 @@ import Testing
                 script.reply(0, .missing)
                 script.advance(to: try retry(script))
             }
-            let tokens = script.sent(0).filter { !$0.isRelease }.map(\.token)
-            #expect(tokens.count == 6)
-            #expect(Set(tokens).count == 6)
-            let released = script.sent(0).filter(\.isRelease).map(\.token)
-            #expect(released == Array(tokens.dropLast()))
+            let ownerIDs = script.sent(0).filter { !$0.isRelease }.map(\.ownerID)
+            #expect(ownerIDs.count == 6)
+            #expect(Set(ownerIDs).count == 6)
+            let released = script.sent(0).filter(\.isRelease).map(\.ownerID)
+            #expect(released == Array(ownerIDs.dropLast()))
         }
     }
 

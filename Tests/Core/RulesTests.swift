@@ -38,10 +38,10 @@ import Testing
 
     @Test("An attempt never uses an earlier token")
     func freshToken() {
-        let old = Token(number: 1)
-        let new = Token(number: 2)
-        #expect(rules.token(previous: old, fresh: new) == new)
-        #expect(rules.token(previous: nil, fresh: new) == new)
+        let old = OwnerID(number: 1)
+        let new = OwnerID(number: 2)
+        #expect(rules.ownerID(previous: old, fresh: new) == new)
+        #expect(rules.ownerID(previous: nil, fresh: new) == new)
     }
 
     @Test("All nodes that were asked or repaired get the release")

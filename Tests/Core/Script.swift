@@ -50,7 +50,7 @@ final class Script {
         var subscriptions: [(key: [UInt8], isConfirmed: Bool)] = []
         var unsubscriptions = 0
         /// The keys that a real node would hold, if the script lets the node serve.
-        var keys: [[UInt8]: (token: Token, expiry: Instant)] = [:]
+        var keys: [[UInt8]: (ownerID: OwnerID, expiry: Instant)] = [:]
         var numbers: [[UInt8]: Int64] = [:]
         /// The node's wall clock minus the script's clock.
         var clockOffset = Nanoseconds.seconds(1_700_000_000)
@@ -191,11 +191,11 @@ extension Script {
 
     /// Adopts a lease by its token.
     @discardableResult
-    func adopt(_ token: Token, ttl: Nanoseconds = .seconds(10), fencingToken: Int64? = nil) -> LockID {
+    func adopt(_ ownerID: OwnerID, ttl: Nanoseconds = .seconds(10), fencingToken: Int64? = nil) -> LockID {
         let lock = engine.newLock()!
         accounts[lock] = Account()
         let request = AcquireRequest(key: [UInt8]("resource".utf8), ttl: ttl, deadline: now, maximumAttempts: 1)
-        handle(.adopt(lock, request, Adoption(token, fencingToken: fencingToken)))
+        handle(.adopt(lock, request, Adoption(ownerID, fencingToken: fencingToken)))
         return lock
     }
 
@@ -365,7 +365,7 @@ extension Script {
     func fill(_ node: Int, with operation: Command.Operation, times: Int) {
         var batch = Batch(moment: moment)
         for number in 0..<times {
-            let command = Command(operation, key: [1], token: Token(number: UInt64(number)))
+            let command = Command(operation, key: [1], ownerID: OwnerID(number: UInt64(number)))
             engine.nodes.broadcast(command, to: NodeSet(node), purpose: .none, &batch)
             if case .broadcast(_, _, let round, let awaiting) = batch.directives.popLast() { rounds[round] = awaiting }
         }
@@ -472,7 +472,7 @@ extension Script {
         switch command.operation {
         case .verb(let verb): return execute(verb, of: command, held, on: node)
         case .requestHandOver:
-            publish(command, .stepDown(command.token), on: node)
+            publish(command, .stepDown(command.ownerID), on: node)
             return .granted
         case .note: return .granted
         case .ask(.identity): return .identity(handshake(of: node))
@@ -484,51 +484,51 @@ extension Script {
         case .ask(.key):
             return .key(
                 KeyReport(
-                    value: held.map { .lock($0.token, label: "") }, remaining: (held?.expiry ?? now) - now,
+                    value: held.map { .lock($0.ownerID, label: "") }, remaining: (held?.expiry ?? now) - now,
                     fencingNumber: nodes[node].numbers[command.key], subscribers: 0))
         }
     }
 
-    private func execute(_ verb: Verb, of command: Command, _ held: (token: Token, expiry: Instant)?, on node: Int)
+    private func execute(_ verb: Verb, of command: Command, _ held: (ownerID: OwnerID, expiry: Instant)?, on node: Int)
         -> Answer
     {
         switch verb {
         case .take(let milliseconds, .plain):
             guard held == nil else { return .refused() }
-            nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
+            nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return .granted
         case .take(let milliseconds, .numbered(let number)):
-            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.token) }
-            nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
+            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID) }
+            nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return accept(number, of: command.key, on: node)
         case .raise(let number):
             guard let held else { return .missing }
-            guard held.token == command.token else { return .refused(milliseconds: 1) }
+            guard held.ownerID == command.ownerID else { return .refused(milliseconds: 1) }
             return accept(number, of: command.key, on: node)
         case .take(let milliseconds, .contended):
-            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.token) }
-            nodes[node].keys[command.key] = (command.token, now + .milliseconds(milliseconds))
+            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID) }
+            nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return .granted
         case .extend(let milliseconds):
             guard let held else { return .missing }
-            guard held.token == command.token else { return .refused() }
+            guard held.ownerID == command.ownerID else { return .refused() }
             nodes[node].keys[command.key]!.expiry = max(held.expiry, now + .milliseconds(milliseconds))
             return .granted
         case .repair(let milliseconds):
-            guard held == nil || held!.token == command.token else { return .refused() }
+            guard held == nil || held!.ownerID == command.ownerID else { return .refused() }
             let expiry = now + .milliseconds(milliseconds)
-            nodes[node].keys[command.key] = (command.token, max(held?.expiry ?? expiry, expiry))
+            nodes[node].keys[command.key] = (command.ownerID, max(held?.expiry ?? expiry, expiry))
             return .granted
         case .release(.nothing):
-            guard let held, held.token == command.token else { return .missing }
+            guard let held, held.ownerID == command.ownerID else { return .missing }
             nodes[node].keys[command.key] = nil
             publish(command, .free, on: node)
             return .released
         case .release(let remains):
-            guard held?.token == command.token || held == nil && remains.isMarker else {
+            guard held?.ownerID == command.ownerID || held == nil && remains.isMarker else {
                 return held == nil ? .missing : .refused()
             }
-            nodes[node].keys[command.key] = (command.token, now + .milliseconds(remains.milliseconds))
+            nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(remains.milliseconds))
             return .granted
         }
     }

@@ -10,34 +10,34 @@ import Testing
     func digits() {
         var generator: any RandomNumberGenerator = SplitMix64(seed: 1)
         for _ in 0..<100 {
-            let token = Token(using: &generator)
-            #expect(Token([UInt8](token.description.utf8)) == token)
+            let ownerID = OwnerID(using: &generator)
+            #expect(OwnerID([UInt8](ownerID.description.utf8)) == ownerID)
         }
         let digits = "0123456789abcdef0123456789abcdef01234567"
-        #expect(Token([UInt8](digits.utf8))?.description == digits)
+        #expect(OwnerID([UInt8](digits.utf8))?.description == digits)
         for text in ["", String(digits.dropLast()), digits + "0", digits.uppercased(), "g" + digits.dropFirst()] {
-            #expect(Token([UInt8](text.utf8)) == nil, "\(text)")
+            #expect(OwnerID([UInt8](text.utf8)) == nil, "\(text)")
         }
     }
 
     @Test("a value is a token with or without a label; anything else belongs to others")
     func values() {
-        let token = Token(number: 7)
-        #expect(value("\(token)") == .lock(token, label: ""))
-        #expect(value("\(token) web-3 pid=7") == .lock(token, label: "web-3 pid=7"))
-        #expect(value("redlock:done \(token) web-3") == .done(token, label: "web-3"))
-        for text in ["", "foreign", "\(token)x", "redlock:readers \(token)", "redlock:permits x\n", "redlock:done"] {
+        let ownerID = OwnerID(number: 7)
+        #expect(value("\(ownerID)") == .lock(ownerID, label: ""))
+        #expect(value("\(ownerID) web-3 pid=7") == .lock(ownerID, label: "web-3 pid=7"))
+        #expect(value("redlock:done \(ownerID) web-3") == .done(ownerID, label: "web-3"))
+        for text in ["", "foreign", "\(ownerID)x", "redlock:readers \(ownerID)", "redlock:permits x\n", "redlock:done"] {
             #expect(value(text) == .other([UInt8](text.utf8)), "\(text)")
         }
     }
 
     @Test("A key for several holders has its rows beside it, and is foreign without them")
     func rows() {
-        let row = StoredValue.Row(token: Token(number: 1), label: "web-1")
+        let row = StoredValue.Row(ownerID: OwnerID(number: 1), label: "web-1")
         func stored(_ text: String, _ rows: [StoredValue.Row]) -> StoredValue? {
             KeyReport(stored: text.utf8, rows: rows, remaining: .seconds(1)).value
         }
-        #expect(stored("redlock:readers", [row])?.holders == [.lock(row.token, label: "web-1")])
+        #expect(stored("redlock:readers", [row])?.holders == [.lock(row.ownerID, label: "web-1")])
         #expect(stored("redlock:permits 3", [row]) == .rows(.permit(of: 3), [row]))
         #expect(stored("redlock:readers", []) == .other([UInt8]("redlock:readers".utf8)))
         #expect(stored("redlock:reserved \(WaitQueue.Order.last)", [row])?.holders == [])

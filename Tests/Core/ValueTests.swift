@@ -4,9 +4,9 @@ import Testing
 @testable import RedlockCore
 
 @Suite struct TokenTests {
-    private func text(_ token: Token) -> String {
+    private func text(_ ownerID: OwnerID) -> String {
         var bytes: [UInt8] = []
-        token.write(to: &bytes)
+        ownerID.write(to: &bytes)
         return String(decoding: bytes, as: UTF8.self)
     }
 
@@ -14,7 +14,7 @@ import Testing
     func tokenText() {
         var generator: any RandomNumberGenerator = SplitMix64(seed: 1)
         for _ in 0..<1_000 {
-            let text = text(Token(using: &generator))
+            let text = text(OwnerID(using: &generator))
             #expect(text.count == 40)
             #expect(text.allSatisfy { "0123456789abcdef".contains($0) })
         }
@@ -24,7 +24,7 @@ import Testing
     func uniqueTokens() {
         var generator: any RandomNumberGenerator = SplitMix64(seed: 2)
         var seen = Set<String>()
-        for _ in 0..<10_000 { seen.insert(text(Token(using: &generator))) }
+        for _ in 0..<10_000 { seen.insert(text(OwnerID(using: &generator))) }
         #expect(seen.count == 10_000)
     }
 
@@ -33,7 +33,7 @@ import Testing
         var generator: any RandomNumberGenerator = SplitMix64(seed: 3)
         var seen = [Set<Character>](repeating: [], count: 40)
         for _ in 0..<1_000 {
-            for (place, digit) in text(Token(using: &generator)).enumerated() { seen[place].insert(digit) }
+            for (place, digit) in text(OwnerID(using: &generator)).enumerated() { seen[place].insert(digit) }
         }
         for place in 0..<40 { #expect(seen[place].count == 16, "digit \(place)") }
     }
@@ -46,13 +46,13 @@ import Testing
         }
         var generator: any RandomNumberGenerator = Given(
             numbers: [0x0123_4567_89ab_cdef, 0xfedc_ba98_7654_3210, 0xdead_beef_0000_a001])
-        #expect(text(Token(using: &generator)) == "0123456789abcdeffedcba98765432100000a001")
+        #expect(text(OwnerID(using: &generator)) == "0123456789abcdeffedcba98765432100000a001")
     }
 
     @Test("A token's digits are appended to the buffer")
     func appendedDigits() {
         var bytes: [UInt8] = [0x20]
-        Token(number: 0xff).write(to: &bytes)
+        OwnerID(number: 0xff).write(to: &bytes)
         #expect(String(decoding: bytes, as: UTF8.self) == " 000000000000000000000000000000ff00000000")
     }
 }

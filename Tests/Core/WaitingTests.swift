@@ -108,7 +108,7 @@ import Testing
             script.tell(0)
             script.refuseAll { $0 == 2 ? .refused(.waiter, milliseconds: 9, ahead: 1) : .granted }
             #expect(script.isGranted(lock) && script.sent(2).last?.entry?.milliseconds == 0)
-            #expect(script.sent(2).last?.token != script.lastAcquire?.token && script.sent(0).last?.isTake == true)
+            #expect(script.sent(2).last?.ownerID != script.lastAcquire?.ownerID && script.sent(0).last?.isTake == true)
         }
     }
 
@@ -130,7 +130,7 @@ import Testing
             let lock = script.acquire()
             while script.refusal(of: lock) == nil {
                 script.refuseAll {
-                    $0 == 0 ? .granted : .refused(milliseconds: 60_000, owner: Token(number: UInt64($0)))
+                    $0 == 0 ? .granted : .refused(milliseconds: 60_000, owner: OwnerID(number: UInt64($0)))
                 }
                 script.advance(by: .milliseconds(5))
             }
@@ -174,7 +174,7 @@ import Testing
                     node == 2 - 2 * permit
                         ? .granted
                         : .refused(
-                            .permitTaken(free: [node == 2, node == 0]), milliseconds: 9_000, owner: Token(number: 1))
+                            .permitTaken(free: [node == 2, node == 0]), milliseconds: 9_000, owner: OwnerID(number: 1))
                 }
             }
             #expect(script.refusal(of: lock)?.reason == .heldByAnother)
@@ -234,9 +234,9 @@ import Testing
             let lock = script.acquire(stepsDown: true)
             script.run()
             script.listening(0)
-            script.tell(0, .stepDown(Token(number: 1)))
+            script.tell(0, .stepDown(OwnerID(number: 1)))
             #expect(script.steppingDown.isEmpty)
-            script.tell(0, .stepDown(try #require(script.engine.token(of: lock))))
+            script.tell(0, .stepDown(try #require(script.engine.ownerID(of: lock))))
             #expect(script.steppingDown == [lock] && script.machine(of: lock).isHeld)
         }
     }
@@ -423,7 +423,7 @@ import Testing
     @Test(
         "Every message is read back from its payload",
         arguments: [
-            Channel.Message.free, .stepDown(Token(number: 5)), .turn(WaitQueue.Order(arrival: .seconds(1))),
+            Channel.Message.free, .stepDown(OwnerID(number: 5)), .turn(WaitQueue.Order(arrival: .seconds(1))),
         ])
     func messageRoundTrip(message: Channel.Message) {
         #expect(Channel.Message(message.payload) == message)

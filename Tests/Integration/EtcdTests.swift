@@ -43,7 +43,7 @@ struct EtcdTests {
         func request(_ verb: Verb, leaseOf seconds: Int64) throws -> JSON {
             let id = EtcdLease.firstID(seconds: 30) + seconds
             try server.ask("/v3/lease/grant", .record(["ID": .string("\(id)"), "TTL": .string("\(seconds)")]))
-            let script = EtcdScript(Command(.verb(verb), key: [UInt8]("r".utf8), token: Token(number: 1)))
+            let script = EtcdScript(Command(.verb(verb), key: [UInt8]("r".utf8), token: OwnerID(number: 1)))
             return script.request!(EtcdScript.Context(lease: id, revision: try server.transactionCount() ?? 0))
         }
         try server.ask("/v3/kv/txn", try request(.take(milliseconds: 30_000), leaseOf: 100))

@@ -5,8 +5,8 @@ struct AttemptNumbers: Sendable {
     private let resources: Int
     /// The latest attempt of each client on each resource; -1 for none.
     private var latest: [Int32]
-    private var tokens: [Token] = []
-    private var numbers: [Token: Int32] = [:]
+    private var ownerIDs: [OwnerID] = []
+    private var numbers: [OwnerID: Int32] = [:]
 
     /// How many of the latest tokens are compared before the lookup by hash. Most commands carry one of these.
     private static let recent = 8
@@ -23,20 +23,20 @@ struct AttemptNumbers: Sendable {
         latest[client * resources + resource] = number
     }
 
-    func number(of token: Token) -> Int32? {
-        var place = tokens.count - 1
-        let last = max(0, tokens.count - Self.recent)
+    func number(of ownerID: OwnerID) -> Int32? {
+        var place = ownerIDs.count - 1
+        let last = max(0, ownerIDs.count - Self.recent)
         while place >= last {
-            if tokens[place] == token { return Int32(place) }
+            if ownerIDs[place] == ownerID { return Int32(place) }
             place -= 1
         }
-        return last == 0 ? nil : numbers[token]
+        return last == 0 ? nil : numbers[ownerID]
     }
 
-    mutating func add(_ token: Token) -> Int32 {
-        let number = Int32(tokens.count)
-        tokens.append(token)
-        numbers[token] = number
+    mutating func add(_ ownerID: OwnerID) -> Int32 {
+        let number = Int32(ownerIDs.count)
+        ownerIDs.append(ownerID)
+        numbers[ownerID] = number
         return number
     }
 

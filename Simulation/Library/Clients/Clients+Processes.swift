@@ -138,13 +138,13 @@ extension Clients {
 
     /// Takes away the lock that the operator of this client has looked at, from the holder whom it had then.
     mutating func breakLock(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        guard let (resource, token) = processes[client].seen.take(), processes[client].isRunning else { return }
+        guard let (resource, ownerID) = processes[client].seen.take(), processes[client].isRunning else { return }
         // The operator of the holder itself would stop the holder.
         let isOurs = workers.contains { worker in
-            worker.client == client && worker.lock.flatMap { processes[client].engine.token(of: $0) } == token
+            worker.client == client && worker.lock.flatMap { processes[client].engine.ownerID(of: $0) } == ownerID
         }
         guard !isOurs else { return }
-        let adminRequest = AdminRequest.release(key: SimulatedNode.key(of: resource), token)
+        let adminRequest = AdminRequest.release(key: SimulatedNode.key(of: resource), ownerID)
         feed(.adminRequest(AdminRequestID(number: UInt64(timeline.now)), adminRequest), to: client, &network, &timeline)
     }
 

@@ -138,10 +138,10 @@ extension Clients {
     /// The number of a command's token; -1 for a command without one.
     private mutating func attempt(of command: Command, _ client: Int, _ timeline: inout Timeline) -> Int32 {
         guard case .take(let milliseconds, _) = command.verb else {
-            return command.key.isEmpty ? -1 : attempts.number(of: command.token) ?? -1
+            return command.key.isEmpty ? -1 : attempts.number(of: command.ownerID) ?? -1
         }
-        if let number = attempts.number(of: command.token) { return number }
-        let number = attempts.add(command.token)
+        if let number = attempts.number(of: command.ownerID) { return number }
+        let number = attempts.add(command.ownerID)
         timeline.outcome.attempts += 1
         let resource = options.checked(SimulatedNode.resource(of: command))
         attempts.makeLatest(number, client, resource)

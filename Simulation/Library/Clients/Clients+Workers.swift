@@ -400,7 +400,7 @@ extension Clients {
         let (client, resource) = (workers[worker].client, workers[worker].resource)
         // Where several can hold, the process may have tried for another worker since.
         if options.use(of: resource) != .plain, let lock = workers[worker].lock,
-            let token = processes[client].engine.token(of: lock), let number = attempts.number(of: token)
+            let ownerID = processes[client].engine.ownerID(of: lock), let number = attempts.number(of: ownerID)
         {
             return number
         }

@@ -35,7 +35,7 @@ struct SimulatedClient {
     /// The reading of its boot clock at the last call of its engine; nil before the first call.
     var lastTurn: Instant?
     /// The lock that its operator has looked at: the resource, and the holder's token.
-    var seen: (resource: Int, token: Token)?
+    var seen: (resource: Int, ownerID: OwnerID)?
     /// Whether one of its clocks was changed since the last call.
     var hasOtherClocks = false
 

@@ -107,7 +107,7 @@ extension Cluster {
     private func isPartlySet(_ command: Command, on node: Int) -> Bool {
         guard command.mode == .several, command.isTake else { return false }
         let resources = SimulatedNode.resources(of: command)
-        let count = resources.count { nodes[node].key($0)?.token == command.token }
+        let count = resources.count { nodes[node].key($0)?.ownerID == command.ownerID }
         return count > 0 && count < resources.count
     }
 

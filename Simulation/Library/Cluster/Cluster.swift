@@ -57,9 +57,9 @@ struct Cluster: Sendable {
     }
 
     /// The token that most nodes have for a resource, which is what an operator sees; nil if no node has a key.
-    func owner(of resource: Int, at time: Int64) -> Token? {
-        let tokens = nodes.compactMap { $0.stored.live(resource, at: $0.clock.reading(at: time))?.token }
-        return tokens.max { one, other in tokens.count { $0 == one } < tokens.count { $0 == other } }
+    func owner(of resource: Int, at time: Int64) -> OwnerID? {
+        let ownerIDs = nodes.compactMap { $0.stored.live(resource, at: $0.clock.reading(at: time))?.ownerID }
+        return ownerIDs.max { one, other in ownerIDs.count { $0 == one } < ownerIDs.count { $0 == other } }
     }
 
 }

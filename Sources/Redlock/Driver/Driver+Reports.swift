@@ -19,7 +19,7 @@ extension Driver {
         guard let client = clients[lock] else { return nil }
         var event = Redlock.Event(kind: kind)
         (event.resource, event.request) = (client.resource, client.number)
-        event.lease = client.lease.map { Lease.id(of: $0.token) }
+        event.lease = client.lease.map { Lease.id(of: $0.ownerID) }
         return event
     }
 
@@ -64,9 +64,9 @@ extension Driver {
             event?.waited = Duration(waited)
             event?.reason = refusal.message
             event?.code = refusal.reason.code
-        case .granted(let lock, let grant, let token, let waited):
+        case .granted(let lock, let grant, let ownerID, let waited):
             event = about(.acquired, lock, grant.tally.votes)
-            event?.lease = Lease.id(of: token)
+            event?.lease = Lease.id(of: ownerID)
             event?.waited = Duration(waited)
             event?.attempt = grant.attempts
             event?.fencingToken = grant.fencingToken

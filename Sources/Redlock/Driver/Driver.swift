@@ -371,8 +371,8 @@ extension Driver {
     private func answer(_ answer: CallerAnswer) {
         switch answer {
         case .granted(let lock, let grant):
-            guard let token = core.token(of: lock) else { return }
-            let state = LeaseState(token, validUntil: grant.validUntil)
+            guard let ownerID = core.ownerID(of: lock) else { return }
+            let state = LeaseState(ownerID, validUntil: grant.validUntil)
             let request = clients.replaceRequest(of: lock, by: state)
             if let caller = request?.finish(.success(Granted(lock, grant, state))) { answered.append(caller) }
         case .refused(let lock, let refusal):

@@ -23,7 +23,7 @@ struct DriverCore {
     }
 
     /// The token of a lock. Mutating, because Swift would otherwise copy the engine.
-    mutating func token(of lock: LockID) -> Token? { engine.token(of: lock) }
+    mutating func ownerID(of lock: LockID) -> OwnerID? { engine.ownerID(of: lock) }
 
     /// Adds an input. The engine handles it together with the others that were added.
     mutating func add(_ input: Input) {

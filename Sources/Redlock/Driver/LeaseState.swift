@@ -7,7 +7,7 @@ struct LeaseState: Sendable {
     struct Values {
         var validUntil: Instant
         fileprivate var audience: Audience?
-        fileprivate let token: Token
+        fileprivate let ownerID: OwnerID
         var isAtRisk = false
         /// The lease may be over, and is being checked. It is not valid until it is extended.
         var isDoubted = false
@@ -81,11 +81,11 @@ struct LeaseState: Sendable {
 
     private let values: Locked<Values>
 
-    init(_ token: Token, validUntil: Instant) {
-        values = Locked(Values(validUntil: validUntil, token: token))
+    init(_ ownerID: OwnerID, validUntil: Instant) {
+        values = Locked(Values(validUntil: validUntil, ownerID: ownerID))
     }
 
-    var token: Token { withLock { $0.token } }
+    var ownerID: OwnerID { withLock { $0.ownerID } }
     var validUntil: Instant { withLock { $0.validUntil } }
     var releaseBegun: Bool { withLock { $0.releaseBegun } }
 

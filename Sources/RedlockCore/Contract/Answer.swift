@@ -9,7 +9,7 @@ package enum Answer: Hashable, Sendable {
     /// - `remaining`: How long that lasts; `forever` without an expiry, nil if it was not asked.
     /// - `owner`: Whose key it is, if that was asked.
     /// - `ahead`: How many waiters come before this request.
-    indirect case refused(Obstacle = .holder, remaining: Nanoseconds? = nil, owner: Token = .anonymous, ahead: Int = 0)
+    indirect case refused(Obstacle = .holder, remaining: Nanoseconds? = nil, owner: OwnerID = .anonymous, ahead: Int = 0)
     /// The node has no key of ours.
     case missing
     /// The key was ours, and is deleted.
@@ -23,7 +23,7 @@ package enum Answer: Hashable, Sendable {
 
     /// A refusal with a time that a server reported, whatever that is.
     package static func refused(
-        _ obstacle: Obstacle = .holder, milliseconds: Int64, owner: Token = .anonymous, ahead: Int = 0
+        _ obstacle: Obstacle = .holder, milliseconds: Int64, owner: OwnerID = .anonymous, ahead: Int = 0
     ) -> Answer {
         .refused(obstacle, remaining: Nanoseconds(clampingMilliseconds: milliseconds), owner: owner, ahead: ahead)
     }

@@ -2,7 +2,7 @@
 package struct Command: Hashable, Sendable {
     package enum Operation: Hashable, Sendable {
         case verb(Verb)
-        /// Ask the leader with this token to step down, on the channel of the key. Answer: `granted`.
+        /// Ask the leader with this owner ID to step down, on the channel of the key. Answer: `granted`.
         case requestHandOver
         /// Store this text under the key for a time. It is for people, and decides nothing. Answer: `granted`.
         indirect case note(String, milliseconds: Int64)
@@ -19,7 +19,7 @@ package struct Command: Hashable, Sendable {
 
     package var operation: Operation
     package var key: [UInt8]
-    package var token: Token
+    package var ownerID: OwnerID
     package var spelling: Spelling
     package var mode: Mode
     /// For an acquire or a release. Nil for a request that comes after all waiters, and does not join them. A store without
@@ -30,13 +30,13 @@ package struct Command: Hashable, Sendable {
     package var isForeign = false
 
     package init(
-        _ operation: Operation, key: [UInt8], token: Token, mode: Mode = .exclusive, entry: WaitQueue.Entry? = nil
+        _ operation: Operation, key: [UInt8], ownerID: OwnerID, mode: Mode = .exclusive, entry: WaitQueue.Entry? = nil
     ) {
         self.entry = entry
         self.mode = mode
         self.operation = operation
         self.key = key
-        self.token = token
+        self.ownerID = ownerID
         // A script that a node does not know is sent again as source, after what went out meanwhile. A repair must not
         // come after the release of its key, and a release that leaves something must not come after the end of its key.
         // So both are sent as source from the start. They are rare.
@@ -47,11 +47,11 @@ package struct Command: Hashable, Sendable {
     }
 
     package init(asking question: Question, key: [UInt8] = []) {
-        self.init(.ask(question), key: key, token: Token(number: 0))
+        self.init(.ask(question), key: key, ownerID: OwnerID(number: 0))
     }
 
     package init(record text: String, insteadOf old: String?) {
-        self.init(.replaceRecord(text, insteadOf: old), key: [], token: Token(number: 0))
+        self.init(.replaceRecord(text, insteadOf: old), key: [], ownerID: OwnerID(number: 0))
     }
 
     /// Nil for a command that changes no lock.
@@ -101,14 +101,14 @@ extension Command {
     /// one key in two ways must find the same floor.
     package static let floorKey = "redlock:fencing-floor"
 
-    /// The prefix of a marker's value. The token of the client that set it follows, reversed. So an operator who
+    /// The prefix of a marker's value. The owner ID of the client that set it follows, reversed. So an operator who
     /// breaks a lease a moment too late does not delete its marker.
     package static let markerPrefix = "redlock:done "
 
-    /// Sets or deletes the marker that has this token in its value.
-    package static func marker(_ token: Token, key: [UInt8], milliseconds: Int64) -> Command {
+    /// Sets or deletes the marker that has this owner ID in its value.
+    package static func marker(_ ownerID: OwnerID, key: [UInt8], milliseconds: Int64) -> Command {
         let verb = Verb.release(leaving: .marker(milliseconds: milliseconds))
-        return Command(.verb(verb), key: key, token: token.reversed)
+        return Command(.verb(verb), key: key, ownerID: ownerID.reversed)
     }
 
     /// A release as it is sent after this time: what it leaves must not stay for longer because of the delay.

@@ -1,4 +1,4 @@
-// Several resources that are locked together: all of them or none, with one token and one vote of each node.
+// Several resources that are locked together: all of them or none, with one owner ID and one vote of each node.
 //
 // The key of such a request has all of the names, so the request takes the way of every other one. It has a contention of
 // its own. Requests of this process for one of the names do not queue behind it: they contend with it on the nodes.

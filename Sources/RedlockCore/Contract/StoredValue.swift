@@ -5,9 +5,9 @@
 /// must be escaped before people see it.
 package enum StoredValue: Hashable, Sendable {
     /// The label is empty if the holder does not name itself.
-    case lock(Token, label: String)
+    case lock(OwnerID, label: String)
     /// The marker of a client that has done the work.
-    case done(Token, label: String)
+    case done(OwnerID, label: String)
     /// Holders beside each other: readers, or holders of permits. The key only names the kind; the rows are beside it.
     case rows(Want, [Row])
     /// Nobody holds the lock. The node keeps it for the head of its wait queue.
@@ -17,11 +17,11 @@ package enum StoredValue: Hashable, Sendable {
 
     /// One of the holders beside each other.
     package struct Row: Hashable, Sendable {
-        package var token: Token
+        package var ownerID: OwnerID
         package var label: String
 
-        package init(token: Token, label: String = "") {
-            self.token = token
+        package init(ownerID: OwnerID, label: String = "") {
+            self.ownerID = ownerID
             self.label = label
         }
     }
@@ -35,12 +35,12 @@ package enum StoredValue: Hashable, Sendable {
 
     package init(_ bytes: [UInt8]) {
         let text = String(decoding: bytes, as: UTF8.self)
-        if let (token, label) = Self.owner(bytes[...]) {
-            self = .lock(token, label: label)
+        if let (ownerID, label) = Self.owner(bytes[...]) {
+            self = .lock(ownerID, label: label)
         } else if text.utf8.starts(with: Command.markerPrefix.utf8),
-            let (token, label) = Self.owner(bytes.dropFirst(Command.markerPrefix.utf8.count))
+            let (ownerID, label) = Self.owner(bytes.dropFirst(Command.markerPrefix.utf8.count))
         {
-            self = .done(token, label: label)
+            self = .done(ownerID, label: label)
         } else if text == Self.readers {
             self = .rows(.share, [])
         } else if let count = Self.permits(in: text) {
@@ -52,10 +52,10 @@ package enum StoredValue: Hashable, Sendable {
         }
     }
 
-    private static func owner(_ bytes: ArraySlice<UInt8>) -> (Token, label: String)? {
-        let label = bytes.dropFirst(Token.digits)
-        guard let token = Token(bytes.prefix(Token.digits)), label.isEmpty || label.first == 0x20 else { return nil }
-        return (token, cut(label.dropFirst()))
+    private static func owner(_ bytes: ArraySlice<UInt8>) -> (OwnerID, label: String)? {
+        let label = bytes.dropFirst(OwnerID.digits)
+        guard let ownerID = OwnerID(bytes.prefix(OwnerID.digits)), label.isEmpty || label.first == 0x20 else { return nil }
+        return (ownerID, cut(label.dropFirst()))
     }
 
     /// The text of a label or of another client's value, cut to the length of a label.
@@ -73,7 +73,7 @@ package enum StoredValue: Hashable, Sendable {
     /// Whose key it is, one value for each holder.
     package var holders: [StoredValue] {
         switch self {
-        case .rows(_, let rows): rows.map { .lock($0.token, label: $0.label) }
+        case .rows(_, let rows): rows.map { .lock($0.ownerID, label: $0.label) }
         case .reserved: []
         case .lock, .done, .other: [self]
         }
@@ -81,10 +81,10 @@ package enum StoredValue: Hashable, Sendable {
 
     package var isMarker: Bool { if case .done = self { true } else { false } }
 
-    /// The token and the label of one holder; nil for rows, a reservation, and the value of another client.
-    package var owner: (token: Token, label: String)? {
+    /// The owner ID and the label of one holder; nil for rows, a reservation, and the value of another client.
+    package var owner: (ownerID: OwnerID, label: String)? {
         switch self {
-        case .lock(let token, let label), .done(let token, let label): (token, label)
+        case .lock(let ownerID, let label), .done(let ownerID, let label): (ownerID, label)
         case .rows, .reserved, .other: nil
         }
     }

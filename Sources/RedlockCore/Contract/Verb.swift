@@ -2,21 +2,21 @@
 package enum Verb: Hashable, Sendable {
     /// Set the key if it is free. Answers: `granted`, `refused`, and with a number `tooLow`.
     case take(milliseconds: Int64, Take = .plain)
-    /// If the key holds our token, raise its expiry to the ttl. Never lower it, and never set the key. Answers: `granted`,
+    /// If the key holds our owner ID, raise its expiry to the ttl. Never lower it, and never set the key. Answers: `granted`,
     /// `refused`, `missing`.
     case extend(milliseconds: Int64)
-    /// If the key is missing, set it. If it holds our token, raise its expiry to the ttl. Answers: `granted`, `refused`.
+    /// If the key is missing, set it. If it holds our owner ID, raise its expiry to the ttl. Answers: `granted`, `refused`.
     case repair(milliseconds: Int64)
-    /// If the key holds our token, accept the fencing number if it is higher than the node's. Answers: `granted`, `tooLow`,
+    /// If the key holds our owner ID, accept the fencing number if it is higher than the node's. Answers: `granted`, `tooLow`,
     /// `refused`, `missing`.
     case raise(to: Int64)
-    /// If the key holds our token, delete it, or replace it by the remains. Answers: `released`, `missing`; with remains
+    /// If the key holds our owner ID, delete it, or replace it by the remains. Answers: `released`, `missing`; with remains
     /// `granted`, `refused`, `missing`.
     case release(leaving: Remains = .nothing)
 
     /// What a node does beside setting the key.
     package enum Take: Hashable, Sendable {
-        /// Nothing: `SET key token NX PX ttl`. Only for exclusive locks.
+        /// Nothing: `SET key owner ID NX PX ttl`. Only for exclusive locks.
         case plain
         /// It heeds the ``WaitQueue``, and a refusal says who has the key and for how long.
         case contended
@@ -33,7 +33,7 @@ package enum Remains: Hashable, Sendable {
     /// The lock itself, for the rest of a minimum hold.
     case lock(milliseconds: Int64)
     /// A marker that says that the work is done. It is set also if the key is missing. A time of zero deletes the marker
-    /// with our token.
+    /// with our owner ID.
     case marker(milliseconds: Int64)
 
     package var isMarker: Bool { if case .marker = self { true } else { false } }

@@ -1,4 +1,4 @@
-/// Commands of people to all nodes, and not of lock requests: who holds a lock, and changes of keys by their tokens.
+/// Commands of people to all nodes, and not of lock requests: who holds a lock, and changes of keys by their owner IDs.
 package struct AdminRequest: Sendable {
     fileprivate let commands: [Command]
 
@@ -7,9 +7,9 @@ package struct AdminRequest: Sendable {
     /// Asks ``Question/key`` about each key.
     package static func look(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
 
-    /// Deletes the key where it holds this token.
-    package static func release(key: [UInt8], _ token: Token) -> AdminRequest {
-        var command = Command(.verb(.release()), key: key, token: token)
+    /// Deletes the key where it holds this owner ID.
+    package static func release(key: [UInt8], _ ownerID: OwnerID) -> AdminRequest {
+        var command = Command(.verb(.release()), key: key, ownerID: ownerID)
         command.isForeign = true
         return .send([command])
     }

@@ -1,4 +1,4 @@
-/// One try of a request at all nodes, with a token of its own.
+/// One try of a request at all nodes, with an owner ID of its own.
 ///
 /// The properties are in the order that leaves no gaps, because each lease keeps its attempt.
 struct Attempt: Sendable {
@@ -10,7 +10,7 @@ struct Attempt: Sendable {
     var tally: Tally
     /// The nodes that the SET was sent to, or will be sent to.
     var asked = NodeSet()
-    var token: Token
+    var ownerID: OwnerID
     /// Counted from 1.
     var number: UInt32
     /// Whether a node that refuses it says why. A plain SET does not.
@@ -18,8 +18,8 @@ struct Attempt: Sendable {
     /// How many attempts in a row have found no holder, with this one once it is refused.
     var splits: UInt8 = 0
 
-    init(number: UInt32, token: Token, start: Instant, tally: Tally, fencing: Fencing? = nil) {
-        (self.number, self.token, self.start, self.tally) = (number, token, start, tally)
+    init(number: UInt32, ownerID: OwnerID, start: Instant, tally: Tally, fencing: Fencing? = nil) {
+        (self.number, self.ownerID, self.start, self.tally) = (number, ownerID, start, tally)
         _fencing = Boxed(wrappedValue: fencing)
     }
 

@@ -49,9 +49,9 @@ extension Requests {
     ) -> Vote {
         guard policy.noticesLostKeys else { return vote }
         let askedAt = locks[place].attempt?.askedAt ?? batch.now
-        let token = locks[place].readAttempt(\.token)
-        // A request that adopts the lease has its token, and is no successor.
-        for lost in lostLeases.overlapping(locks[place].request) where locks[lost].readAttempt(\.token) != token {
+        let ownerID = locks[place].readAttempt(\.ownerID)
+        // A request that adopts the lease has its owner ID, and is no successor.
+        for lost in lostLeases.overlapping(locks[place].request) where locks[lost].readAttempt(\.ownerID) != ownerID {
             // If a quorum lost the keys of a lease, that says more than one node does.
             guard case .lost(let hold, let reason) = locks[lost].state, reason != .taken,
                 let keys = hold.value.keys(on: node), let early = keys.left(at: batch.moment),

@@ -180,13 +180,13 @@ extension LockMachine {
     /// The fencing number that the last attempt proposes; nil if it proposes none.
     var fencingNumber: Int64? { readAttempt { $0.fencing?.number } ?? nil }
 
-    /// The command for a verb, with the key and the token of the last attempt. It is the only way of a request to a node.
+    /// The command for a verb, with the key and the owner ID of the last attempt. It is the only way of a request to a node.
     @inline(__always)
     func command(_ verb: Verb) -> Command {
-        guard let token = readAttempt(\.token) else {
+        guard let ownerID = readAttempt(\.ownerID) else {
             preconditionFailure("a request has no token before its first attempt")
         }
-        return Command(.verb(verb), key: request.key, token: token, mode: request.mode)
+        return Command(.verb(verb), key: request.key, ownerID: ownerID, mode: request.mode)
     }
 
     /// Reads a part of the last attempt, without a copy of the rest.
@@ -332,11 +332,11 @@ extension LockMachine {
         case refusedPermanently(Refusal)
     }
 
-    /// Starts the next attempt, with a token of its own. Its time counts from here, before anything is sent.
+    /// Starts the next attempt, with an owner ID of its own. Its time counts from here, before anything is sent.
     ///
     /// - Parameter releasedPermit: A permit that this process has just released. A first attempt asks for that.
     mutating func beginAttempt(
-        at moment: inout Moment, fresh: Token, proposing number: Int64? = nil, asksWhy: Bool = false,
+        at moment: inout Moment, fresh: OwnerID, proposing number: Int64? = nil, asksWhy: Bool = false,
         releasedPermit: UInt16? = nil
     ) {
         switch state {
@@ -354,7 +354,7 @@ extension LockMachine {
         }
         var attempt = Attempt(
             number: attemptNumber + 1,
-            token: moment.rules.token(previous: readAttempt(\.token), fresh: fresh),
+            ownerID: moment.rules.ownerID(previous: readAttempt(\.ownerID), fresh: fresh),
             start: moment.now,
             tally: Tally(nodes: moment.parameters.nodes),
             fencing: number.map { Fencing(proposing: $0) })

@@ -40,7 +40,7 @@ extension Requests {
     ) {
         precondition(request.maximumAttempts == 1, "an adoption has one attempt")
         var machine = LockMachine(request: request, at: batch.now)
-        machine.beginAttempt(at: &batch.moment, fresh: adoption.token)
+        machine.beginAttempt(at: &batch.moment, fresh: adoption.ownerID)
         machine.changeAttempt { $0.remarks.adoption = adoption }
         locks.begin(lock, machine)
         batch.report(.attempt(lock, number: 1))
@@ -62,9 +62,9 @@ extension Requests {
         let take: Verb.Take = number.map { .numbered($0) } ?? (isContended ? .contended : .plain)
         let queue = isContended && policy.parameters.hasQueues ? queueState(forAttemptOf: place, &nodes, &batch) : nil
         let permit = releasedPermit == nil ? nil : takeReleasedPermit(for: locks[place].request)
-        let token = Token(using: &batch.moment.generator)
+        let ownerID = OwnerID(using: &batch.moment.generator)
         locks[place].beginAttempt(
-            at: &batch.moment, fresh: token, proposing: number, asksWhy: take != .plain, releasedPermit: permit)
+            at: &batch.moment, fresh: ownerID, proposing: number, asksWhy: take != .plain, releasedPermit: permit)
         if let queue { locks[place].changeAttempt { $0.remarks.queue = queue } }
         batch.report(.attempt(locks.lock(in: place), number: Int(locks[place].attemptNumber)))
         var command = locks[place].command(.take(milliseconds: locks[place].request.ttl.millisecondsRoundedUp, take))
@@ -123,8 +123,8 @@ extension Requests {
             if case let few = policy.parameters.window.lowerBound, locks.heldCount >= few {
                 locks[place].changeHeld { $0.spreadFirstExtension(group: place / few, batch.moment.rules) }
             }
-            if batch.reports, let token = locks[place].readAttempt(\.token) {
-                batch.report(.granted(lock, grant, token, waited: waited))
+            if batch.reports, let ownerID = locks[place].readAttempt(\.ownerID) {
+                batch.report(.granted(lock, grant, ownerID, waited: waited))
             }
             batch.answer(.granted(lock, grant))
             if grant.mode.hasRows { leaveQueuesAsSharedHolder(place, on: grant.tally.declined, &nodes, &batch) }

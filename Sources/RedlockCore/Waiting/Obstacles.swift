@@ -4,7 +4,7 @@
 /// other client has a quorum, or earlier waiters have one.* Otherwise the votes are split, and the request asks
 /// again, even after the end of its wait. So of all contenders for a free lock, one gets it.
 struct Obstacles: Sendable {
-    private var owners: [(token: Token, nodes: NodeSet)] = []
+    private var owners: [(ownerID: OwnerID, nodes: NodeSet)] = []
     /// The nodes that have an earlier waiter.
     private var queued = NodeSet()
     /// Whether a node would grant, but for such a waiter.
@@ -30,7 +30,7 @@ struct Obstacles: Sendable {
         case (.permitTaken(let free), .permit(_, let count)) where free.count == count: freePermits.add(free)
         default: break
         }
-        if let index = owners.firstIndex(where: { $0.token == owner }) {
+        if let index = owners.firstIndex(where: { $0.ownerID == owner }) {
             owners[index].nodes.insert(node)
         } else {
             owners.append((owner, NodeSet(node)))

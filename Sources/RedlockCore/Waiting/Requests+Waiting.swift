@@ -44,14 +44,14 @@ extension Requests {
         return entry
     }
 
-    /// Takes a request out of the queues, where no release of its own does. The command has a new token, so it deletes no key.
+    /// Takes a request out of the queues, where no release of its own does. The command has a new owner ID, so it deletes no key.
     func leaveQueues(_ place: Int, on targets: NodeSet, _ nodes: inout Nodes, _ batch: inout Batch) {
         let targets = targets.filter(nodes.isResponsive)
         guard let order = locks[place].readAttempt(\.queue?.entry.order) ?? nil, order != .last, !targets.isEmpty else {
             return
         }
         var command = locks[place].command(.release())
-        (command.token, command.entry) = (Token(using: &batch.moment.generator), WaitQueue.Entry(order: order))
+        (command.ownerID, command.entry) = (OwnerID(using: &batch.moment.generator), WaitQueue.Entry(order: order))
         nodes.broadcast(command, to: targets, purpose: .none, &batch)
     }
 
@@ -133,8 +133,8 @@ extension Requests {
         switch message {
         case .turn(let order) where order != locks[place].readAttempt(\.queue?.entry.order) ?? nil: break
         case .turn, .free: notify(place, by: node, &nodes, &waiting, &batch)
-        case .stepDown(let token):
-            guard locks[place].isHeld, locks[place].request.stepsDown, token == locks[place].readAttempt(\.token) else {
+        case .stepDown(let ownerID):
+            guard locks[place].isHeld, locks[place].request.stepsDown, ownerID == locks[place].readAttempt(\.ownerID) else {
                 return
             }
             batch.answer(.stepsDown(locks.lock(in: place)))

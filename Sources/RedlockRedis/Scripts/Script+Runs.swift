@@ -53,7 +53,7 @@ extension Script {
     /// Reads the values of all names. A missing permission must not fail the script: its releases would be sent again, behind later
     /// acquires of the same names.
     static let runHelpers = """
-        local count = #ARGV[1] / \(Token.digits)
+        local count = #ARGV[1] / \(OwnerID.digits)
         local results = {}
         local values = redis.pcall('MGET', unpack(KEYS, 1, count))
         for index = 1, values.err and count or 0 do
@@ -61,8 +61,8 @@ extension Script {
         end
 
         local function isOurs(index)
-            local owner = string.sub(ARGV[1], (index - 1) * \(Token.digits) + 1, index * \(Token.digits))
-            return values[index] and string.sub(values[index], 1, \(Token.digits)) == owner
+            local owner = string.sub(ARGV[1], (index - 1) * \(OwnerID.digits) + 1, index * \(OwnerID.digits))
+            return values[index] and string.sub(values[index], 1, \(OwnerID.digits)) == owner
         end
         """
 }

@@ -67,7 +67,7 @@ extension Script {
                 return
             end
             local times = string.format(' %.0f %.0f ', now + request.lifetime, request.lifetime)
-            local label = string.sub(ARGV[1], \(Token.digits + 1))
+            local label = string.sub(ARGV[1], \(OwnerID.digits + 1))
             onQueue('ZADD', queue, 0, request.order .. times .. request.channel .. ' ' .. request.want .. label)
             if (onQueue('PTTL', queue) or math.huge) <= request.lifetime then
                 onQueue('PEXPIRE', queue, request.lifetime + 1)

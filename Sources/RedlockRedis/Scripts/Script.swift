@@ -15,7 +15,7 @@ extension Script {
     /// Defines the functions that read the key of a lock.
     static let keyHelpers = """
         local function ownerOf(value)
-            return string.sub(value, 1, \(Token.digits))
+            return string.sub(value, 1, \(OwnerID.digits))
         end
 
         -- Returns the value of a lock, or else false and the order of the waiter for which the key is reserved.
@@ -65,7 +65,7 @@ extension Script {
         end
 
         local function asLine(text)
-            return (string.gsub(string.sub(text, 1, \(Limits.labelBytes + Token.digits + 2)), '\\n', ' '))
+            return (string.gsub(string.sub(text, 1, \(Limits.labelBytes + OwnerID.digits + 2)), '\\n', ' '))
         end
 
         local holders = {}

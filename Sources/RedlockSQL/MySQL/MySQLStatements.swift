@@ -65,20 +65,20 @@ enum MySQLStatements {
     /// The texts for a statement. Its result has the columns of all rows, and the number of all rows that were changed.
     static func texts(for statement: SQLStatement, _ dialect: Dialect) -> [String] {
         switch statement {
-        case .take(let key, let token, let milliseconds, let label, let isContended):
-            take(literal(key), values(token, milliseconds, label), isContended: isContended)
-                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND token = '\(token)'"]
+        case .take(let key, let ownerID, let milliseconds, let label, let isContended):
+            take(literal(key), values(ownerID, milliseconds, label), isContended: isContended)
+                + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
         case .together(let changes):
             together(changes)
-        case .extend(let key, let token, let milliseconds):
-            ["UPDATE redlock SET expires = GREATEST(expires, \(end(milliseconds))) WHERE \(own(key, token))"]
-        case .shorten(let key, let token, let milliseconds):
-            ["UPDATE redlock SET expires = \(end(milliseconds)) WHERE \(own(key, token))"]
-        case .raise(let key, let token, let number):
+        case .extend(let key, let ownerID, let milliseconds):
+            ["UPDATE redlock SET expires = GREATEST(expires, \(end(milliseconds))) WHERE \(own(key, ownerID))"]
+        case .shorten(let key, let ownerID, let milliseconds):
+            ["UPDATE redlock SET expires = \(end(milliseconds)) WHERE \(own(key, ownerID))"]
+        case .raise(let key, let ownerID, let number):
             // A table that is being changed cannot be read, but a copy of its row can.
             [
                 """
-                UPDATE redlock SET number = \(number) WHERE \(own(key, token)) AND IF(number > 0, number, COALESCE(
+                UPDATE redlock SET number = \(number) WHERE \(own(key, ownerID)) AND IF(number > 0, number, COALESCE(
                 (SELECT number FROM (SELECT number FROM redlock WHERE resource = '') AS line), 0)) < \(number)
                 """
             ]
@@ -90,11 +90,11 @@ enum MySQLStatements {
                 FROM redlock WHERE resource = \(literal(key)) AND expires > UTC_TIMESTAMP(6)
                 """
             ]
-        case .clear(let key, let token):
-            ["\(freeing) WHERE resource = \(literal(key)) AND token = '\(token)'"]
-        case .free(let key, let token):
+        case .clear(let key, let ownerID):
+            ["\(freeing) WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
+        case .free(let key, let ownerID):
             // A DELETE would cause deadlocks with clients that insert the same key.
-            ["\(freeing) WHERE \(own(key, token))"]
+            ["\(freeing) WHERE \(own(key, ownerID))"]
         case .holder(let key):
             [
                 """
@@ -134,25 +134,25 @@ enum MySQLStatements {
         "UTC_TIMESTAMP(6) + INTERVAL \(milliseconds * 1_000) MICROSECOND"
     }
 
-    private static func own(_ key: [UInt8], _ token: Token) -> String {
-        "resource = \(literal(key)) AND token = '\(token)' AND expires > UTC_TIMESTAMP(6)"
+    private static func own(_ key: [UInt8], _ ownerID: OwnerID) -> String {
+        "resource = \(literal(key)) AND token = '\(ownerID)' AND expires > UTC_TIMESTAMP(6)"
     }
 
-    private static func values(_ token: Token, _ milliseconds: Int64, _ label: String) -> String {
-        "'\(token)', \(end(milliseconds)), \(literal(label.utf8))"
+    private static func values(_ ownerID: OwnerID, _ milliseconds: Int64, _ label: String) -> String {
+        "'\(ownerID)', \(end(milliseconds)), \(literal(label.utf8))"
     }
 
     private static let freeing = "UPDATE redlock SET token = '', expires = '1970-01-01'"
     private static let insert = "INSERT INTO redlock (resource, token, expires, holder)"
 
-    /// A key that another token holds is left as it is. The token is assigned first.
+    /// A key that another owner ID holds is left as it is. The owner ID is assigned first.
     private static let update = """
         ON DUPLICATE KEY UPDATE token = IF(redlock.expires <= UTC_TIMESTAMP(6), VALUES(token), redlock.token),
         expires = IF(redlock.token = VALUES(token), VALUES(expires), redlock.expires),
         holder = IF(redlock.token = VALUES(token), VALUES(holder), redlock.holder)
         """
 
-    /// A release is a take that ended in 1970. It succeeds if its token holds the key before, and a take if it does after.
+    /// A release is a take that ended in 1970. It succeeds if its owner ID holds the key before, and a take if it does after.
     private static func together(_ changes: [SQLChange]) -> [String] {
         func holders(of changes: [SQLChange]) -> [String] {
             let keys = changes.map { literal($0.key) }.joined(separator: ",")
@@ -162,7 +162,7 @@ enum MySQLStatements {
             return changes.isEmpty ? [] : [text]
         }
         let rows = changes.map {
-            let rest = $0.isTake ? values($0.token, $0.milliseconds, $0.label) : "'\($0.token)', '1970-01-01', ''"
+            let rest = $0.isTake ? values($0.ownerID, $0.milliseconds, $0.label) : "'\($0.ownerID)', '1970-01-01', ''"
             return "(\(literal($0.key)), \(rest))"
         }
         let change = "\(insert) VALUES \(rows.joined(separator: ",")) \(update)"
@@ -172,7 +172,7 @@ enum MySQLStatements {
     /// Without contention it is one statement, which locks the row also if it refuses. With contention, a row that another client
     /// is taking is left to that client.
     ///
-    /// - Parameter values: The token, the expiry and the holder.
+    /// - Parameter values: The owner ID, the expiry and the holder.
     private static func take(_ key: String, _ values: String, isContended: Bool) -> [String] {
         guard isContended else { return ["\(insert) VALUES (\(key), \(values)) \(update)"] }
         // A variable joins the statements: an UPDATE of a join can crash MariaDB 10.11.

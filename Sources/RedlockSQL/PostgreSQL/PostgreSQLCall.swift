@@ -14,28 +14,28 @@ enum PostgreSQLCall {
 extension SQLStatement {
     /// The calls for this statement. The result of the last one is that of the statement.
     func postgreSQLCalls(_ subscriptions: inout PostgreSQLSubscriptions) -> [PostgreSQLCall] {
-        func own(_ statement: PostgreSQLStatements.Name, _ key: [UInt8], _ token: Token, _ number: Int64)
+        func own(_ statement: PostgreSQLStatements.Name, _ key: [UInt8], _ ownerID: OwnerID, _ number: Int64)
             -> [PostgreSQLCall]
         {
-            [.prepared(statement, [.bytes(key), .text(token.description), .text(String(number))])]
+            [.prepared(statement, [.bytes(key), .text(ownerID.description), .text(String(number))])]
         }
         switch self {
-        case .take(let key, let token, let milliseconds, let label, _):
+        case .take(let key, let ownerID, let milliseconds, let label, _):
             let parameters: [PostgreSQLCall.Parameter] = [
-                .bytes(key), .text(token.description), .text(String(milliseconds)), .text(label),
+                .bytes(key), .text(ownerID.description), .text(String(milliseconds)), .text(label),
             ]
             return [.prepared(.take, parameters)]
-        case .extend(let key, let token, let milliseconds): return own(.extend, key, token, milliseconds)
-        case .shorten(let key, let token, let milliseconds): return own(.shorten, key, token, milliseconds)
-        case .raise(let key, let token, let number): return own(.raise, key, token, number)
+        case .extend(let key, let ownerID, let milliseconds): return own(.extend, key, ownerID, milliseconds)
+        case .shorten(let key, let ownerID, let milliseconds): return own(.shorten, key, ownerID, milliseconds)
+        case .raise(let key, let ownerID, let number): return own(.raise, key, ownerID, number)
         case .state(let key): return [.prepared(.state, [.bytes(key)])]
-        case .clear(let key, let token):
-            return [.prepared(.clear, [.bytes(key), .text(token.description)])]
-        case .free(let key, let token):
+        case .clear(let key, let ownerID):
+            return [.prepared(.clear, [.bytes(key), .text(ownerID.description)])]
+        case .free(let key, let ownerID):
             let channel = PostgreSQLChannel(key)
             return [
                 .prepared(
-                    .free, [.bytes(key), .text(token.description), .text(channel.name), .text(String(channel.number))])
+                    .free, [.bytes(key), .text(ownerID.description), .text(channel.name), .text(String(channel.number))])
             ]
         case .together(let changes):
             // No element needs an escape: keys and labels are hexadecimal digits.
@@ -43,7 +43,7 @@ extension SQLStatement {
                 .text("{\"\(changes.map(element).joined(separator: "\",\""))\"}")
             }
             let parameters = [
-                array { #"\\x"# + $0.key.hexadecimal }, array(\.token.description), array { String($0.milliseconds) },
+                array { #"\\x"# + $0.key.hexadecimal }, array(\.ownerID.description), array { String($0.milliseconds) },
                 array { $0.label.utf8.hexadecimal },
                 array { PostgreSQLChannel($0.key).name },
                 array { String(PostgreSQLChannel($0.key).number) },

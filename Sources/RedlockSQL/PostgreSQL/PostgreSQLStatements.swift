@@ -108,7 +108,7 @@ struct PostgreSQLStatements {
     private var isRecord: String { "ctid = \(place(of: "''"))" }
     private static let lasts = "expires > clock_timestamp()"
 
-    /// Begins a statement that changes the row of the key `$1` if it has the token `$2`. Then `changed` has a row.
+    /// Begins a statement that changes the row of the key `$1` if it has the owner ID `$2`. Then `changed` has a row.
     private func changeOwn(_ assignments: String, if condition: String = Self.lasts) -> String {
         let isOwn = "token = $2::text AND \(condition)"
         return """

@@ -23,10 +23,10 @@ extension Answer {
                 if case .rows(let want, _) = report.value { "rows of \(want)" } else {
                     report.value?.isMarker == true ? "marker" : report.value == .reserved ? "reserved" : "lock"
                 }
-            let tokens = (report.value?.holders ?? []).map { $0.owner?.token.description ?? "" }.sorted()
+            let ownerIDs = (report.value?.holders ?? []).map { $0.owner?.ownerID.description ?? "" }.sorted()
             let waiters = report.waiters.map { "\($0.order) \($0.want)" }
             return
-                "key(\(form), \(tokens) of \(report.rowCount), waiters \(waiters), number \(report.fencingNumber ?? -1), subscribers \(report.subscribers ?? -1))"
+                "key(\(form), \(ownerIDs) of \(report.rowCount), waiters \(waiters), number \(report.fencingNumber ?? -1), subscribers \(report.subscribers ?? -1))"
         default: return "\(self)"
         }
     }

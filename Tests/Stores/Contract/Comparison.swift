@@ -73,9 +73,9 @@ final class Comparison {
     /// One to three commands. Their tokens differ, because a link may skip a take whose release is in the same batch.
     private func nextBatch() -> [Command] {
         guard random.next() % 30 > 0 else { return [Command(asking: .clock)] }
-        var tokens: Set<Token> = []
+        var ownerIDs: Set<OwnerID> = []
         return (0..<random.choose([1, 1, 2, 3])).map { _ in story.nextCommand(&random) }.filter {
-            tokens.insert($0.token).inserted
+            ownerIDs.insert($0.ownerID).inserted
         }
     }
 
@@ -98,7 +98,7 @@ final class Comparison {
         for (command, (real, model)) in zip(commands, zip(answers, expected.map(\.answer))) {
             let names = command.names.map { String(decoding: $0, as: UTF8.self) }
             let words =
-                "\(command.operation) \(command.mode) \(command.entry.map { "\($0)" } ?? "") \(names) \(command.token.description.dropFirst(16).prefix(4))"
+                "\(command.operation) \(command.mode) \(command.entry.map { "\($0)" } ?? "") \(names) \(command.ownerID.description.dropFirst(16).prefix(4))"
             // A key of etcd may get a lease that is a second old.
             let earliest = model.time - slack - min(overtime, .seconds(1))
             let isInTime = (earliest...model.time + slack + overtime + renewal).contains(real.time)
@@ -181,7 +181,7 @@ extension Comparison {
         try beginStory()
         let takes = zip(story.names, [Int64(600_000), 5_000]).map { name, ttl in
             var command = Command(
-                .verb(.take(milliseconds: ttl, .numbered(5))), key: name, token: Token(number: random.next()))
+                .verb(.take(milliseconds: ttl, .numbered(5))), key: name, ownerID: OwnerID(number: random.next()))
             command.spelling = .source
             return command
         }

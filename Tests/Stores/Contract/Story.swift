@@ -11,7 +11,7 @@ struct Story {
     /// The commands that took a key, or tried to.
     private var takes: [Command] = []
     /// The clients that may have set a key with each token. Their labels differ.
-    private var setters: [Token: Set<Int>] = [:]
+    private var setters: [OwnerID: Set<Int>] = [:]
 
     /// - Parameter server: A model with the scripts and the memory that the server has now.
     init(number: Int, names count: Int = 3, _ store: Capabilities, server: StoredKeys) {
@@ -30,8 +30,8 @@ struct Story {
     /// Returns the command as this client sends it.
     mutating func send(_ command: Command, from client: Int) -> Command {
         var command = command
-        if command.setsKey { setters[command.token, default: []].insert(client) }
-        command.isForeign = setters[command.token] != [client]
+        if command.setsKey { setters[command.ownerID, default: []].insert(client) }
+        command.isForeign = setters[command.ownerID] != [client]
         return command
     }
 
@@ -83,16 +83,16 @@ extension Story {
                 verb = random.choose(verbs)
                 entry = verb == .release() ? random.choose([nil, WaitQueue.Entry()]) : nil
             }
-            let fresh = Token(number: random.next())
-            var command = Command(.verb(verb), key: names[index], token: fresh, entry: entry)
+            let fresh = OwnerID(number: random.next())
+            var command = Command(.verb(verb), key: names[index], ownerID: fresh, entry: entry)
             switch random.next() % 60 {
             case 0...3: return nil
             case 4...5: return Command(asking: .key, key: names[index])
             case 6 where store.hasAllModes && model.keys[index]?.form == .lock:
-                command = Command(.verb(.take(milliseconds: 600_000, .contended)), key: names[index], token: fresh)
+                command = Command(.verb(.take(milliseconds: 600_000, .contended)), key: names[index], ownerID: fresh)
                 command.entry = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 600_000)
             case 15... where !command.isTake && model.keys[index]?.form == .lock:
-                command.token = model.keys[index]?.token ?? fresh
+                command.ownerID = model.keys[index]?.ownerID ?? fresh
             default: break
             }
             return command
@@ -121,15 +121,15 @@ extension Story {
         let verb = Verb.take(milliseconds: number == 1 ? 4_999 : ttl, take)
         takes.append(
             Command(
-                .verb(verb), key: key, token: Token(number: random.next()),
+                .verb(verb), key: key, ownerID: OwnerID(number: random.next()),
                 mode: mode))
         return takes[takes.count - 1]
     }
 
     /// A command with the token of an earlier take, most often of one that has its key.
     private func followUp(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
-        let tokens = model.keys.compactMap { $0?.token } + model.rows.joined().map(\.token)
-        let holders = takes.filter { tokens.contains($0.token) }
+        let ownerIDs = model.keys.compactMap { $0?.ownerID } + model.rows.joined().map(\.ownerID)
+        let holders = takes.filter { ownerIDs.contains($0.ownerID) }
         let take = random.choose(holders + holders + takes.suffix(3))
         var verbs: [Verb] = [.extend(milliseconds: ttl), .extend(milliseconds: ttl), .repair(milliseconds: ttl)]
         verbs += Array(repeating: .release(), count: 4)
@@ -141,7 +141,7 @@ extension Story {
         let operation = random.choose(
             verbs.map { .verb($0) } + (take.mode.hasRows ? [] : [Command.Operation.requestHandOver]))
         return Command(
-            operation, key: take.key, token: take.token,
+            operation, key: take.key, ownerID: take.ownerID,
             mode: take.mode)
     }
 }

@@ -65,7 +65,7 @@ struct EtcdAnswerTests {
         #expect(failure(#"{"code":2,"message":"\u001b[2J"}"#)?.text.contains("\u{1b}") == false)
     }
 
-    private static let token = Token(number: 7)
+    private static let ownerID = OwnerID(number: 7)
 
     private static let operations: [Command.Operation] = [
         .verb(.take(milliseconds: 9_000)), .verb(.take(milliseconds: 9_000, .contended)),
@@ -86,7 +86,7 @@ struct EtcdAnswerTests {
 
     @Test("A strange result of a transaction grants nothing", arguments: operations)
     func strangeResults(operation: Command.Operation) {
-        let script = EtcdScript(Command(operation, key: [1], token: Self.token))
+        let script = EtcdScript(Command(operation, key: [1], ownerID: Self.ownerID))
         for result in Self.strange {
             guard case .answer(let answer) = script.outcome(result, 0) else { continue }
             #expect(answer.vote != .granted, "\(result.compact)")

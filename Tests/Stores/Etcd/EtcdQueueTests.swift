@@ -7,7 +7,7 @@ import Testing
 /// A queue, and a cluster that answers each request after one round trip. Times are in milliseconds.
 private struct Wire {
     static let voteTime: Int64 = 400
-    static let token = Token(number: 7)
+    static let ownerID = OwnerID(number: 7)
     private static let keys = Dictionary(uniqueKeysWithValues: (0...UInt8.max).map { (EtcdKeys.lock([$0]), $0) })
 
     let roundTrip: Int64
@@ -32,8 +32,8 @@ private struct Wire {
 
     /// Returns the number of the command.
     @discardableResult
-    mutating func give(_ operation: Command.Operation, _ key: UInt8, token: Token = token) -> Int {
-        queue.take(EtcdScript(Command(operation, key: [key], token: token)), at: now * 1_000_000)
+    mutating func give(_ operation: Command.Operation, _ key: UInt8, ownerID: OwnerID = ownerID) -> Int {
+        queue.take(EtcdScript(Command(operation, key: [key], ownerID: ownerID)), at: now * 1_000_000)
         givenAt.append(now)
         return givenAt.count - 1
     }
@@ -78,7 +78,7 @@ private struct Wire {
         else {
             return .record(["succeeded": true, "responses": .array(request.elements(of: "success"))])
         }
-        let holder = contended.contains(key) ? Self.token : Token(number: 8)
+        let holder = contended.contains(key) ? Self.ownerID : OwnerID(number: 8)
         let pair = JSON.record([
             "key": first?["key"], "value": .string(Base64.encode([UInt8]("\(holder) ".utf8))),
             "lease": .number(EtcdLease.firstID(seconds: 10) + Int64(key) + 1),

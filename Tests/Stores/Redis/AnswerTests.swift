@@ -100,13 +100,13 @@ import Testing
 
     @Test("a node's replies become a report, or the reason why there is none")
     func replies() throws {
-        let token = Token(number: 7)
+        let ownerID = OwnerID(number: 7)
         let waiting = Reply.list([.text("redlock:k"), .integer(2)])
-        let full = try report([.text("\(token) web"), .integer(1_500), .text("42"), waiting])
+        let full = try report([.text("\(ownerID) web"), .integer(1_500), .text("42"), waiting])
         #expect(
             full
                 == KeyReport(
-                    value: .lock(token, label: "web"), remaining: .milliseconds(1_500), fencingNumber: 42,
+                    value: .lock(ownerID, label: "web"), remaining: .milliseconds(1_500), fencingNumber: 42,
                     subscribers: 2))
         #expect(try report([.text("x"), .integer(-1), .null, waiting]).remaining == .forever)
         // The key expired between two answers.

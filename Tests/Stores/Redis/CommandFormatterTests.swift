@@ -4,7 +4,7 @@ import Testing
 @testable import RedlockRedis
 
 @Suite struct CommandFormatterTests {
-    private let token = Token(number: 0x0123_4567_89ab_cdef)
+    private let ownerID = OwnerID(number: 0x0123_4567_89ab_cdef)
     private let digits = "00000000000000000123456789abcdef00000000"
 
     private func bytes(_ command: Command) -> String {
@@ -20,7 +20,7 @@ import Testing
 
     @Test("An acquire is a SET with NX and an expiry")
     func acquire() {
-        let command = Command(.verb(.take(milliseconds: 10_000)), key: [UInt8]("invoice:42".utf8), token: token)
+        let command = Command(.verb(.take(milliseconds: 10_000)), key: [UInt8]("invoice:42".utf8), ownerID: ownerID)
         #expect(
             bytes(command)
                 == "*6\r\n$3\r\nSET\r\n$10\r\ninvoice:42\r\n$40\r\n\(digits)\r\n$2\r\nNX\r\n$2\r\nPX\r\n$5\r\n10000\r\n"
@@ -29,7 +29,7 @@ import Testing
 
     @Test("A script is sent as its digest, or as its source if the command says so")
     func scriptMode() {
-        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token)
+        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), ownerID: ownerID)
         #expect(bytes(command).contains("EVALSHA\r\n$40\r\n" + Script.release.digest))
         command.spelling = .source
         #expect(bytes(command).contains(Script.release.source))
@@ -39,7 +39,7 @@ import Testing
     func anyBytes() {
         let key: [UInt8] = [0, 0x0d, 0x0a, 0xff, 0x24]
         var formatter = CommandFormatter()
-        let command = formatter.format(Command(.verb(.take(milliseconds: 1)), key: key, token: token))
+        let command = formatter.format(Command(.verb(.take(milliseconds: 1)), key: key, ownerID: ownerID))
         var bytes: [UInt8] = []
         command.append(to: &bytes)
         let head = [UInt8]("*6\r\n$3\r\nSET\r\n$5\r\n".utf8)
@@ -75,7 +75,7 @@ import Testing
         var kept: [(WireCommand, String)] = []
         for key in keys + keys.reversed() {
             let command = Command(
-                operation, key: [UInt8](key.utf8), token: Token(using: &generator))
+                operation, key: [UInt8](key.utf8), ownerID: OwnerID(using: &generator))
             kept.append((formatter.format(command), bytes(command)))
         }
         for (command, bytes) in kept { #expect(text(command) == bytes) }
@@ -88,10 +88,10 @@ import Testing
         let forms =
             Self.forms + [.verb(.take(milliseconds: 1_000)), .verb(.extend(milliseconds: 1_000))]
         for operation in forms + forms.reversed() {
-            let command = Command(operation, key: [UInt8]("k".utf8), token: token)
+            let command = Command(operation, key: [UInt8]("k".utf8), ownerID: ownerID)
             #expect(text(formatter.format(command)) == bytes(command), "\(operation)")
         }
-        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token)
+        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), ownerID: ownerID)
         command.spelling = .source
         #expect(text(formatter.format(command)) == bytes(command))
     }
@@ -100,7 +100,7 @@ import Testing
     func label(operation: Command.Operation) {
         var formatter = CommandFormatter(label: "web-3 pid=7")
         for _ in 1...2 {
-            let command = Command(operation, key: [UInt8]("k".utf8), token: token)
+            let command = Command(operation, key: [UInt8]("k".utf8), ownerID: ownerID)
             let value = "$52\r\n\(digits) web-3 pid=7\r\n"
             let expected =
                 command.setsKey
@@ -115,7 +115,7 @@ import Testing
     func layoutLimit() {
         var formatter = CommandFormatter()
         for milliseconds in Int64(1)...100 {
-            let command = Command(.verb(.take(milliseconds: milliseconds)), key: [UInt8]("k".utf8), token: token)
+            let command = Command(.verb(.take(milliseconds: milliseconds)), key: [UInt8]("k".utf8), ownerID: ownerID)
             #expect(text(formatter.format(command)) == bytes(command))
         }
         #expect(formatter.layouts.count == CommandFormatter.maximumLayouts)
@@ -126,7 +126,7 @@ import Testing
         var formatter = CommandFormatter()
         for number in Int64(1)...3 {
             _ = formatter.format(
-                Command(.verb(.take(milliseconds: 1, .numbered(number))), key: [UInt8]("k".utf8), token: token))
+                Command(.verb(.take(milliseconds: 1, .numbered(number))), key: [UInt8]("k".utf8), ownerID: ownerID))
         }
         #expect(formatter.layouts.isEmpty)
     }
@@ -134,7 +134,7 @@ import Testing
     @Test("A formatted command does not depend on the one before it")
     func reuse() {
         var formatter = CommandFormatter()
-        let command = Command(.verb(.release()), key: [UInt8]("k".utf8), token: token)
+        let command = Command(.verb(.release()), key: [UInt8]("k".utf8), ownerID: ownerID)
         let once = text(formatter.format(command))
         _ = formatter.format(["A", "LONG", String(repeating: "x", count: 10_000)])
         #expect(text(formatter.format(command)) == once)

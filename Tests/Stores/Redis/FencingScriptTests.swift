@@ -6,12 +6,12 @@ import Testing
 
 /// The effects and replies of the fencing scripts on a real server.
 @Suite struct FencingScriptTests {
-    private func run(_ cluster: LocalCluster, _ operation: Command.Operation, token: UInt64 = 1) -> Answer {
-        cluster.answer(to: Command(operation, key: [UInt8]("k".utf8), token: Token(number: token)))
+    private func run(_ cluster: LocalCluster, _ operation: Command.Operation, ownerID: UInt64 = 1) -> Answer {
+        cluster.answer(to: Command(operation, key: [UInt8]("k".utf8), ownerID: OwnerID(number: ownerID)))
     }
 
-    private func acquire(_ cluster: LocalCluster, _ number: Int64, token: UInt64 = 1) -> Answer {
-        run(cluster, .verb(.take(milliseconds: 60_000, .numbered(number))), token: token)
+    private func acquire(_ cluster: LocalCluster, _ number: Int64, ownerID: UInt64 = 1) -> Answer {
+        run(cluster, .verb(.take(milliseconds: 60_000, .numbered(number))), ownerID: ownerID)
     }
 
     @Test("A number has no expiry, and loses one that an older version set")
@@ -146,8 +146,8 @@ import Testing
     @Test("A lock that another client holds is unchanged, and so is its number")
     func heldByAnother() throws {
         let cluster = try LocalCluster(nodes: 1)
-        #expect(acquire(cluster, 100, token: 2) == .granted)
-        guard case .refused(_, let left?, Token(number: 2), 0) = acquire(cluster, 200) else {
+        #expect(acquire(cluster, 100, ownerID: 2) == .granted)
+        guard case .refused(_, let left?, OwnerID(number: 2), 0) = acquire(cluster, 200) else {
             throw CancellationError()
         }
         #expect((1...60_000).contains(left.millisecondsRoundedUp))

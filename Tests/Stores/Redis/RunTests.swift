@@ -7,7 +7,7 @@ import Testing
 @Suite struct RunTests {
     private func commands(_ verb: Verb, _ count: Int) -> [Command] {
         (0..<count).map {
-            Command(.verb(verb), key: [UInt8]("k\($0)".utf8), token: Token(number: UInt64($0)))
+            Command(.verb(verb), key: [UInt8]("k\($0)".utf8), ownerID: OwnerID(number: UInt64($0)))
         }
     }
 
@@ -45,7 +45,7 @@ import Testing
         var formatter = CommandFormatter()
         let all = commands(.extend(milliseconds: 100), 12)
         let words = ["EVAL", Script.extendRun.source, "11"] + (1...11).map { "k\($0)" }
-        let run = formatter.format(words + [all.dropFirst().map(\.token.description).joined(), "100"])
+        let run = formatter.format(words + [all.dropFirst().map(\.ownerID.description).joined(), "100"])
         #expect(sent(all)[0].bytes == formatter.format(all[0]).bytes + run.bytes)
     }
 

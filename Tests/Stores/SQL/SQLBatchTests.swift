@@ -7,11 +7,11 @@ import Testing
 /// Commands that share a transaction, and what becomes of each.
 @Suite("A batch of commands for a SQL server")
 struct SQLBatchTests {
-    private static let token = Token(number: 7)
+    private static let ownerID = OwnerID(number: 7)
 
     private static func script(_ operation: Command.Operation, _ key: String) -> SQLScript {
         SQLScript(
-            Command(operation, key: [UInt8](key.utf8), token: token), of: .postgreSQL)
+            Command(operation, key: [UInt8](key.utf8), ownerID: ownerID), of: .postgreSQL)
     }
 
     /// Results of statements: rows that were changed, or the values of a row.
@@ -46,7 +46,7 @@ struct SQLBatchTests {
             Self.script(.verb(.take(milliseconds: 9)), "a"),
         ])
         #expect(Self.keys(batch) == ["ab", "b"])
-        let holders = ["62", "\(Self.token)", "0", "61", "\(Token(number: 8))", "0"]
+        let holders = ["62", "\(Self.ownerID)", "0", "61", "\(OwnerID(number: 8))", "0"]
         batch.succeeded([SQLResult(row: holders), SQLResult(row: ["0"], changed: 1)])
         #expect(Self.keys(batch) == ["a"], "only a second transaction asks why a key was refused")
         batch.succeeded([Self.none, Self.held(5)])
@@ -102,7 +102,7 @@ struct SQLBatchTests {
     func notExtended(_ verb: Verb) {
         func results(_ update: SQLResult, left: Int) -> [SQLResult] {
             (verb == .extend(milliseconds: 9) ? [] : [Self.none]) + [
-                update, SQLResult(row: ["\(Self.token)", "\(left)", "0"]),
+                update, SQLResult(row: ["\(Self.ownerID)", "\(left)", "0"]),
             ]
         }
         let fresh = SQLBatch([Self.script(.verb(verb), "a")])

@@ -59,7 +59,7 @@ struct SQLLinkTests {
             handler: { if case .answers = $0 { replies += 1 } })
         let connection = try #require(made)
         link.open()
-        let release = Command(.verb(.release()), key: [1], token: Token(number: 1))
+        let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1))
         link.take(SQLScript(release, of: .postgreSQL))
         link.close(discardUnsent: false)
         #expect(connection.transactions.count == 2, "the facts and the release")

@@ -2,7 +2,7 @@
 ///
 /// The length is that of the Redis documentation ("Distributed locks with Redis", the section on the single instance).
 /// On the wire it is 40 hexadecimal digits, so that a person can read it in redis-cli.
-package struct Token: Hashable, Sendable {
+package struct OwnerID: Hashable, Sendable {
     private let high: UInt64
     private let middle: UInt64
     private let low: UInt32
@@ -13,7 +13,7 @@ package struct Token: Hashable, Sendable {
         low = UInt32(truncatingIfNeeded: generator.next())
     }
 
-    /// A token made from a number, for tests.
+    /// An owner ID made from a number, for tests.
     package init(number: UInt64) {
         high = 0
         middle = number
@@ -38,11 +38,11 @@ package struct Token: Hashable, Sendable {
 
     package static let digits = 40
 
-    /// Stands for the owner of a key that has no token: a client of another library, readers, or finished work.
-    package static let anonymous = Token(number: 0)
+    /// Stands for the owner of a key that has no owner ID: a client of another library, readers, or finished work.
+    package static let anonymous = OwnerID(number: 0)
 
-    /// The token with its digits in reverse order.
-    package var reversed: Token { Token([UInt8](description.utf8.reversed())) ?? self }
+    /// The owner ID with its digits in reverse order.
+    package var reversed: OwnerID { OwnerID([UInt8](description.utf8.reversed())) ?? self }
 
     /// Appends the 40 lower-case hexadecimal digits.
     package func write(to buffer: inout [UInt8]) {
@@ -75,7 +75,7 @@ package struct Token: Hashable, Sendable {
     }
 }
 
-extension Token: CustomStringConvertible {
+extension OwnerID: CustomStringConvertible {
     /// The 40 digits.
     package var description: String {
         var bytes: [UInt8] = []
