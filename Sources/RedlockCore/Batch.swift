@@ -1,6 +1,6 @@
 /// Inputs that are handled together: their moment, and the directives that result. Every part of the engine is handed it.
 struct Batch: ~Copyable {
-    var moment: Moment
+    var context: Context
     /// Whether anybody observes.
     var reports = false
     var isShuttingDown = false
@@ -9,7 +9,7 @@ struct Batch: ~Copyable {
     /// Parts of broadcasts that are over. They leave in one directive at the end.
     var finishedParts: [BroadcastPart] = []
 
-    var now: Instant { moment.now }
+    var now: Instant { context.now }
 
     mutating func answer(_ answer: consuming CallerAnswer) { directives.append(.answer(answer)) }
 

@@ -70,8 +70,8 @@ package struct Engine: Sendable {
         into directives: inout [Directive]
     ) {
         requests.pauses.detectPause(at: now)
-        var batch = Batch(moment: Moment(now: now, policy: policy), reports: reports, isShuttingDown: shutdown != .no)
-        swap(&batch.moment.generator, &generator)
+        var batch = Batch(context: Context(now: now, policy: policy), reports: reports, isShuttingDown: shutdown != .no)
+        swap(&batch.context.generator, &generator)
         swap(&batch.directives, &directives)
         swap(&batch.finishedParts, &spareParts)
         batch.finishedParts.empty()
@@ -81,7 +81,7 @@ package struct Engine: Sendable {
         inputs.reverse()
         while !inputs.isEmpty { handle(inputs.removeLast(), &batch) }
         spareParts = batch.flushParts()
-        swap(&batch.moment.generator, &generator)
+        swap(&batch.context.generator, &generator)
         swap(&batch.directives, &directives)
     }
 

@@ -125,7 +125,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
     }
 
     @Test("A quorum just before the end of validity grants the lock")
-    func lastMoment() {
+    func lastContext() {
         play(nodes: 1) { script in
             let start = script.now
             let lock = script.acquire(ttl: .milliseconds(50))

@@ -270,7 +270,7 @@ import Testing
     @Test("A name that leads to another server now keeps the vote of the first for the longest ttl")
     func remembersForLongestTTL() {
         let parameters = Parameters(nodes: 2)
-        var batch = Batch(moment: Moment(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
+        var batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
         var sessions = [NodeSession(), NodeSession()]
         for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, &batch) }
         #expect(sessions[1].alias == Alias(first: 0, until: batch.now + Self.longestTTL))

@@ -143,8 +143,8 @@ struct ClientClocksTests {
     func exactGain() {
         var clocks = ClientClocks()
         let (policy, start) = (Policy(Parameters(nodes: 1)), Instant(nanoseconds: 0))
-        _ = clocks.detectGain(wall: 0, at: Moment(now: start, policy: policy))
-        let gain = clocks.detectGain(wall: 120_000_000, at: Moment(now: start + .seconds(100), policy: policy))
+        _ = clocks.detectGain(wall: 0, at: Context(now: start, policy: policy))
+        let gain = clocks.detectGain(wall: 120_000_000, at: Context(now: start + .seconds(100), policy: policy))
         #expect(gain == .seconds(20))
     }
 

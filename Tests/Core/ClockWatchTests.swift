@@ -357,7 +357,7 @@ struct ClockWatchTests {
             let wall = 1_700_000_000_000_000_000 + read + read / 1_000_000 * gainPerMillion
             let jump = guardian.detectJump(
                 wall: Nanoseconds(wall / 1_000 * 1_000), sentAt: Instant(nanoseconds: sent),
-                at: Moment(now: Instant(nanoseconds: received), policy: policy))
+                at: Context(now: Instant(nanoseconds: received), policy: policy))
             if jump != nil { return second }
         }
         return nil
@@ -388,7 +388,7 @@ struct ClockWatchTests {
             let now = Instant(nanoseconds: second * 1_000_000_000)
             let jumped = Nanoseconds.seconds(1_700_000_000 + second + (second >= 10 ? 3_600 : 0))
             let wall = jumped + .microseconds(second * gainPerMillion)
-            if let jump = guardian.detectJump(wall: wall, sentAt: now, at: Moment(now: now, policy: Self.policy)) {
+            if let jump = guardian.detectJump(wall: wall, sentAt: now, at: Context(now: now, policy: Self.policy)) {
                 until = max(until, now + jump.lasting)
             }
         }
@@ -401,7 +401,7 @@ struct ClockWatchTests {
         func sample(_ second: Int64, _ gain: Nanoseconds) -> ClockWatch.Jump? {
             let now = Instant(nanoseconds: second * 1_000_000_000)
             return guardian.detectJump(
-                wall: .seconds(1_700_000_000 + second) + gain, sentAt: now, at: Moment(now: now, policy: Self.policy))
+                wall: .seconds(1_700_000_000 + second) + gain, sentAt: now, at: Context(now: now, policy: Self.policy))
         }
         #expect(sample(0, .zero) == nil)
         let first = try #require(sample(1, .milliseconds(62)))
@@ -473,7 +473,7 @@ struct ClockWatchTests {
         func isJump(at seconds: Int64, ahead: Int64) -> Bool {
             let now = Instant(nanoseconds: 0) + .seconds(seconds)
             let wall = Nanoseconds.seconds(seconds + ahead)
-            return watch.detectJump(wall: wall, sentAt: now, at: Moment(now: now, policy: policy)) != nil
+            return watch.detectJump(wall: wall, sentAt: now, at: Context(now: now, policy: policy)) != nil
         }
         #expect(!isJump(at: 0, ahead: 0))
         #expect([1, 60].allSatisfy { isJump(at: $0, ahead: 3_600) })

@@ -85,8 +85,8 @@ import Testing
     func clientGain(gain: Int64) {
         var clocks = ClientClocks()
         let policy = Policy(Parameters(nodes: 1))
-        _ = clocks.detectGain(wall: 0, at: Moment(now: origin, policy: policy))
-        let found = clocks.detectGain(wall: 1_000_000 + gain, at: Moment(now: origin + .seconds(1), policy: policy))
+        _ = clocks.detectGain(wall: 0, at: Context(now: origin, policy: policy))
+        let found = clocks.detectGain(wall: 1_000_000 + gain, at: Context(now: origin + .seconds(1), policy: policy))
         #expect((found != nil) == (gain > 12_000))
     }
 

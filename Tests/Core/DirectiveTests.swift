@@ -139,7 +139,7 @@ import Testing
     func lostScripts(mode: Mode) throws {
         try play(nodes: 1) { script in
             var nodes = script.engine.nodes
-            var batch = Batch(moment: script.moment)
+            var batch = Batch(context: script.context)
             var spellings = [0, 1].map { _ in nodes.spelling(ofAcquireFor: mode, on: NodeSet(0), at: script.now) }
             nodes.broadcast(Command(asking: .key), to: NodeSet(0), purpose: .none, &batch)
             _ = nodes.match(

@@ -136,7 +136,7 @@ import Testing
     }
 
     @Test("A quorum just before the end of the old validity extends the lease")
-    func lastMoment() {
+    func lastContext() {
         play(nodes: 1) { script in
             let lock = script.hold()
             let end = script.now + .milliseconds(9_898)

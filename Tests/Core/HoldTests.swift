@@ -8,8 +8,8 @@ import Testing
     private static let start = Instant(nanoseconds: 0)
     private let policy = Policy(Parameters(nodes: 3))
 
-    private func at(_ milliseconds: Int64) -> Moment {
-        Moment(now: Self.start + .milliseconds(milliseconds), policy: policy, generator: SplitMix64(seed: 1))
+    private func at(_ milliseconds: Int64) -> Context {
+        Context(now: Self.start + .milliseconds(milliseconds), policy: policy, generator: SplitMix64(seed: 1))
     }
 
     /// A request whose first attempt these nodes have granted.
@@ -113,7 +113,7 @@ import Testing
     func repeatedAfterRetryDelay() throws {
         var parameters = Parameters(nodes: 3)
         parameters.retryDelay = .milliseconds(70)
-        let now = Moment(now: Self.start, policy: Policy(parameters))
+        let now = Context(now: Self.start, policy: Policy(parameters))
         #expect(Leaving(try hold(), isValid: true, remembered: .seconds(60), at: now)?.nextTry == at(70).now)
     }
 

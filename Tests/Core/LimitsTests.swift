@@ -4,7 +4,7 @@ import Testing
 @testable import RedlockCore
 
 @Suite struct LimitsTests {
-    private var moment: Moment { Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
+    private var context: Context { Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
     private let acquire = Command(.verb(.take(milliseconds: 1_000)), key: [1], ownerID: OwnerID(number: 1))
     private let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1))
     private let broadcast = BroadcastID(number: 1)
@@ -12,9 +12,9 @@ import Testing
 
     private func session(ready: Bool) -> NodeSession {
         var session = NodeSession()
-        _ = session.connect(connection, at: moment)
+        _ = session.connect(connection, at: context)
         if ready {
-            _ = session.connected(connection, at: moment)
+            _ = session.connected(connection, at: context)
         }
         return session
     }
@@ -23,11 +23,11 @@ import Testing
     func queuedCommands(ready: Bool) {
         var session = session(ready: ready)
         for _ in 0..<Limits.commandsPerNode {
-            let submission = session.submit(.init(acquire, .none, broadcast, at: moment))
+            let submission = session.submit(.init(acquire, .none, broadcast, at: context))
             if submission != (ready ? .send : .queued) { Issue.record("\(submission)") }
         }
         #expect(session.waitingCount == Limits.commandsPerNode)
-        let submission = session.submit(.init(acquire, .none, broadcast, at: moment))
+        let submission = session.submit(.init(acquire, .none, broadcast, at: context))
         #expect(submission == .failed(.overloaded))
         #expect(session.waitingCount == Limits.commandsPerNode)
     }
@@ -36,10 +36,10 @@ import Testing
     func nextCommand() {
         var session = session(ready: true)
         for _ in 0..<Limits.commandsPerNode {
-            _ = session.submit(.init(acquire, .none, broadcast, at: moment))
+            _ = session.submit(.init(acquire, .none, broadcast, at: context))
         }
-        _ = session.answered(at: moment)
-        let submission = session.submit(.init(acquire, .none, broadcast, at: moment))
+        _ = session.answered(at: context)
+        let submission = session.submit(.init(acquire, .none, broadcast, at: context))
         #expect(submission == .send)
     }
 
@@ -47,10 +47,10 @@ import Testing
     func releasesWhenFull() {
         var session = session(ready: true)
         for _ in 0..<Limits.commandsPerNode {
-            _ = session.submit(.init(acquire, .none, broadcast, at: moment))
+            _ = session.submit(.init(acquire, .none, broadcast, at: context))
         }
         for _ in 0..<Limits.commandsPerNode {
-            let submission = session.submit(.init(release, .none, broadcast, at: moment))
+            let submission = session.submit(.init(release, .none, broadcast, at: context))
             if submission != .send { Issue.record("\(submission)") }
         }
         #expect(session.waitingCount == 2 * Limits.commandsPerNode)
@@ -62,7 +62,7 @@ import Testing
         var session = session(ready: false)
         func submit(_ number: Int) -> NodeSession.Submission {
             let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: UInt64(number)))
-            return session.submit(.init(release, .none, broadcast, at: moment))
+            return session.submit(.init(release, .none, broadcast, at: context))
         }
         for number in 0..<Limits.owedReleasesPerNode {
             let submission = submit(number)
@@ -71,7 +71,7 @@ import Testing
         let last = submit(Limits.owedReleasesPerNode)
         #expect(last == .owed(droppedOldest: true))
         #expect(session.owedCount == Limits.owedReleasesPerNode)
-        let send = session.connected(connection, at: moment).send
+        let send = session.connected(connection, at: context).send
         #expect(send.count == Limits.owedReleasesPerNode)
         #expect(send.first?.ownerID == OwnerID(number: 1), "number 0 is left to its ttl")
         #expect(send.last?.ownerID == OwnerID(number: UInt64(Limits.owedReleasesPerNode)))
@@ -159,19 +159,19 @@ import Testing
 
     @Test("No reconnect waits longer than the last reconnect delay")
     func reconnectDelay() {
-        var moment = Moment(
+        var context = Context(
             now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1)), generator: SplitMix64(seed: 1))
         var listener = Listener()
         var session = NodeSession()
         for number in 1...100 {
             let connection = ConnectionID(number: UInt64(number))
-            listener.connect(connection, at: moment)
-            listener.disconnected(at: &moment)
-            _ = session.connect(connection, at: moment)
-            _ = session.disconnected(connection, reason: "refused", kind: .unreachable, at: &moment)
-            #expect(listener.deadline - moment.now <= Limits.lastReconnectDelay)
-            #expect(session.deadline(isHolding: false, moment.policy) - moment.now <= Limits.lastReconnectDelay)
-            moment.now = moment.now + Limits.lastReconnectDelay
+            listener.connect(connection, at: context)
+            listener.disconnected(at: &context)
+            _ = session.connect(connection, at: context)
+            _ = session.disconnected(connection, reason: "refused", kind: .unreachable, at: &context)
+            #expect(listener.deadline - context.now <= Limits.lastReconnectDelay)
+            #expect(session.deadline(isHolding: false, context.policy) - context.now <= Limits.lastReconnectDelay)
+            context.now = context.now + Limits.lastReconnectDelay
         }
     }
 

@@ -8,19 +8,19 @@ import Testing
     private static let policy = Policy(Parameters(nodes: 1))
     private let connection = ConnectionID(number: 1)
 
-    private func moment(_ seconds: Int64) -> Moment {
-        Moment(now: Instant(nanoseconds: 0) + .seconds(seconds), policy: Self.policy, generator: SplitMix64(seed: 1))
+    private func context(_ seconds: Int64) -> Context {
+        Context(now: Instant(nanoseconds: 0) + .seconds(seconds), policy: Self.policy, generator: SplitMix64(seed: 1))
     }
 
     private func connect(_ listener: inout Listener, at seconds: Int64) {
-        listener.connect(connection, at: moment(seconds))
-        _ = listener.connected(connection, at: moment(seconds).now)
+        listener.connect(connection, at: context(seconds))
+        _ = listener.connected(connection, at: context(seconds).now)
     }
 
     /// The connection fails, or is never made. Returns the pause before the next dial.
     @discardableResult
     private func fail(_ listener: inout Listener, at seconds: Int64) -> Nanoseconds {
-        var now = moment(seconds)
+        var now = context(seconds)
         if listener.connection == nil { listener.connect(connection, at: now) }
         listener.disconnected(at: &now)
         return listener.deadline - now.now
@@ -32,7 +32,7 @@ import Testing
         let (old, new) = (ContentionID(index: 0, generation: 1), ContentionID(index: 1, generation: 2))
         connect(&listener, at: 0)
         listener.subscribed(for: old)
-        if isClosed { listener.close(at: moment(0).now) } else { fail(&listener, at: 0) }
+        if isClosed { listener.close(at: context(0).now) } else { fail(&listener, at: 0) }
         connect(&listener, at: 1)
         listener.subscribed(for: new)
         let answered = listener.answered()
@@ -45,7 +45,7 @@ import Testing
         let pauses = (10..<14).map { fail(&listener, at: $0) }
         #expect(pauses.last ?? .zero >= Limits.firstReconnectDelay * 4)
         connect(&listener, at: 20)
-        listener.close(at: moment(21).now)
+        listener.close(at: context(21).now)
         let pause = fail(&listener, at: 22)
         #expect(pause <= Limits.firstReconnectDelay)
     }

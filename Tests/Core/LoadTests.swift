@@ -209,11 +209,11 @@ import Testing
             for _ in 0..<14 { window.answered(after: .zero, timeout: .seconds(1)) }
             var session = NodeSession(window: window)
             let connection = ConnectionID(number: 1)
-            _ = session.connect(connection, at: script.moment)
-            _ = session.connected(connection, at: script.moment)
-            for _ in 0..<3 { _ = session.submit(.init(Command(asking: .clock), at: script.moment)) }
+            _ = session.connect(connection, at: script.context)
+            _ = session.connected(connection, at: script.context)
+            for _ in 0..<3 { _ = session.submit(.init(Command(asking: .clock), at: script.context)) }
             script.pause(for: script.engine.policy.parameters.nodeTimeout)
-            while session.onTimer(at: script.moment, isHolding: false) != nil {}
+            while session.onTimer(at: script.context, isHolding: false) != nil {}
             #expect(session.window.size == 8)
         }
     }
@@ -529,7 +529,7 @@ import Testing
     func emptyBacklog() {
         play { script in
             var engine = script.engine
-            var batch = Batch(moment: script.moment)
+            var batch = Batch(context: script.context)
             let isAdmitted = engine.requests.admitNext(&engine.nodes, &engine.waiting, &batch)
             #expect(!isAdmitted)
         }

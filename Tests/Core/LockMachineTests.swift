@@ -33,16 +33,16 @@ import Testing
     /// A machine with its own time, randomness and policy.
     private final class Stage {
         var machine: LockMachine
-        private var moment = Moment(
+        private var context = Context(
             now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 3)), generator: SplitMix64(seed: 1))
         var now: Instant {
-            get { moment.now }
-            set { moment.now = newValue }
+            get { context.now }
+            set { context.now = newValue }
         }
 
         init(wait: Nanoseconds = .zero, extendsItself: Bool = false) {
             let request = AcquireRequest(
-                key: [1], ttl: .seconds(10), deadline: moment.now + wait, extendsItself: extendsItself)
+                key: [1], ttl: .seconds(10), deadline: context.now + wait, extendsItself: extendsItself)
             machine = LockMachine(request: request)
             beginAttempt(1)
             machine.recordAsked(NodeSet(first: 3))
@@ -56,13 +56,13 @@ import Testing
         }
 
         var phase: Phase { Phase(machine.state) }
-        var deadline: Instant { machine.deadline(moment.policy) }
+        var deadline: Instant { machine.deadline(context.policy) }
 
         func beginAttempt(_ ownerID: UInt64) {
-            machine.beginAttempt(at: &moment, fresh: OwnerID(number: ownerID))
+            machine.beginAttempt(at: &context, fresh: OwnerID(number: ownerID))
         }
         func count(_ vote: Vote, of node: Int, attempt: UInt32 = 1) -> LockMachine.AcquireStep? {
-            machine.count(vote, of: node, attempt: attempt, at: &moment)
+            machine.count(vote, of: node, attempt: attempt, at: &context)
         }
         func refuse() -> LockMachine.AcquireStep? {
             _ = count(.heldByAnother, of: 0)
@@ -70,18 +70,18 @@ import Testing
         }
         func timer(at instant: Instant) -> LockMachine.TimerStep? {
             now = instant
-            return machine.onTimer(at: &moment)
+            return machine.onTimer(at: &context)
         }
         func extend(_ caller: UInt64) -> Hold.ExtendStep {
-            machine.extend(ExtensionID(number: caller), ttl: .seconds(10), at: moment)
+            machine.extend(ExtensionID(number: caller), ttl: .seconds(10), at: context)
         }
         func countExtension(_ vote: Vote, of node: Int, round: UInt32) -> Hold.ExtensionOutcome? {
-            machine.countExtension(vote, of: node, round: round, at: &moment)
+            machine.countExtension(vote, of: node, round: round, at: &context)
         }
-        func abandon(_ reason: Refusal.Reason) -> Refusal? { machine.abandon(reason, moment.policy) }
+        func abandon(_ reason: Refusal.Reason) -> Refusal? { machine.abandon(reason, context.policy) }
         func beginRelease() -> Bool { machine.beginRelease() }
         func countRelease(_ vote: Vote, of node: Int) -> Bool {
-            machine.countRelease(vote, of: node, nil, at: moment).wonAt != nil
+            machine.countRelease(vote, of: node, nil, at: context).wonAt != nil
         }
     }
 

@@ -489,10 +489,10 @@ struct LostKeyTests {
             let lock = script.acquire()
             for node in 0..<4 { script.serve(node) }
             var lease = try #require(script.machine(of: lock).hold).value
-            var moment = script.moment
-            moment.generator = SplitMix64(seed: 1)
-            _ = lease.distrust(0, .timedOut, endingBefore: .distantFuture, moment.policy)
-            lease.countLateVote(.granted, of: 4, at: &moment)
+            var context = script.context
+            context.generator = SplitMix64(seed: 1)
+            _ = lease.distrust(0, .timedOut, endingBefore: .distantFuture, context.policy)
+            lease.countLateVote(.granted, of: 4, at: &context)
             #expect(lease.lastVotes == .counts((.timedOut, 1), (.granted, 4)))
         }
     }

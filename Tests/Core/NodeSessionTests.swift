@@ -141,15 +141,15 @@ import Testing
     @Test("a subscription connection that lasted as long as the longest pause is dialled again at once")
     func provenListener() {
         var listener = Listener()
-        var moment = Moment(
+        var context = Context(
             now: Instant(nanoseconds: 1_000_000_000), policy: Policy(Parameters(nodes: 1)),
             generator: SplitMix64(seed: 1))
         func pause(after length: Nanoseconds) -> Nanoseconds {
-            listener.connect(ConnectionID(number: 1), at: moment)
-            _ = listener.connected(ConnectionID(number: 1), at: moment.now)
-            moment.now = moment.now + length
-            listener.disconnected(at: &moment)
-            return listener.deadline - moment.now
+            listener.connect(ConnectionID(number: 1), at: context)
+            _ = listener.connected(ConnectionID(number: 1), at: context.now)
+            context.now = context.now + length
+            listener.disconnected(at: &context)
+            return listener.deadline - context.now
         }
         for _ in 1...10 { _ = pause(after: .zero) }
         #expect(pause(after: Limits.lastReconnectDelay - Nanoseconds(1)) >= .milliseconds(500))
@@ -281,12 +281,12 @@ import Testing
 
     @Test("A closed session is not dialled, and has nothing due")
     func closed() {
-        let moment = Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 2)))
+        let context = Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 2)))
         var session = NodeSession()
-        session.alias = Alias(first: 1, until: moment.now)
+        session.alias = Alias(first: 1, until: context.now)
         session.close()
-        let isDue = session.onTimer(at: moment, isHolding: false) != nil
-        let isDialled = session.connect(ConnectionID(number: 1), at: moment)
+        let isDue = session.onTimer(at: context, isHolding: false) != nil
+        let isDialled = session.connect(ConnectionID(number: 1), at: context)
         #expect(!isDue && !isDialled)
     }
 

@@ -24,7 +24,7 @@ import Testing
         all["no number above the limit is remembered"] = { $0.requests.numbers.remember(.max, of: [1]) }
         all["a lease needs a quorum"] = { _ = Hold($0.attempt, $0.request, wonAt: $0.batch.now, $0.policy) }
         all["one extension is under way at a time"] = {
-            for _ in 1...2 { _ = $0.hold.beginExtension(ttl: .seconds(1), callers: [], at: $0.batch.moment) }
+            for _ in 1...2 { _ = $0.hold.beginExtension(ttl: .seconds(1), callers: [], at: $0.batch.context) }
         }
         all["an extension that waits for room has no votes"] = {
             $0.hold.activity.extending = $0.round($0.hold.attempt.tally)
@@ -49,15 +49,15 @@ import Testing
         }
         all["failures belong to an extension"] = { $0.hold.recordFailures([]) }
         all["a vote follows its extension"] = {
-            _ = $0.hold.countExtension(.granted, of: 0, round: 1, at: &$0.batch.moment)
+            _ = $0.hold.countExtension(.granted, of: 0, round: 1, at: &$0.batch.context)
         }
-        all["doubt never makes a lease longer"] = { _ = $0.hold.doubt(gain: .seconds(-1), at: $0.batch.moment) }
+        all["doubt never makes a lease longer"] = { _ = $0.hold.doubt(gain: .seconds(-1), at: $0.batch.context) }
         all["guards come from a later round"] = {
-            $0.hold.guarded(by: $0.round($0.hold.attempt.tally), at: &$0.batch.moment)
+            $0.hold.guarded(by: $0.round($0.hold.attempt.tally), at: &$0.batch.context)
         }
-        all["guards come from a quorum"] = { $0.hold.guarded(by: $0.round($0.attempt.tally), at: &$0.batch.moment) }
+        all["guards come from a quorum"] = { $0.hold.guarded(by: $0.round($0.attempt.tally), at: &$0.batch.context) }
         all["a repair follows a round that was won"] = {
-            _ = $0.hold.countRepair(.granted, of: 0, round: 1, at: &$0.batch.moment)
+            _ = $0.hold.countRepair(.granted, of: 0, round: 1, at: &$0.batch.context)
         }
         all["only an attempt under way asks nodes"] = { $0.machine.recordAsked(NodeSet(0)) }
         all["only a queued request is overdue"] = { $0.ended.becomeOverdue() }
@@ -69,21 +69,21 @@ import Testing
         all["a name in use is not given back"] = { $0.requests.locks.giveBack($0.used) }
         all["a request ends once"] = { $0.requests.locks.end(1) }
         all["remains have time left"] = {
-            _ = Leaving($0.hold, isValid: true, remembered: .seconds(1), at: $0.batch.moment)?.remains(
+            _ = Leaving($0.hold, isValid: true, remembered: .seconds(1), at: $0.batch.context)?.remains(
                 at: .distantFuture)
         }
         all["a node has one subscription connection"] = {
-            for _ in 1...2 { $0.listener.connect($0.connection, at: $0.batch.moment) }
+            for _ in 1...2 { $0.listener.connect($0.connection, at: $0.batch.context) }
         }
         all["a subscription needs a connection"] = { $0.listener.subscribed(for: .none) }
         all["a refusal comes over a connection"] = { _ = $0.listener.refused() }
-        all["a subscription connection ends once"] = { $0.listener.disconnected(at: &$0.batch.moment) }
+        all["a subscription connection ends once"] = { $0.listener.disconnected(at: &$0.batch.context) }
         all["a command is repeated on its own connection"] = {
             _ = $0.session.resend(
-                .init(Command(asking: .clock), at: $0.batch.moment), isWanted: true, isLate: false, at: $0.batch.moment)
+                .init(Command(asking: .clock), at: $0.batch.context), isWanted: true, isLate: false, at: $0.batch.context)
         }
         all["a node is disconnected before it is closed"] = {
-            if $0.session.connect($0.connection, at: $0.batch.moment) { $0.session.close() }
+            if $0.session.connect($0.connection, at: $0.batch.context) { $0.session.close() }
         }
         all["a subscription ends on its own connection"] = {
             $0.nodes.unsubscribe(from: [], on: NodeSet(0), isLast: true, &$0.batch)
@@ -125,7 +125,7 @@ import Testing
         }
         all["only a request that is served changes"] = { $0.requests.locks.scheduleFollowUp(of: 1) }
         all["a request joins once"] = {
-            for _ in 1...2 { _ = $0.waiting.join(0, $0.key, deadline: .distantFuture, at: $0.batch.moment) }
+            for _ in 1...2 { _ = $0.waiting.join(0, $0.key, deadline: .distantFuture, at: $0.batch.context) }
         }
         all["a contention is left idle"] = { $0.contentions.remove(0) }
         all["a lock's number is used once"] = { $0.requests.locks.begin($0.used, $0.machine) }
@@ -135,14 +135,14 @@ import Testing
         all["has no token"] = { _ = $0.machine.command(.release()) }
         all["cannot wait"] = { $0.ended.wait(until: .distantFuture, at: .distantPast) }
         all["is not in the queue"] = { $0.ended.endInQueue() }
-        all["an attempt cannot begin"] = { $0.ended.beginAttempt(at: &$0.batch.moment, fresh: $0.attempt.ownerID) }
+        all["an attempt cannot begin"] = { $0.ended.beginAttempt(at: &$0.batch.context, fresh: $0.attempt.ownerID) }
         all["cannot be extended"] = {
-            _ = $0.machine.extend(ExtensionID(number: 1), ttl: .seconds(1), at: $0.batch.moment)
+            _ = $0.machine.extend(ExtensionID(number: 1), ttl: .seconds(1), at: $0.batch.context)
         }
         all["cannot be released"] = { _ = $0.machine.beginRelease() }
         all["only a held lease is detached"] = { $0.machine.detach() }
-        all["the generator was lent"] = { _ = $0.batch.moment.random() }
-        all["has no first"] = { _ = $0.session.answered(at: $0.batch.moment) }
+        all["the generator was lent"] = { _ = $0.batch.context.random() }
+        all["has no first"] = { _ = $0.session.answered(at: $0.batch.context) }
         all["has no element 0"] = { _ = $0.deque[0] }
         all["has no element 1"] = { $0.deque.look(at: 1) { _ in } }
         all["nodes, not 0"] = { _ in _ = Engine(Parameters(nodes: 0)) }
@@ -182,7 +182,7 @@ private final class Parts {
         won.tally.record(.granted, of: 0)
         hold = Hold(won, request, wonAt: won.start, policy)
         requests = Requests(policy: policy)
-        batch = Batch(moment: Moment(now: won.start, policy: policy))
+        batch = Batch(context: Context(now: won.start, policy: policy))
         for _ in 1...2 { _ = requests.locks.newLock() }
         requests.locks.begin(used, machine)
         ended.endInQueue()

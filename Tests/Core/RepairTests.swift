@@ -296,10 +296,10 @@ import Testing
     func repairTimes(microseconds: Int64, milliseconds: Int64?) throws {
         try play { script in
             var hold = try bareHold(script)
-            var moment = Moment(
+            var context = Context(
                 now: script.now + .microseconds(microseconds), policy: script.engine.policy,
                 generator: SplitMix64(seed: 1))
-            let repair = hold.beginRepair(isHeld: true, at: &moment)
+            let repair = hold.beginRepair(isHeld: true, at: &context)
             #expect(repair?.milliseconds == milliseconds)
         }
     }

@@ -127,7 +127,7 @@ final class Script {
 
     var nodeCount: Int { nodes.count }
     var isClosed: Bool { closedCount > 0 }
-    var moment: Moment { Moment(now: now, policy: engine.policy) }
+    var context: Context { Context(now: now, policy: engine.policy) }
 
     func machine(of lock: LockID) -> LockMachine { engine.requests.locks[Int(lock.place)] }
 
@@ -363,7 +363,7 @@ extension Script {
 
     /// Puts commands into a node's queue, as if many earlier requests had left them there.
     func fill(_ node: Int, with operation: Command.Operation, times: Int) {
-        var batch = Batch(moment: moment)
+        var batch = Batch(context: context)
         for number in 0..<times {
             let command = Command(operation, key: [1], ownerID: OwnerID(number: UInt64(number)))
             engine.nodes.broadcast(command, to: NodeSet(node), purpose: .none, &batch)
@@ -807,10 +807,10 @@ extension NodeFacts {
 extension NodeSession {
     /// Identifies a session that has no engine.
     @discardableResult
-    mutating func connected(_ connection: ConnectionID, _ facts: NodeFacts = NodeFacts(), at moment: consuming Moment)
+    mutating func connected(_ connection: ConnectionID, _ facts: NodeFacts = NodeFacts(), at context: consuming Context)
         -> Arrival
     {
-        var batch = Batch(moment: moment)
+        var batch = Batch(context: context)
         return connected(connection, facts, isWanted: { _ in true }, &batch)
     }
 

@@ -10,8 +10,8 @@ import Testing
 
     private func instant(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: 0) + .milliseconds(milliseconds) }
 
-    private func at(_ milliseconds: Int64) -> Moment {
-        Moment(now: instant(milliseconds), policy: Policy(parameters), generator: SplitMix64(seed: 1))
+    private func at(_ milliseconds: Int64) -> Context {
+        Context(now: instant(milliseconds), policy: Policy(parameters), generator: SplitMix64(seed: 1))
     }
 
     private func server(up seconds: Int64 = 86_400) -> NodeFacts { NodeFacts("a", up: .seconds(seconds)) }
@@ -65,7 +65,7 @@ import Testing
     @Test("A slow reading of a clock is fresh from its answer, and counts as made half-way")
     func slowReading() {
         var session = connected()
-        var batch = Batch(moment: at(80))
+        var batch = Batch(context: at(80))
         _ = session.compareClock(.clock(microseconds: 1_040_000), sentAt: instant(0), &batch)
         #expect(session.clock.answeredAt == instant(80) && session.clock.offset == .seconds(1))
     }
@@ -85,11 +85,11 @@ import Testing
     mutating func jumpAfterQuarantine() {
         parameters.watchesClocks = true
         var session = NodeSession()
-        var batch = Batch(moment: at(0))
+        var batch = Batch(context: at(0))
         _ = session.compareClock(.clock(microseconds: 0), sentAt: instant(0), &batch)
         _ = session.distrust(
             Quarantine(.clockJumped(by: .seconds(9)), since: instant(0), until: instant(50)), at: instant(0))
-        batch = Batch(moment: at(80))
+        batch = Batch(context: at(80))
         let quarantine = session.compareClock(.clock(microseconds: 5_000_000), sentAt: instant(10), &batch)
         #expect(quarantine?.since == instant(80))
     }
@@ -183,14 +183,14 @@ import Testing
         let now = instant(0) + .microseconds(500)
         _ = watch.detectJump(wall: .zero, sentAt: instant(0), at: at(0))
         let wall = Nanoseconds(500_000 + 5_051 + 2_000_000 + excess)
-        let jump = watch.detectJump(wall: wall, sentAt: now, at: Moment(now: now, policy: Policy(parameters)))
+        let jump = watch.detectJump(wall: wall, sentAt: now, at: Context(now: now, policy: Policy(parameters)))
         #expect((jump != nil) == (excess > 0))
     }
 
     /// Compares these readings in seconds, all at one moment. Returns the last quarantine, and the number of reports.
     private func compare(_ readings: [Int64], _ session: NodeSession = NodeSession()) -> (Quarantine?, reports: Int) {
         var (session, last) = (session, Quarantine?.none)
-        var batch = Batch(moment: at(0), reports: true)
+        var batch = Batch(context: at(0), reports: true)
         for reading in readings {
             last = session.compareClock(.clock(.seconds(reading)), sentAt: instant(0), &batch)
         }

@@ -11,7 +11,7 @@ import Testing
         play(nodes: 1) { script in
             func found(_ change: (inout Engine, inout Batch) -> Void) -> Invariant? {
                 var engine = script.engine
-                var batch = Batch(moment: Moment(now: script.now, policy: engine.policy))
+                var batch = Batch(context: Context(now: script.now, policy: engine.policy))
                 change(&engine, &batch)
                 return engine.check()
             }
@@ -19,7 +19,7 @@ import Testing
             let lock = script.hold()
             #expect(found { $0.nodes.stopListening(0, &$1) } == .news)
             let key = ResourceKey(bytes: script.engine.requests.locks[0].request.key)
-            #expect(found { _ = $0.waiting.join(5, key, deadline: $1.now, at: $1.moment) } == .turns)
+            #expect(found { _ = $0.waiting.join(5, key, deadline: $1.now, at: $1.context) } == .turns)
             #expect(found { engine, _ in engine.requests.beginWork(lock) } == .changes)
             #expect(found { $0.requests.deadlines.set(0, to: $1.now) } == .deadline)
             #expect(found { engine, _ in engine.waiting = empty.waiting } == .standing)
@@ -51,9 +51,9 @@ import Testing
             let lock = table.newLock()
             table.begin(try #require(lock), .none)
         }
-        let moment = Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1)))
+        let context = Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1)))
         var places: [Int] = []
-        while let (place, _) = table.nextChange(at: moment) { places.append(place) }
+        while let (place, _) = table.nextChange(at: context) { places.append(place) }
         #expect(places == [0, 1])
     }
 }

@@ -4,7 +4,7 @@ import Testing
 
 /// The tables of requests and of contentions.
 @Suite struct TableTests {
-    private var moment: Moment { Moment(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
+    private var context: Context { Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
 
     @Test(
         "Requests are followed up in the order of their first change, and no more are served than the limit",
@@ -15,7 +15,7 @@ import Testing
         table.capacity = count
         for _ in 0...count { if let lock = table.newLock() { table.begin(lock, .none) } }
         var order: [Int] = []
-        while let (place, _) = table.nextChange(at: moment) { order.append(place) }
+        while let (place, _) = table.nextChange(at: context) { order.append(place) }
         #expect(order == Array(0..<count))
     }
 

@@ -11,15 +11,15 @@ extension [NodeSession] {
     /// Records which server a node is, after the handshake and before the node is asked anything.
     mutating func identify(_ node: Int, as name: String?, _ batch: inout Batch) {
         guard let name else { return }
-        self[node].names.met(name, at: batch.now, remembering: batch.moment.parameters.maximumTTL)
+        self[node].names.met(name, at: batch.now, remembering: batch.context.parameters.maximumTTL)
         appoint(node, &batch)
         updateAliases(at: batch.now)
     }
 
     /// Starts the time after which another name may get the vote of a node whose connection has ended.
-    mutating func startHandover(of node: Int, at moment: borrowing Moment) {
-        self[node].names.left(at: moment.now, remembering: moment.parameters.maximumTTL)
-        updateAliases(at: moment.now)
+    mutating func startHandover(of node: Int, at context: borrowing Context) {
+        self[node].names.left(at: context.now, remembering: context.parameters.maximumTTL)
+        updateAliases(at: context.now)
     }
 
     /// Checks again whether the server has its vote under another name.

@@ -49,10 +49,10 @@ struct ClockWatch: Sendable {
     }
 
     /// Takes a sample; nil if the clock has kept to the allowance.
-    mutating func detectJump(wall: Nanoseconds, sentAt: Instant, at moment: borrowing Moment) -> Jump? {
-        let now = moment.now
-        let latest = Figure(least: figure(wall, now, moment.policy), most: figure(wall, sentAt, moment.policy))
-        let longest = moment.parameters.maximumTTL
+    mutating func detectJump(wall: Nanoseconds, sentAt: Instant, at context: borrowing Context) -> Jump? {
+        let now = context.now
+        let latest = Figure(least: figure(wall, now, context.policy), most: figure(wall, sentAt, context.policy))
+        let longest = context.parameters.maximumTTL
         // All keys from before the last rise are over.
         if let rise, rise.at + longest <= now {
             lowest = rise.lowest
@@ -64,22 +64,22 @@ struct ClockWatch: Sendable {
         }
         lowest = kept.lowest(latest)
         let gained = Nanoseconds(latest.least - kept.most)
-        let lasting = moment.rules.clockQuarantine(
+        let lasting = context.rules.clockQuarantine(
             gainedAtLeast: gained, atMost: Nanoseconds(latest.most - kept.least),
-            partsPerMillion: moment.parameters.driftPartsPerMillion, maximumTTL: longest)
+            partsPerMillion: context.parameters.driftPartsPerMillion, maximumTTL: longest)
         guard let lasting else {
             rise = nil
             return nil
         }
-        let rise = rise(with: latest, at: moment)
+        let rise = rise(with: latest, at: context)
         self.rise = rise
         return Jump(by: gained, lasting: min(lasting, rise.at + longest - now))
     }
 
     /// The samples after a jump show the same jump. The offset has risen again only if a sample is higher than those.
-    private func rise(with latest: Figure, at moment: borrowing Moment) -> (at: Instant, lowest: Figure) {
-        guard let rise, latest.least - rise.lowest.most <= moment.policy.drift(of: .zero).count else {
-            return (moment.now, latest)
+    private func rise(with latest: Figure, at context: borrowing Context) -> (at: Instant, lowest: Figure) {
+        guard let rise, latest.least - rise.lowest.most <= context.policy.drift(of: .zero).count else {
+            return (context.now, latest)
         }
         return (rise.at, rise.lowest.lowest(latest))
     }
@@ -108,8 +108,8 @@ extension NodeSession {
         clock.answeredAt = batch.now
         guard case .clock(let wall) = answer else { return nil }
         clock.estimate(wall: wall, sentAt: sentAt, at: batch.now)
-        guard batch.moment.parameters.watchesClocks,
-            let jump = clock.detectJump(wall: wall, sentAt: sentAt, at: batch.moment)
+        guard batch.context.parameters.watchesClocks,
+            let jump = clock.detectJump(wall: wall, sentAt: sentAt, at: batch.context)
         else { return nil }
         var quarantine = Quarantine(.clockJumped(by: jump.by), since: batch.now, until: batch.now + jump.lasting)
         var isNews = true

@@ -55,9 +55,9 @@ extension Listener {
         }
     }
 
-    mutating func connect(_ connection: ConnectionID, at moment: borrowing Moment) {
+    mutating func connect(_ connection: ConnectionID, at context: borrowing Context) {
         precondition(self.connection == nil, "a node has one subscription connection")
-        phase = .connecting(connection, deadline: moment.now + moment.parameters.connectTimeout)
+        phase = .connecting(connection, deadline: context.now + context.parameters.connectTimeout)
     }
 
     /// Notes that the connection is made; false if it is not the one that was being dialled.
@@ -85,11 +85,11 @@ extension Listener {
     }
 
     /// Notes that the connection ended, or was never made.
-    mutating func disconnected(at moment: inout Moment) {
+    mutating func disconnected(at context: inout Context) {
         precondition(connection != nil, "a subscription connection ends once")
         unanswered = Deque()
-        forgetFailures(at: moment.now)
-        phase = .backingOff(until: moment.now + Limits.reconnectDelay(after: failures, random: moment.random()))
+        forgetFailures(at: context.now)
+        phase = .backingOff(until: context.now + Limits.reconnectDelay(after: failures, random: context.random()))
         failures += 1
     }
 

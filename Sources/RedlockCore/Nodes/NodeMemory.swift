@@ -33,26 +33,26 @@ struct NodeMemory: Sendable {
 
     /// Takes the answer to a handshake or a probe. Returns what the node's record should be, if it is something else. A new record
     /// has no ID yet.
-    mutating func observe(_ facts: NodeFacts, isHandshake: Bool, at moment: borrowing Moment) -> NodeRecord? {
-        let isNew = !isUnchanged(facts, moment.policy) || (isHandshake && !canShowChange(facts))
-        if isNew, seen != nil { lossNoticedAt = moment.now }
+    mutating func observe(_ facts: NodeFacts, isHandshake: Bool, at context: borrowing Context) -> NodeRecord? {
+        let isNew = !isUnchanged(facts, context.policy) || (isHandshake && !canShowChange(facts))
+        if isNew, seen != nil { lossNoticedAt = context.now }
         let before = exchange(&seen, with: facts)
-        guard moment.parameters.quarantines else { return nil }
+        guard context.parameters.quarantines else { return nil }
 
-        if let any = facts.record.flatMap({ NodeRecord($0) }), moment.rules.defect != .recordedTTLIgnored {
+        if let any = facts.record.flatMap({ NodeRecord($0) }), context.rules.defect != .recordedTTLIgnored {
             recordedTTL = any.maximumTTL
         }
-        let now = moment.now
-        let maximumTTL = max(moment.parameters.maximumTTL, recordedTTL)
-        let length = moment.rules.quarantineLength(
-            maximumTTL: maximumTTL, partsPerMillion: moment.parameters.driftPartsPerMillion)
-        let record = moment.rules.defect == .recordNotShared ? nil : facts.ownRecord
+        let now = context.now
+        let maximumTTL = max(context.parameters.maximumTTL, recordedTTL)
+        let length = context.rules.quarantineLength(
+            maximumTTL: maximumTTL, partsPerMillion: context.parameters.driftPartsPerMillion)
+        let record = context.rules.defect == .recordNotShared ? nil : facts.ownRecord
         let recordedEnd = record.map { now + ($0.grantsFrom - (facts.clock ?? .zero)) }
-        if isNew { noteLoss(facts, after: before, recordedEnd: recordedEnd, length: length, at: moment) }
+        if isNew { noteLoss(facts, after: before, recordedEnd: recordedEnd, length: length, at: context) }
         // No quarantine is longer than a new one, even if the node's clock was set back or the maximum TTL was lowered.
         ownEnd = min(ownEnd, now + length)
         let end = min(max(ownEnd, recordedEnd ?? ownEnd, quarantine?.until ?? ownEnd), now + length)
-        if end > now { quarantine = Self.quarantine(of: facts, until: end, length: length, at: moment) }
+        if end > now { quarantine = Self.quarantine(of: facts, until: end, length: length, at: context) }
 
         let isEndRight = recordedEnd.map { ownEnd <= max($0, now) && $0 <= now + length } ?? false
         guard let clock = facts.clock, !isEndRight || record?.maximumTTL != maximumTTL else { return nil }
@@ -69,15 +69,15 @@ struct NodeMemory: Sendable {
     /// Decides from when the quarantine counts, for data that this client has not seen before.
     private mutating func noteLoss(
         _ facts: NodeFacts, after before: NodeFacts?, recordedEnd: Instant?, length: Nanoseconds,
-        at moment: borrowing Moment
+        at context: borrowing Context
     ) {
         // The start of the server explains neither a record that has vanished from it, nor one that somebody has overwritten.
         let isOverwritten = facts.record.map { NodeRecord($0) == nil } ?? false
         let isRestart = facts.incarnation != before?.incarnation && !isOverwritten
-        let end = recordedEnd ?? (isRestart ? Self.latestStart(of: facts, at: moment) : moment.now) + length
+        let end = recordedEnd ?? (isRestart ? Self.latestStart(of: facts, at: context) : context.now) + length
         // If this client has used other data since then, the address has moved, or the server's clock is wrong.
-        if end < confirmedAt + length, moment.rules.defect != .serversForgotten {
-            ownEnd = moment.now + length
+        if end < confirmedAt + length, context.rules.defect != .serversForgotten {
+            ownEnd = context.now + length
         } else if recordedEnd == nil {
             ownEnd = max(ownEnd, end)
         }
@@ -85,18 +85,18 @@ struct NodeMemory: Sendable {
 
     /// The latest instant at which the incarnation can have begun. Redis subtracts two clocks that count whole seconds, so the
     /// server may be 1 s younger than it says, and its clock may be fast.
-    private static func latestStart(of facts: NodeFacts, at moment: borrowing Moment) -> Instant {
-        let uptime = facts.uptime ?? (moment.rules.defect == .promotionBelieved ? Limits.longestUptime : .zero)
+    private static func latestStart(of facts: NodeFacts, at context: borrowing Context) -> Instant {
+        let uptime = facts.uptime ?? (context.rules.defect == .promotionBelieved ? Limits.longestUptime : .zero)
         let age = max(min(uptime, Limits.longestUptime) - .seconds(1), .zero)
-        return moment.now - max(age - moment.policy.drift(of: age), .zero)
+        return context.now - max(age - context.policy.drift(of: age), .zero)
     }
 
     /// Adds the likely reason, for people.
     private static func quarantine(
-        of facts: NodeFacts, until end: Instant, length: Nanoseconds, at moment: borrowing Moment
+        of facts: NodeFacts, until end: Instant, length: Nanoseconds, at context: borrowing Context
     ) -> Quarantine {
-        let start = latestStart(of: facts, at: moment)
-        if facts.uptime != nil, start + length > moment.now { return Quarantine(.started, since: start, until: end) }
+        let start = latestStart(of: facts, at: context)
+        if facts.uptime != nil, start + length > context.now { return Quarantine(.started, since: start, until: end) }
         return Quarantine(facts.incarnation == nil ? .unidentified : .replaced, since: end - length, until: end)
     }
 }
@@ -105,7 +105,7 @@ extension Quarantine {
     /// What a client decides when it meets a server for the first time; nil if the server grants at once.
     package static func atFirstSight(of facts: NodeFacts, at now: Instant, _ parameters: Parameters) -> Quarantine? {
         var memory = NodeMemory()
-        _ = memory.observe(facts, isHandshake: true, at: Moment(now: now, policy: Policy(parameters)))
+        _ = memory.observe(facts, isHandshake: true, at: Context(now: now, policy: Policy(parameters)))
         return memory.quarantine
     }
 }

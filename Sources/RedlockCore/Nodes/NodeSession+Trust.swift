@@ -57,20 +57,20 @@ extension NodeSession {
     /// key is gone.
     ///
     /// Mutating, because Swift would otherwise copy the session.
-    mutating func vote(_ answer: Answer, to order: Order, at moment: borrowing Moment) -> Vote {
+    mutating func vote(_ answer: Answer, to order: Order, at context: borrowing Context) -> Vote {
         let operation = order.command.operation
         guard answer.fits(operation) else { return .failed(.protocolViolation("the answer to another command")) }
         let vote = answer.vote
         // The server confirms the release under its other name.
         if case .verb(.release) = operation { return alias.map { .failed(.sameServer(as: $0.first)) } ?? vote }
-        guard let failure = doubt(about: order, at: moment.now, moment.rules), vote.isOurs else { return vote }
+        guard let failure = doubt(about: order, at: context.now, context.rules), vote.isOurs else { return vote }
         return .failed(failure)
     }
 
     /// Takes the facts of a handshake or a probe, and reports what is new. Returns the command that corrects the node's record.
     mutating func observe(_ facts: NodeFacts, isHandshake: Bool, _ batch: inout Batch) -> Command? {
         let before = (quarantine: memory.quarantine?.until ?? .distantPast, loss: memory.lossNoticedAt)
-        let record = memory.observe(facts, isHandshake: isHandshake, at: batch.moment)
+        let record = memory.observe(facts, isHandshake: isHandshake, at: batch.context)
         updateQuarantineEnd(at: batch.now)
         if let quarantine = memory.quarantine, batch.now < quarantine.until,
             before.quarantine <= batch.now || before.loss != memory.lossNoticedAt
@@ -78,14 +78,14 @@ extension NodeSession {
             batch.report(.quarantined(node: node, quarantine))
         }
         if let policy = facts.evictionPolicy { warn(.eviction, .evicts(node: node, policy: policy), &batch) }
-        if let reason = facts.hidden, batch.moment.parameters.quarantines {
+        if let reason = facts.hidden, batch.context.parameters.quarantines {
             warn(.facts, .unverified(node: node, reason), &batch)
         }
-        if memory.recordedTTL.millisecondsRoundedUp > batch.moment.parameters.maximumTTL.millisecondsRoundedUp {
+        if memory.recordedTTL.millisecondsRoundedUp > batch.context.parameters.maximumTTL.millisecondsRoundedUp {
             warn(.maximumTTL, .largerMaximumTTL(node: node, memory.recordedTTL), &batch)
         }
         guard var record else { return nil }
-        if facts.ownRecord == nil { record.id = batch.moment.random() }
+        if facts.ownRecord == nil { record.id = batch.context.random() }
         return Command(record: record.description, insteadOf: facts.record)
     }
 

@@ -45,12 +45,12 @@ struct NodeSession: Sendable {
         /// A command that is sent now, and times out after the node timeout.
         init(
             _ command: consuming Command, _ purpose: Purpose = .none, _ broadcast: BroadcastID? = nil,
-            at moment: borrowing Moment
+            at context: borrowing Context
         ) {
             order = Order(command, purpose)
             self.broadcast = broadcast
-            sentAt = moment.now
-            deadline = moment.now + moment.parameters.nodeTimeout
+            sentAt = context.now
+            deadline = context.now + context.parameters.nodeTimeout
         }
     }
 
@@ -231,11 +231,11 @@ extension NodeSession {
 
 extension NodeSession {
     /// Begins to dial, unless the node is connected, being dialled, or shut down.
-    mutating func connect(_ connection: ConnectionID, at moment: borrowing Moment) -> Bool {
+    mutating func connect(_ connection: ConnectionID, at context: borrowing Context) -> Bool {
         switch phase {
         case .idle, .backingOff:
-            phase = .connecting(connection, deadline: moment.now + moment.parameters.connectTimeout)
-            dialledAt = moment.now
+            phase = .connecting(connection, deadline: context.now + context.parameters.connectTimeout)
+            dialledAt = context.now
             complaint = nil
             return true
         case .connecting, .ready, .closed:
@@ -267,43 +267,43 @@ extension NodeSession {
         if owed.isEmpty { endsWithDebt = 0 }
         let change = observe(facts, isHandshake: true, &batch)
         (memory.confirmedAt, probedAt, isReadingBack) = (dialledAt, batch.now, false)
-        return open(changingRecord: change, at: batch.moment, isWanted: isWanted)
+        return open(changingRecord: change, at: batch.context, isWanted: isWanted)
     }
 
     private mutating func open(
-        changingRecord change: Command?, at moment: borrowing Moment, isWanted: (Purpose) -> Bool
+        changingRecord change: Command?, at context: borrowing Context, isWanted: (Purpose) -> Bool
     ) -> Arrival {
         var arrival = Arrival()
         // Deadlines must not fall along the queue. Queued commands keep theirs, if they have one.
-        let latest = moment.now + moment.parameters.nodeTimeout
+        let latest = context.now + context.parameters.nodeTimeout
         let deadline = min(queued.first?.deadline ?? latest, latest)
-        if moment.parameters.watchesClocks { arrival.send.append(beginSample(at: moment, deadline: deadline)) }
-        if let change { arrival.send += write(change, at: moment, deadline: deadline) }
+        if context.parameters.watchesClocks { arrival.send.append(beginSample(at: context, deadline: deadline)) }
+        if let change { arrival.send += write(change, at: context, deadline: deadline) }
         while var release = owed.popFirst() {
-            release.command = release.command.delayed(by: moment.now - release.sentAt)
-            release.sentAt = moment.now
+            release.command = release.command.delayed(by: context.now - release.sentAt)
+            release.sentAt = context.now
             release.deadline = deadline
             unanswered.append(release)
             arrival.send.append(release.command)
         }
-        sendQueued(into: &arrival, at: moment, isWanted: isWanted)
+        sendQueued(into: &arrival, at: context, isWanted: isWanted)
         return arrival
     }
 
     /// Takes the commands out of the queue that the last confirmation covers.
-    mutating func sendQueued(into arrival: inout Arrival, at moment: borrowing Moment, isWanted: (Purpose) -> Bool) {
-        let latest = moment.now + moment.parameters.nodeTimeout
-        while var entry = queued.first, isConfirmed(at: entry.sentAt, moment.policy) {
+    mutating func sendQueued(into arrival: inout Arrival, at context: borrowing Context, isWanted: (Purpose) -> Bool) {
+        let latest = context.now + context.parameters.nodeTimeout
+        while var entry = queued.first, isConfirmed(at: entry.sentAt, context.policy) {
             _ = queued.popFirst()
             guard isWanted(entry.purpose) else {
                 arrival.drop.append(entry)
                 continue
             }
-            if let failure = barrier(to: entry.order, at: moment.now, moment.rules) {
+            if let failure = barrier(to: entry.order, at: context.now, context.rules) {
                 arrival.failed.append((entry, failure))
                 continue
             }
-            entry.sentAt = moment.now
+            entry.sentAt = context.now
             entry.deadline = min(entry.deadline, latest)
             unanswered.append(entry)
             arrival.send.append(entry.command)
@@ -314,14 +314,14 @@ extension NodeSession {
     ///
     /// Releases that were not confirmed are owed from here on. Acquires are not: the attempt or the lease releases them
     /// at its end, on every node that was asked. `isNews`: the outage has begun, or is of another kind than before.
-    mutating func disconnected(_ connection: ConnectionID, reason: String, kind: Outage, at moment: inout Moment) -> (
+    mutating func disconnected(_ connection: ConnectionID, reason: String, kind: Outage, at context: inout Context) -> (
         undecided: [(entry: Entry, failure: Vote.Failure)], droppedReleases: Int, isNews: Bool
     )? {
         guard connection == self.connection else { return nil }
         var failure = Vote.Failure.unreachable(reason)
         if case .ready = phase {
             failure = .connectionLost(reason)
-            if Limits.isProven(connectedAt: connectedAt, at: moment.now) { failures = 0 }
+            if Limits.isProven(connectedAt: connectedAt, at: context.now) { failures = 0 }
         }
 
         window.reset()
@@ -337,7 +337,7 @@ extension NodeSession {
         }
         while let entry = queued.popFirst() { undecided.append((entry, failure)) }
         phase = .backingOff(
-            until: moment.now + Limits.reconnectDelay(after: failures, random: moment.random()), reason: reason)
+            until: context.now + Limits.reconnectDelay(after: failures, random: context.random()), reason: reason)
         failures += 1
         isFirstDial = false
         endsWithDebt += 1
@@ -366,22 +366,22 @@ extension NodeSession {
 
 extension NodeSession {
     /// Begins to read the node's clock. The answer comes before those of all commands that are sent later.
-    private mutating func beginSample(at moment: borrowing Moment, deadline: Instant? = nil) -> Command {
-        clock.began(at: moment.now)
-        return ask(Command(asking: .clock), at: moment, deadline: deadline)
+    private mutating func beginSample(at context: borrowing Context, deadline: Instant? = nil) -> Command {
+        clock.began(at: context.now)
+        return ask(Command(asking: .clock), at: context, deadline: deadline)
     }
 
     /// Notes that the session itself sends this command.
-    private mutating func ask(_ command: Command, at moment: borrowing Moment, deadline: Instant? = nil) -> Command {
-        var entry = Entry(command, at: moment)
+    private mutating func ask(_ command: Command, at context: borrowing Context, deadline: Instant? = nil) -> Command {
+        var entry = Entry(command, at: context)
         entry.deadline = deadline ?? entry.deadline
         unanswered.append(entry)
         return entry.command
     }
 
     /// Begins to read the clock, watched or not, if that is due.
-    mutating func sampleForOrder(at moment: borrowing Moment) -> Command? {
-        isResponsive && !isFull && clock.due <= moment.now ? beginSample(at: moment) : nil
+    mutating func sampleForOrder(at context: borrowing Context) -> Command? {
+        isResponsive && !isFull && clock.due <= context.now ? beginSample(at: context) : nil
     }
 
     /// When to read the node's clock while a lease is held. A stalled node is asked nothing.
@@ -401,28 +401,28 @@ extension NodeSession {
 
     /// Probes the server if that is due. Call it before sending anything that counts, so that a changed role or a lost record is
     /// known before the vote. A renewal that finds its key gone must know why, so it has a shorter interval.
-    mutating func probeIfDue(beforeRenewal: Bool = false, at moment: borrowing Moment) -> Command? {
+    mutating func probeIfDue(beforeRenewal: Bool = false, at context: borrowing Context) -> Command? {
         let interval = beforeRenewal ? Limits.probeIntervalOfRenewals : Limits.probeInterval
-        guard probedAt + interval <= moment.now, probeDeadline(interval: interval, moment.policy) <= moment.now else {
+        guard probedAt + interval <= context.now, probeDeadline(interval: interval, context.policy) <= context.now else {
             return nil
         }
-        probedAt = moment.now
-        return ask(Command(asking: .identity), at: moment)
+        probedAt = context.now
+        return ask(Command(asking: .identity), at: context)
     }
 
     /// Takes the answer to a probe, and returns the commands that follow from it.
     mutating func probed(_ facts: NodeFacts, sentAt: Instant, _ batch: inout Batch) -> [Command] {
         let change = observe(facts, isHandshake: false, &batch)
-        if !batch.moment.parameters.confirmed.contains(node) { memory.confirmedAt = sentAt }
+        if !batch.context.parameters.confirmed.contains(node) { memory.confirmedAt = sentAt }
         // If the write has failed, the next regular probe tries again.
         guard !exchange(&isReadingBack, with: false), let change else { return [] }
-        return write(change, at: batch.moment)
+        return write(change, at: batch.context)
     }
 
     /// Writes the record and reads it back, because another client may have been first.
-    private mutating func write(_ change: Command, at moment: borrowing Moment, deadline: Instant? = nil) -> [Command] {
+    private mutating func write(_ change: Command, at context: borrowing Context, deadline: Instant? = nil) -> [Command] {
         isReadingBack = true
-        return [change, Command(asking: .identity)].map { ask($0, at: moment, deadline: deadline) }
+        return [change, Command(asking: .identity)].map { ask($0, at: context, deadline: deadline) }
     }
 
     /// Whether a vote counts in a round that has begun by this instant.
@@ -444,11 +444,11 @@ extension NodeSession {
     /// Begins to read the clock if that is due. Call it before sending anything that counts, so that a clock jump is
     /// known before the vote. No extension is sent without reading the clock; extensions that are sent together share
     /// one reading.
-    mutating func sampleIfDue(beforeExtension: Bool = false, at moment: borrowing Moment) -> Command? {
-        let due = sampleDeadline(moment.policy)
-        let isWanted = beforeExtension && due < .distantFuture && clock.lastSample != moment.now
-        guard due <= moment.now || isWanted else { return nil }
-        return beginSample(at: moment)
+    mutating func sampleIfDue(beforeExtension: Bool = false, at context: borrowing Context) -> Command? {
+        let due = sampleDeadline(context.policy)
+        let isWanted = beforeExtension && due < .distantFuture && clock.lastSample != context.now
+        guard due <= context.now || isWanted else { return nil }
+        return beginSample(at: context)
     }
 }
 
@@ -457,13 +457,13 @@ extension NodeSession {
 extension NodeSession {
     /// Takes the oldest unanswered command, which was answered. ``isAsked`` must be true. If ``isStalled`` was true, the
     /// command had timed out, and that was counted as its vote.
-    mutating func answered(at moment: borrowing Moment) -> Entry {
+    mutating func answered(at context: borrowing Context) -> Entry {
         let entry = unanswered.removeFirst()
         if window.isUsed(by: unanswered.count + 1) {
-            window.answered(after: moment.now - entry.sentAt, timeout: moment.parameters.nodeTimeout)
+            window.answered(after: context.now - entry.sentAt, timeout: context.parameters.nodeTimeout)
         }
         if timedOut > 0 { timedOut -= 1 }
-        lastHeard = moment.now
+        lastHeard = context.now
         return entry
     }
 
@@ -474,13 +474,13 @@ extension NodeSession {
     ///   - isWanted: Whether its purpose is still wanted. If not, it is not sent again, because it may come after its own
     ///     release. A take would then leave a key, and the answer to an extension would look like a lost key.
     ///   - isLate: Whether it had timed out. Its part in the broadcast ended then, but its vote may still come.
-    mutating func resend(_ entry: Entry, isWanted: Bool, isLate: Bool, at moment: borrowing Moment) -> Command? {
+    mutating func resend(_ entry: Entry, isWanted: Bool, isLate: Bool, at context: borrowing Context) -> Command? {
         precondition(connection != nil, "a command is repeated on its own connection")
         var again = entry
         guard again.command.spelling == .digest, isWanted else { return nil }
         again.command.spelling = .source
-        again.sentAt = moment.now
-        again.deadline = moment.now + moment.parameters.nodeTimeout
+        again.sentAt = context.now
+        again.deadline = context.now + context.parameters.nodeTimeout
         if isLate { again.broadcast = nil }
         unanswered.append(again)
         return again.command
@@ -534,36 +534,36 @@ extension NodeSession {
     /// Returns one thing that is due. Call it until it returns nil.
     ///
     /// - Parameter heardUntil: Answers that arrived after this instant may be unread.
-    mutating func onTimer(at moment: borrowing Moment, isHolding: Bool, heardUntil: Instant = .distantFuture)
+    mutating func onTimer(at context: borrowing Context, isHolding: Bool, heardUntil: Instant = .distantFuture)
         -> TimerStep?
     {
-        let heardUntil = min(heardUntil, moment.now)
+        let heardUntil = min(heardUntil, context.now)
         if timedOut < unanswered.count, unanswered[timedOut].deadline <= heardUntil {
             if !isStalled { window.stalled() }
             timedOut += 1
             return .timedOut(unanswered[timedOut - 1])
         }
-        if let first = queued.first, first.deadline <= moment.now {
+        if let first = queued.first, first.deadline <= context.now {
             _ = queued.popFirst()
             return .timedOut(first)
         }
-        if phase != .closed, let end = quarantineEnd, end <= moment.now {
+        if phase != .closed, let end = quarantineEnd, end <= context.now {
             quarantineEnd = nil
             return .quarantineOver
         }
-        if confirmation.timeout(moment.policy) <= heardUntil { return .confirmationTimedOut }
-        if isHolding || hasQueued, confirmationDeadline(moment.policy) <= moment.now { return .beginConfirmation }
-        if phase != .closed, let alias, alias.until <= moment.now { return .appoint }
-        if isHolding, let command = sampleIfDue(at: moment) { return .send(command) }
-        if isHolding, let command = probeIfDue(at: moment) { return .send(command) }
+        if confirmation.timeout(context.policy) <= heardUntil { return .confirmationTimedOut }
+        if isHolding || hasQueued, confirmationDeadline(context.policy) <= context.now { return .beginConfirmation }
+        if phase != .closed, let alias, alias.until <= context.now { return .appoint }
+        if isHolding, let command = sampleIfDue(at: context) { return .send(command) }
+        if isHolding, let command = probeIfDue(at: context) { return .send(command) }
         switch phase {
-        case .connecting(_, let deadline) where deadline <= moment.now:
+        case .connecting(_, let deadline) where deadline <= context.now:
             let late = "not connected within the connect timeout"
             guard let complaint else { return .disconnect(reason: late, .unreachable) }
             return .disconnect(reason: "\(complaint); \(late)", .turnedAway)
-        case .backingOff(let until, _) where until <= moment.now:
+        case .backingOff(let until, _) where until <= context.now:
             return .connect
-        case .ready where silenceDeadline(moment.policy) <= heardUntil:
+        case .ready where silenceDeadline(context.policy) <= heardUntil:
             return .disconnect(reason: "silent for longer than the silence timeout", .unreachable)
         case .idle, .connecting, .backingOff, .ready, .closed:
             return nil

@@ -91,8 +91,8 @@ extension Nodes {
     /// one wrong clock does not matter.
     mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
         // A watched clock is read with every vote anyway.
-        for node in all where !batch.moment.parameters.watchesClocks {
-            if let sample = sessions[node].sampleForOrder(at: batch.moment) {
+        for node in all where !batch.context.parameters.watchesClocks {
+            if let sample = sessions[node].sampleForOrder(at: batch.context) {
                 batch.directives.append(.send(sample, to: node))
             }
         }
@@ -116,7 +116,7 @@ extension Nodes {
     /// Quarantines a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
     /// no key that was set before is certain, and the last of them ends after the longest ttl.
     mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) -> Quarantine {
-        let end = batch.now + batch.moment.parameters.maximumTTL
+        let end = batch.now + batch.context.parameters.maximumTTL
         let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
         if sessions[node].distrust(quarantine, at: batch.now) {
             batch.report(.quarantined(node: node, quarantine))
@@ -161,10 +161,10 @@ extension Nodes {
     /// Takes the handshake of the new connection.
     private mutating func confirm(_ node: Int, by facts: NodeFacts, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
         guard let start = endConfirmation(node, &batch), let seen = sessions[node].memory.seen else { return }
-        guard !sessions[node].memory.isUnchanged(facts, batch.moment.policy) else {
+        guard !sessions[node].memory.isUnchanged(facts, batch.context.policy) else {
             sessions[node].memory.confirmedAt = start
             var arrival = NodeSession.Arrival()
-            sessions[node].sendQueued(into: &arrival, at: batch.moment, isWanted: isWanted)
+            sessions[node].sendQueued(into: &arrival, at: batch.context, isWanted: isWanted)
             return carryOut(arrival, node, &batch)
         }
         // If the address ever leads back to the old server, that must not look as if it had seen all locks.
@@ -194,22 +194,22 @@ extension Nodes {
     {
         broadcasts += 1
         let id = BroadcastID(number: broadcasts)
-        let entry = NodeSession.Entry(command, purpose, id, at: batch.moment)
+        let entry = NodeSession.Entry(command, purpose, id, at: batch.context)
         let isVote = command.isVote
         var sent = NodeSet()
         var asked = NodeSet()
         var failed: [(node: Int, failure: Vote.Failure)] = []
         for node in nodes {
-            if isVote, let sample = sessions[node].sampleIfDue(beforeExtension: command.isExtension, at: batch.moment) {
+            if isVote, let sample = sessions[node].sampleIfDue(beforeExtension: command.isExtension, at: batch.context) {
                 batch.directives.append(.send(sample, to: node))
             }
-            if isVote, let probe = sessions[node].probeIfDue(beforeRenewal: command.isExtension, at: batch.moment) {
+            if isVote, let probe = sessions[node].probeIfDue(beforeRenewal: command.isExtension, at: batch.context) {
                 batch.directives.append(.send(probe, to: node))
             }
-            if isVote, sessions[node].confirmationDeadline(batch.moment.policy) <= batch.now {
+            if isVote, sessions[node].confirmationDeadline(batch.context.policy) <= batch.now {
                 beginConfirmation(node, &batch)
             }
-            switch sessions[node].submit(entry, batch.moment.policy) {
+            switch sessions[node].submit(entry, batch.context.policy) {
             case .send:
                 sent.insert(node)
                 asked.insert(node)
@@ -256,12 +256,12 @@ extension Nodes {
             return nil
         }
         let isLate = sessions[node].isStalled
-        let entry = sessions[node].answered(at: batch.moment)
+        let entry = sessions[node].answered(at: batch.context)
         let error = answer.errorKind
         if isLate, !sessions[node].isStalled { batch.report(.answersAgain(node: node)) }
         if error == .unknownScript {
             let isWanted = isWanted(entry.purpose)
-            if let again = sessions[node].resend(entry, isWanted: isWanted, isLate: isLate, at: batch.moment) {
+            if let again = sessions[node].resend(entry, isWanted: isWanted, isLate: isLate, at: batch.context) {
                 batch.directives.append(.send(again, to: node))
                 return nil
             }
@@ -295,7 +295,7 @@ extension Nodes {
         } else if error == .replica {
             pending.append((node, .turnAwayReplica))
         }
-        let vote = sessions[node].vote(answer, to: entry.order, at: batch.moment)
+        let vote = sessions[node].vote(answer, to: entry.order, at: batch.context)
         return (entry.order, vote)
     }
 }
@@ -338,7 +338,7 @@ extension Nodes {
 
     mutating func connect(_ node: Int, _ batch: inout Batch) {
         let connection = newConnection()
-        guard sessions[node].connect(connection, at: batch.moment) else { return }
+        guard sessions[node].connect(connection, at: batch.context) else { return }
         batch.directives.append(.connect(node: node, connection))
     }
 
@@ -386,12 +386,12 @@ extension Nodes {
         if sessions[node].confirmation.dial?.connection == connection {
             return failConfirmation(node, reason, kind, &batch)
         }
-        guard let end = sessions[node].disconnected(connection, reason: reason, kind: kind, at: &batch.moment) else {
+        guard let end = sessions[node].disconnected(connection, reason: reason, kind: kind, at: &batch.context) else {
             return
         }
         if kind == .denied { denied.insert(node) } else { denied.remove(node) }
         endConfirmation(node, &batch)
-        sessions.startHandover(of: node, at: batch.moment)
+        sessions.startHandover(of: node, at: batch.context)
         if end.isNews, case .backingOff(let until, _) = sessions[node].phase, !batch.isShuttingDown {
             batch.report(.disconnected(node: node, reason: reason, retryAt: until))
         }
@@ -464,12 +464,12 @@ extension Nodes {
 
     private mutating func dialListener(_ node: Int, _ batch: inout Batch) {
         let connection = newConnection()
-        subscriptions[node].connect(connection, at: batch.moment)
+        subscriptions[node].connect(connection, at: batch.context)
         batch.directives.append(.listen(node: node, connection))
     }
 
     private mutating func backOffListener(_ node: Int, _ batch: inout Batch) {
-        subscriptions[node].disconnected(at: &batch.moment)
+        subscriptions[node].disconnected(at: &batch.context)
         post(.deaf, of: node)
     }
 
@@ -516,7 +516,7 @@ extension Nodes {
         precondition(pending.isEmpty, "time-outs are counted one by one")
         let node = timer.node
         guard timer.stepsLeft > 0,
-            let step = sessions[node].onTimer(at: batch.moment, isHolding: isHolding, heardUntil: timer.heardUntil)
+            let step = sessions[node].onTimer(at: batch.context, isHolding: isHolding, heardUntil: timer.heardUntil)
         else {
             if !timer.wasStalled, sessions[node].isStalled { batch.report(.stalled(node: node)) }
             return false

@@ -72,10 +72,10 @@ extension Attempt {
     }
 
     /// Counts a vote, and decides as soon as the missing votes cannot change the outcome.
-    mutating func count(_ vote: Vote, of node: Int, at moment: borrowing Moment) -> Step? {
-        _ = record(vote, of: node, moment.policy)
+    mutating func count(_ vote: Vote, of node: Int, at context: borrowing Context) -> Step? {
+        _ = record(vote, of: node, context.policy)
         if let raise = changeFencing({ $0.lateOffer(to: node, &$1) }) { return .raise(raise) }
-        return decide(moment.policy)
+        return decide(context.policy)
     }
 
     /// Counts a vote on the last raise.

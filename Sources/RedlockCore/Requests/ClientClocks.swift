@@ -10,12 +10,12 @@ struct ClientClocks: Sendable {
     ///
     /// - Parameter wall: Microseconds since 1970.
     /// - Returns: The gain of the wall clock since the last reading; nil if it is within the drift.
-    mutating func detectGain(wall: Int64, at moment: borrowing Moment) -> Nanoseconds? {
-        defer { last = (wall, moment.now) }
+    mutating func detectGain(wall: Int64, at context: borrowing Context) -> Nanoseconds? {
+        defer { last = (wall, context.now) }
         guard let last else { return nil }
-        let elapsed = moment.now - last.at
+        let elapsed = context.now - last.at
         let gain = wall - last.wall - elapsed.count / 1_000
-        guard gain > moment.policy.drift(of: elapsed).count / 1_000 else { return nil }
+        guard gain > context.policy.drift(of: elapsed).count / 1_000 else { return nil }
         return .microseconds(min(gain, Self.longestGain))
     }
 

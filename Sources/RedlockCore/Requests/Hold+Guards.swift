@@ -34,8 +34,8 @@ extension Hold {
         var start: Instant { until - ttl }
 
         /// How long they must still last on a clock that keeps to the drift; nil if they may be over.
-        func left(at moment: borrowing Moment) -> Nanoseconds? {
-            let left = until - moment.policy.drift(of: ttl) - moment.now
+        func left(at context: borrowing Context) -> Nanoseconds? {
+            let left = until - context.policy.drift(of: ttl) - context.now
             return left > .zero ? left : nil
         }
     }
@@ -56,47 +56,47 @@ extension Hold {
     ///
     /// A node that does not answer an extension keeps its key until the old end. It stops being a guard when the next
     /// round is won without it. A node that reports its key gone stops being one at once.
-    mutating func updateGuard(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) {
+    mutating func updateGuard(_ vote: Vote, of node: Int, round: UInt32, at context: inout Context) {
         switch vote {
         case .granted, .fencingTokenTooLow:
             guard round == guarding.round else { break }
             guarding.keys.nodes.insert(node)
             if !isAtRest { activity.hear(NodeSet(node)) }
         case .missing, .heldByAnother:
-            guard moment.rules.guardsNeedTheKey else { break }
+            guard context.rules.guardsNeedTheKey else { break }
             guarding.keys.nodes.remove(node)
             guarding.uncounted.remove(node)
             if !isAtRest { activity.hear(NodeSet(node)) }
         case .pending, .notAsked, .failed: break
         }
-        planRepair(at: &moment)
+        planRepair(at: &context)
     }
 
     /// Counts a vote of an extension after its decision. If that extension is the last one that was won, a node that
     /// extended is one more guard.
-    mutating func countLateExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) {
+    mutating func countLateExtension(_ vote: Vote, of node: Int, round: UInt32, at context: inout Context) {
         keepLateVote(vote, of: node, round: round)
         if round == guarding.round { activity.recordGuardVote(vote, of: node) }
-        updateGuard(vote, of: node, round: round, at: &moment)
+        updateGuard(vote, of: node, round: round, at: &context)
     }
 
     /// Makes the nodes that extended the guards, because a quorum of them did. But if an extension by a longer ttl had
     /// made the keys last longer already, its nodes stay the guards: only they have such keys.
-    mutating func guarded(by round: ExtensionRound, at moment: inout Moment) {
-        precondition(moment.policy.extensionQuorum.isMet(by: round.tally.granted), "guards come from a quorum")
+    mutating func guarded(by round: ExtensionRound, at context: inout Context) {
+        precondition(context.policy.extensionQuorum.isMet(by: round.tally.granted), "guards come from a quorum")
         precondition(round.number > guarding.round, "guards come from a later round")
         let keysUntil = round.start + round.ttl
         if keysUntil >= guarding.keys.until {
             activity.unheard.append(guarding.keys)
             activity.hear(round.tally.locked.union(round.tally.refused))
-            guarding.keys = Keys(until: keysUntil, ttl: round.ttl, wonAt: moment.now, nodes: round.tally.granted)
+            guarding.keys = Keys(until: keysUntil, ttl: round.ttl, wonAt: context.now, nodes: round.tally.granted)
             guarding.round = round.number
             activity.guardVotes = round.tally
         }
         guarding.isFailing = false
         guarding.repairs = 0
         activity.nextRepair = .distantFuture
-        planRepair(at: &moment)
+        planRepair(at: &context)
     }
 
     /// The votes of the last round that was won. Those of an extension are kept until they are unanimous.
@@ -124,28 +124,28 @@ extension Hold {
     }
 
     /// Plans a repair as soon as it is known which nodes are not guards, unless one is planned already.
-    mutating func planRepair(at moment: inout Moment) {
-        if guarding.nodes.count == moment.parameters.nodes {
+    mutating func planRepair(at context: inout Context) {
+        if guarding.nodes.count == context.parameters.nodes {
             if !isAtRest { activity.nextRepair = .distantFuture }
         } else if activity.nextRepair == .distantFuture, guarding.repairs < Limits.repairsPerRound,
             isGuardKnown
         {
-            let delay = moment.rules.repairDelay(ttl: ttl, repairs: Int(guarding.repairs), random: moment.random())
+            let delay = context.rules.repairDelay(ttl: ttl, repairs: Int(guarding.repairs), random: context.random())
             // By then the previous repair is answered, or has timed out.
-            let pause = guarding.repairs == 0 ? delay : max(delay, moment.parameters.nodeTimeout)
-            activity.nextRepair = moment.now + pause
+            let pause = guarding.repairs == 0 ? delay : max(delay, context.parameters.nodeTimeout)
+            activity.nextRepair = context.now + pause
         }
     }
 
     /// Begins a repair of the nodes that are not guards, with keys that end when the others do.
-    mutating func beginRepair(isHeld: Bool, at moment: inout Moment) -> Repair? {
-        guard repairDeadline(isHeld: isHeld, moment.policy) <= moment.now else { return nil }
+    mutating func beginRepair(isHeld: Bool, at context: inout Context) -> Repair? {
+        guard repairDeadline(isHeld: isHeld, context.policy) <= context.now else { return nil }
         activity.nextRepair = .distantFuture
         guarding.repairs += 1
-        planRepair(at: &moment)
-        let milliseconds = moment.rules.repairMilliseconds(left: guarding.keys.until - moment.now, ttl: ttl)
+        planRepair(at: &context)
+        let milliseconds = context.rules.repairMilliseconds(left: guarding.keys.until - context.now, ttl: ttl)
         guard milliseconds > 0 else { return nil }
-        let nodes = NodeSet(first: moment.parameters.nodes).subtracting(guarding.nodes)
+        let nodes = NodeSet(first: context.parameters.nodes).subtracting(guarding.nodes)
             .subtracting(guarding.uncounted)
         return Repair(nodes: nodes, round: guarding.round, milliseconds: milliseconds)
     }
@@ -156,13 +156,13 @@ extension Hold {
 
     /// Counts the vote on a repair; true if the repair set the key. A repair votes on nothing: its round was won
     /// without it, and the next round asks the node like all others.
-    mutating func countRepair(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) -> Bool {
+    mutating func countRepair(_ vote: Vote, of node: Int, round: UInt32, at context: inout Context) -> Bool {
         precondition(round <= guarding.round, "a repair follows a round that was won")
         // The lease was extended since. This key ends too early to count, and the extension has asked the node itself.
         guard round == guarding.round else { return false }
         // The node set the key, but its vote does not count.
         if case .failed(.quarantined) = vote { guarding.uncounted.insert(node) }
-        updateGuard(vote, of: node, round: round, at: &moment)
+        updateGuard(vote, of: node, round: round, at: &context)
         return vote == .granted || guarding.uncounted.contains(node)
     }
 }
@@ -174,10 +174,10 @@ extension Hold {
     ///
     /// A risk is reported only if it is greater than the one reported last. When no risk is left, that is reported
     /// once.
-    mutating func updateRisk(at moment: borrowing Moment) -> RiskNews? {
-        updateBareSince(at: moment)
+    mutating func updateRisk(at context: borrowing Context) -> RiskNews? {
+        updateBareSince(at: context)
         let reported = guarding.risk
-        let risk = risk(at: moment)
+        let risk = risk(at: context)
         if let risk {
             if let reported, reported >= risk { return nil }
             guarding.risk = risk
@@ -208,21 +208,21 @@ extension Hold {
     }
 
     /// Notes whether there is a spare node. While votes are missing this is unknown, and the state does not change.
-    private mutating func updateBareSince(at moment: borrowing Moment) {
-        if moment.policy.quorum.hasSpare(among: guarding.nodes) {
+    private mutating func updateBareSince(at context: borrowing Context) {
+        if context.policy.quorum.hasSpare(among: guarding.nodes) {
             if !isAtRest { activity.bareSince = .distantFuture }
         } else if activity.bareSince == .distantFuture, isGuardKnown {
-            activity.bareSince = moment.now
+            activity.bareSince = context.now
         }
     }
 
-    private mutating func risk(at moment: borrowing Moment) -> Risk? {
+    private mutating func risk(at context: borrowing Context) -> Risk? {
         if activity.doubt != nil { return .clockGained }
-        if guarding.isFailing || (wantsExtension && moment.now >= riskInstant) { return .notExtended }
-        guard !moment.policy.quorum.hasSpare(among: guarding.nodes) else { return nil }
+        if guarding.isFailing || (wantsExtension && context.now >= riskInstant) { return .notExtended }
+        guard !context.policy.quorum.hasSpare(among: guarding.nodes) else { return nil }
         // A reported risk ends only when there is a spare node again.
         guard isGuardKnown else { return guarding.risk }
-        return guarding.risk != nil || moment.now >= repairEnd(moment.policy) ? .noSpareNode : nil
+        return guarding.risk != nil || context.now >= repairEnd(context.policy) ? .noSpareNode : nil
     }
 
     /// It extends itself, and has not reached the maximum hold.

@@ -88,10 +88,10 @@ extension Hold {
     var votesAskedAt: Instant { activity.lastRoundStart ?? attempt.askedAt }
 
     /// Counts a vote on the attempt after it was won: a grant makes the node one more guard of the lease.
-    mutating func countLateVote(_ vote: Vote, of node: Int, at moment: inout Moment) {
-        let vote = attempt.record(vote, of: node, moment.policy)
+    mutating func countLateVote(_ vote: Vote, of node: Int, at context: inout Context) {
+        let vote = attempt.record(vote, of: node, context.policy)
         keepLateVote(vote, of: node, round: 0)
-        updateGuard(vote, of: node, round: 0, at: &moment)
+        updateGuard(vote, of: node, round: 0, at: &context)
     }
 
     /// Records an answer that came after the decision. It is only evidence for later reports to the holder.
@@ -135,8 +135,8 @@ extension Hold {
     }
 
     /// Extends the lease for these callers, so that it is valid for `ttl` from now.
-    mutating func extend(for callers: [ExtensionID], ttl: Nanoseconds, at moment: borrowing Moment) -> ExtendStep {
-        guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else {
+    mutating func extend(for callers: [ExtensionID], ttl: Nanoseconds, at context: borrowing Context) -> ExtendStep {
+        guard context.rules.mayExtend(validUntil: validUntil, now: context.now) else {
             return .refused(refusal(.expired))
         }
         guard !isExtending else {
@@ -144,14 +144,14 @@ extension Hold {
                 ttl: max(activity.queued?.ttl ?? ttl, ttl), callers: (activity.queued?.callers ?? []) + callers)
             return .wait
         }
-        return beginExtension(ttl: ttl, callers: callers, at: moment)
+        return beginExtension(ttl: ttl, callers: callers, at: context)
     }
 
-    mutating func beginExtension(ttl: Nanoseconds, callers: [ExtensionID], at moment: borrowing Moment) -> ExtendStep {
+    mutating func beginExtension(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) -> ExtendStep {
         precondition(!isExtending, "one extension is under way at a time")
         rounds += 1
         activity.extending = ExtensionRound(
-            number: rounds, start: moment.now, ttl: ttl, tally: Tally(nodes: moment.parameters.nodes), callers: callers)
+            number: rounds, start: context.now, ttl: ttl, tally: Tally(nodes: context.parameters.nodes), callers: callers)
         return .broadcast(round: rounds, ttl: ttl)
     }
 
@@ -175,33 +175,33 @@ extension Hold {
 
     /// Counts a vote of an extension. The extension is won only before the lease's validity ends: a lapsed lease is
     /// never brought back.
-    mutating func countExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment)
+    mutating func countExtension(_ vote: Vote, of node: Int, round: UInt32, at context: inout Context)
         -> ExtensionOutcome?
     {
         precondition(round <= rounds, "a vote follows its extension")
         guard !isAtRest, let current = activity.record(vote, of: node, inRound: round) else {
-            countLateExtension(vote, of: node, round: round, at: &moment)
+            countLateExtension(vote, of: node, round: round, at: &context)
             return nil
         }
-        updateGuard(vote, of: node, round: round, at: &moment)
+        updateGuard(vote, of: node, round: round, at: &context)
 
-        if moment.policy.extensionQuorum.isMet(by: current.tally.granted) {
+        if context.policy.extensionQuorum.isMet(by: current.tally.granted) {
             activity.extending = nil
-            guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else {
-                return failExtension(.expired, of: current, at: &moment)
+            guard context.rules.mayExtend(validUntil: validUntil, now: context.now) else {
+                return failExtension(.expired, of: current, at: &context)
             }
-            let reached = moment.rules.validUntil(
-                start: current.start, wonAt: moment.now, ttl: current.ttl, drift: moment.policy.drift(of: current.ttl)
+            let reached = context.rules.validUntil(
+                start: current.start, wonAt: context.now, ttl: current.ttl, drift: context.policy.drift(of: current.ttl)
             )
             // A ttl shorter than what is left shortens nothing. The nodes do the same.
             validUntil = min(max(validUntil, reached), end)
             activity.doubt = nil
             nextExtension = regularExtension(after: current.start)
-            guarded(by: current, at: &moment)
+            guarded(by: current, at: &context)
             return .extended(validUntil: validUntil, current.tally, callers: current.callers)
         }
         // In one list is enough: another client may know only that one.
-        if moment.policy.quorum.isMetInOneList(by: current.tally.refused) {
+        if context.policy.quorum.isMetInOneList(by: current.tally.refused) {
             activity.extending = nil
             keepVotes(of: current)
             return .lost(loss(.taken), callers: current.callers)
@@ -209,8 +209,8 @@ extension Hold {
         // Wait for every vote that could still turn this failure into a loss.
         let undecided = current.tally.pending
         let mayBeTaken =
-            !undecided.isEmpty && moment.policy.quorum.isMetInOneList(by: current.tally.refused.union(undecided))
-        if !mayBeTaken, moment.policy.extensionQuorum.isOutOfReach(without: current.tally.declined) {
+            !undecided.isEmpty && context.policy.quorum.isMetInOneList(by: current.tally.refused.union(undecided))
+        if !mayBeTaken, context.policy.extensionQuorum.isOutOfReach(without: current.tally.declined) {
             activity.extending = nil
             if let doubt = activity.doubt {
                 if doubt.isOver {
@@ -219,13 +219,13 @@ extension Hold {
                 }
                 activity.doubt = nil
             }
-            return failExtension(.notExtended, of: current, at: &moment)
+            return failExtension(.notExtended, of: current, at: &context)
         }
         return nil
     }
 
     private mutating func failExtension(
-        _ reason: ExtensionRefusal.Reason, of round: ExtensionRound, at moment: inout Moment
+        _ reason: ExtensionRefusal.Reason, of round: ExtensionRound, at context: inout Context
     ) -> ExtensionOutcome {
         keepVotes(of: round)
         guarding.isFailing = true
@@ -233,7 +233,7 @@ extension Hold {
         let pause = ttl / 20
         nextExtension =
             extendsItself
-            ? moment.now + pause + Nanoseconds(Int64(moment.random() % UInt64(pause.count + 1))) : .distantFuture
+            ? context.now + pause + Nanoseconds(Int64(context.random() % UInt64(pause.count + 1))) : .distantFuture
         return .failed(ExtensionRefusal(reason: reason, votes: round.tally.votes), callers: round.callers)
     }
 
@@ -251,10 +251,10 @@ extension Hold {
     }
 
     /// Begins the extension that was asked for while another was under way, if there is one.
-    mutating func beginQueuedExtension(at moment: borrowing Moment) -> ExtendStep? {
+    mutating func beginQueuedExtension(at context: borrowing Context) -> ExtendStep? {
         guard !isExtending, let queued = activity.queued else { return nil }
         activity.queued = nil
-        return beginExtension(ttl: queued.ttl, callers: queued.callers, at: moment)
+        return beginExtension(ttl: queued.ttl, callers: queued.callers, at: context)
     }
 
     /// Takes the callers of extensions that will not be decided any more.
@@ -295,17 +295,17 @@ extension Hold {
 
     /// Accounts for time that the boot clock may have missed. Begins an extension, which decides whether the lease is
     /// still held. The new round replaces one that began before, because that one says nothing about the time after.
-    mutating func doubt(gain: Nanoseconds, at moment: borrowing Moment) -> ExtendStep? {
+    mutating func doubt(gain: Nanoseconds, at context: borrowing Context) -> ExtendStep? {
         precondition(gain > .zero, "doubt never makes a lease longer")
-        guard moment.rules.mayExtend(validUntil: validUntil, now: moment.now) else { return nil }
+        guard context.rules.mayExtend(validUntil: validUntil, now: context.now) else { return nil }
         let known = activity.doubt
-        let isOver = known?.isOver == true || validUntil - moment.now <= gain
+        let isOver = known?.isOver == true || validUntil - context.now <= gain
         activity.doubt = Doubt(gain: (known?.gain ?? .zero) + gain, isOver: isOver)
         if !isOver { validUntil = validUntil - gain }
         let wanted = max(activity.extending?.ttl ?? .zero, activity.queued?.ttl ?? .zero)
         // No key's expiry is lowered, so that winning this round never shortens the lease.
-        let time = max(guarding.keys.until - moment.now, wanted, extendsItself ? ttl : .zero)
-        return beginExtension(ttl: time, callers: takeExtensionCallers(), at: moment)
+        let time = max(guarding.keys.until - context.now, wanted, extendsItself ? ttl : .zero)
+        return beginExtension(ttl: time, callers: takeExtensionCallers(), at: context)
     }
 
     /// Until when the holder may rely on a lease in doubt.

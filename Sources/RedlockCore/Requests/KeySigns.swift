@@ -15,7 +15,7 @@ extension Requests {
     /// What a node's answer to an extension or a release says about our key; nil if that is nothing new.
     ///
     /// A node that was restarted since it granted does not count here, because the quarantine covers that case.
-    func keySign(_ vote: Vote, of node: Int, _ place: Int, _ nodes: borrowing Nodes, at moment: borrowing Moment)
+    func keySign(_ vote: Vote, of node: Int, _ place: Int, _ nodes: borrowing Nodes, at context: borrowing Context)
         -> KeySign?
     {
         guard policy.noticesLostKeys else { return nil }
@@ -23,7 +23,7 @@ extension Requests {
         case .granted:
             return .present
         case .missing, .heldByAnother:
-            guard let keys = locks[place].hold?.value.keys(on: node), let early = keys.left(at: moment),
+            guard let keys = locks[place].hold?.value.keys(on: node), let early = keys.left(at: context),
                 !nodes.hasLostData(node, since: keys.wonAt)
             else { return nil }
             return .gone(early: early)
@@ -34,11 +34,11 @@ extension Requests {
 
     /// What a node's answer to a release says about our key. That the node had the key and deleted it is normal, and
     /// matters only if another node did not have it.
-    func keySign(ofRelease vote: Vote, _ node: Int, _ place: Int, _ nodes: borrowing Nodes, at moment: borrowing Moment)
+    func keySign(ofRelease vote: Vote, _ node: Int, _ place: Int, _ nodes: borrowing Nodes, at context: borrowing Context)
         -> KeySign?
     {
         if case .granted = vote, locks[place].readHold(\.activity.keyAnswers.gone.isEmpty) != false { return nil }
-        return keySign(vote, of: node, place, nodes, at: moment)
+        return keySign(vote, of: node, place, nodes, at: context)
     }
 
     /// Checks what a vote on an attempt says about the key of a lost lease of this process that is not released. A node
@@ -54,7 +54,7 @@ extension Requests {
         for lost in lostLeases.overlapping(locks[place].request) where locks[lost].readAttempt(\.ownerID) != ownerID {
             // If a quorum lost the keys of a lease, that says more than one node does.
             guard case .lost(let hold, let reason) = locks[lost].state, reason != .taken,
-                let keys = hold.value.keys(on: node), let early = keys.left(at: batch.moment),
+                let keys = hold.value.keys(on: node), let early = keys.left(at: batch.context),
                 !nodes.hasLostData(node, since: keys.wonAt)
             else { continue }
             // From the decision, because the commands of a first attempt may have waited for their connections.

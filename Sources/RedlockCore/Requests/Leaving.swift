@@ -15,21 +15,21 @@ struct Leaving: Hashable, Sendable {
     /// - Parameter remembered: For how long the nodes remember that the work is done; nil if it is not done.
     init?(
         _ hold: Hold, minimumHold: Nanoseconds? = nil, isValid: Bool, remembered: Nanoseconds?,
-        at moment: borrowing Moment
+        at context: borrowing Context
     ) {
         let ttl = hold.ttl
         if let remembered {
-            (isMarker, expiry) = (true, moment.now + moment.rules.markerTime(remembered, ttl: ttl))
-        } else if let minimum = minimumHold, moment.rules.keepsMinimumHold(hasWorked: hold.hasWorked) {
+            (isMarker, expiry) = (true, context.now + context.rules.markerTime(remembered, ttl: ttl))
+        } else if let minimum = minimumHold, context.rules.keepsMinimumHold(hasWorked: hold.hasWorked) {
             (isMarker, expiry) = (false, hold.attempt.start + minimum)
         } else {
             return nil
         }
-        guard expiry > moment.now else { return nil }
-        deadline = min(moment.now + ttl, expiry)
-        keepsLockUntil = isValid && isMarker ? min(deadline, hold.end) : moment.now
-        nextTry = moment.now
-        planTry(ttl: ttl, at: moment)
+        guard expiry > context.now else { return nil }
+        deadline = min(context.now + ttl, expiry)
+        keepsLockUntil = isValid && isMarker ? min(deadline, hold.end) : context.now
+        nextTry = context.now
+        planTry(ttl: ttl, at: context)
     }
 
     func remains(at now: Instant) -> Remains {
@@ -38,7 +38,7 @@ struct Leaving: Hashable, Sendable {
         return isMarker ? .marker(milliseconds: milliseconds) : .lock(milliseconds: milliseconds)
     }
 
-    mutating func planTry(ttl: Nanoseconds, at moment: borrowing Moment) {
-        nextTry = min(moment.now + min(moment.parameters.retryDelay, ttl / 10), deadline)
+    mutating func planTry(ttl: Nanoseconds, at context: borrowing Context) {
+        nextTry = min(context.now + min(context.parameters.retryDelay, ttl / 10), deadline)
     }
 }

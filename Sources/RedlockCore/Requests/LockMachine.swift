@@ -100,18 +100,18 @@ struct LockMachine: Sendable {
     }
 
     /// Returns what follows from a change. Call it after every change.
-    mutating func followUp(at moment: borrowing Moment) -> FollowUp {
+    mutating func followUp(at context: borrowing Context) -> FollowUp {
         switch state {
         case .queued, .acquiring, .waiting:
-            return FollowUp(wantsLock: true, deadline: deadline(moment.policy))
+            return FollowUp(wantsLock: true, deadline: deadline(context.policy))
         case .held:
             let news = changeHeld { hold in
-                defer { hold.settle(moment.policy) }
-                return hold.updateRisk(at: moment)
+                defer { hold.settle(context.policy) }
+                return hold.updateRisk(at: context)
             }
-            return FollowUp(wantsLock: true, isHeld: true, deadline: deadline(moment.policy), news: news)
+            return FollowUp(wantsLock: true, isHeld: true, deadline: deadline(context.policy), news: news)
         case .lost, .releasing:
-            return FollowUp(deadline: deadline(moment.policy))
+            return FollowUp(deadline: deadline(context.policy))
         case .ended:
             return FollowUp(hasEnded: true, deadline: .distantFuture)
         }
@@ -336,7 +336,7 @@ extension LockMachine {
     ///
     /// - Parameter releasedPermit: A permit that this process has just released. A first attempt asks for that.
     mutating func beginAttempt(
-        at moment: inout Moment, fresh: OwnerID, proposing number: Int64? = nil, asksWhy: Bool = false,
+        at context: inout Context, fresh: OwnerID, proposing number: Int64? = nil, asksWhy: Bool = false,
         releasedPermit: UInt16? = nil
     ) {
         switch state {
@@ -347,16 +347,16 @@ extension LockMachine {
         if case .permit(let last, let count) = request.mode {
             let obstacles = readAttempt(\.remarks.obstacles)
             if let obstacles, readAttempt(\.splits) != 0 {
-                heldPermits = obstacles.freePermits.held + (obstacles.haveQuorum(moment.policy.quorum) ? [last] : [])
+                heldPermits = obstacles.freePermits.held + (obstacles.haveQuorum(context.policy.quorum) ? [last] : [])
             }
-            let permit = obstacles?.freePermits.choose(of: count, random: moment.random()) ?? releasedPermit
-            request.mode = .permit(permit ?? FreePermits().choose(of: count, random: moment.random()), of: count)
+            let permit = obstacles?.freePermits.choose(of: count, random: context.random()) ?? releasedPermit
+            request.mode = .permit(permit ?? FreePermits().choose(of: count, random: context.random()), of: count)
         }
         var attempt = Attempt(
             number: attemptNumber + 1,
-            ownerID: moment.rules.ownerID(previous: readAttempt(\.ownerID), fresh: fresh),
-            start: moment.now,
-            tally: Tally(nodes: moment.parameters.nodes),
+            ownerID: context.rules.ownerID(previous: readAttempt(\.ownerID), fresh: fresh),
+            start: context.now,
+            tally: Tally(nodes: context.parameters.nodes),
             fencing: number.map { Fencing(proposing: $0) })
         (attempt.asksWhy, attempt.splits) = (asksWhy, readAttempt(\.splits) ?? 0)
         if !heldPermits.isEmpty { attempt.remarks.obstacles.freePermits.held = heldPermits }
@@ -387,45 +387,45 @@ extension LockMachine {
     /// Counts a vote of an attempt, and decides as soon as the missing votes cannot change the outcome.
     ///
     /// Votes that come after the decision are counted too: a late grant makes its node one more guard of the lease.
-    mutating func count(_ vote: Vote, of node: Int, attempt number: UInt32, at moment: inout Moment) -> AcquireStep? {
+    mutating func count(_ vote: Vote, of node: Int, attempt number: UInt32, at context: inout Context) -> AcquireStep? {
         guard number == attemptNumber else { return nil }
         if case .acquiring = state {
-            return changeAttempt { $0.count(vote, of: node, at: moment) }.flatMap { follow($0, at: &moment) }
+            return changeAttempt { $0.count(vote, of: node, at: context) }.flatMap { follow($0, at: &context) }
         }
-        countLate(vote, of: node, at: &moment)
+        countLate(vote, of: node, at: &context)
         return nil
     }
 
     /// Counts a vote on the last raise. Votes on earlier raises are ignored.
-    mutating func countRaise(_ vote: Vote, of node: Int, attempt number: UInt32, round: UInt32, at moment: inout Moment)
+    mutating func countRaise(_ vote: Vote, of node: Int, attempt number: UInt32, round: UInt32, at context: inout Context)
         -> AcquireStep?
     {
         guard number == attemptNumber, round == attempt?.fencing?.raises else { return nil }
         if case .acquiring = state {
-            return changeAttempt { $0.countRaise(vote, of: node, moment.policy) }.flatMap { follow($0, at: &moment) }
+            return changeAttempt { $0.countRaise(vote, of: node, context.policy) }.flatMap { follow($0, at: &context) }
         }
-        countLate(vote, of: node, at: &moment)
+        countLate(vote, of: node, at: &context)
         return nil
     }
 
-    private mutating func countLate(_ vote: Vote, of node: Int, at moment: inout Moment) {
-        if changeHeld({ $0.countLateVote(vote, of: node, at: &moment) }) == nil {
-            changeAttempt { _ = $0.record(vote, of: node, moment.policy) }
+    private mutating func countLate(_ vote: Vote, of node: Int, at context: inout Context) {
+        if changeHeld({ $0.countLateVote(vote, of: node, at: &context) }) == nil {
+            changeAttempt { _ = $0.record(vote, of: node, context.policy) }
         }
     }
 
     /// Turns the step of an attempt into the step of the request.
-    private mutating func follow(_ step: Attempt.Step, at moment: inout Moment) -> AcquireStep? {
+    private mutating func follow(_ step: Attempt.Step, at context: inout Context) -> AcquireStep? {
         switch step {
         case .raise(let raise): return .raise(raise)
-        case .refused(let reason): return refuse(reason, at: moment)
-        case .refusedPermanently(let reason): return abandon(reason, moment.policy).map { .refusedPermanently($0) }
+        case .refused(let reason): return refuse(reason, at: context)
+        case .refusedPermanently(let reason): return abandon(reason, context.policy).map { .refusedPermanently($0) }
         case .won:
             guard case .acquiring(let attempt) = state else { return nil }
-            var hold = Hold(attempt.value, request, wonAt: moment.now, moment.policy)
-            guard moment.now < hold.validUntil else { return refuse(.expired, at: moment) }
-            hold.planRepair(at: &moment)
-            let grant = hold.grant(of: request.mode, moment.policy)
+            var hold = Hold(attempt.value, request, wonAt: context.now, context.policy)
+            guard context.now < hold.validUntil else { return refuse(.expired, at: context) }
+            hold.planRepair(at: &context)
+            let grant = hold.grant(of: request.mode, context.policy)
             state = .held(OnHeap(consume hold))
             return .granted(grant)
         }
@@ -447,17 +447,17 @@ extension LockMachine {
         return refusal(reason, policy)
     }
 
-    private mutating func refuse(_ reason: Refusal.Reason, at moment: borrowing Moment) -> AcquireStep? {
+    private mutating func refuse(_ reason: Refusal.Reason, at context: borrowing Context) -> AcquireStep? {
         guard case .acquiring(var attempt) = state else { return nil }
-        let isSplit = reason == .heldByAnother && !attempt.value.isConclusive(moment.policy.quorum)
+        let isSplit = reason == .heldByAnother && !attempt.value.isConclusive(context.policy.quorum)
         attempt.value.splits = isSplit ? min(attempt.value.splits + 1, Limits.splitVotes) : 0
         let isSpent = request.maximumAttempts.map { attemptNumber >= $0 } ?? false
-        let repeats = isSplit && attempt.value.splits < Limits.splitVotes && !isSpent && moment.rules.repeatsSplitVotes
-        let isFinal = isSpent || moment.now >= request.deadline && !repeats
+        let repeats = isSplit && attempt.value.splits < Limits.splitVotes && !isSpent && context.rules.repeatsSplitVotes
+        let isFinal = isSpent || context.now >= request.deadline && !repeats
         state = isFinal ? .ended(attempt) : .waiting(attempt, until: request.deadline)
         // If its only attempt was a plain SET, the request cannot know better.
         let staysSplit = isSplit && !repeats && attempt.value.asksWhy
-        var refusal = refusal(staysSplit ? .unavailable : reason, moment.policy)
+        var refusal = refusal(staysSplit ? .unavailable : reason, context.policy)
         refusal.isSplit = repeats || staysSplit
         return isFinal ? .refused(refusal) : .retry(because: refusal)
     }
@@ -500,35 +500,35 @@ extension LockMachine {
     }
 
     /// Does what is due according to ``deadline(_:)``; nil if nothing is.
-    mutating func onTimer(at moment: inout Moment) -> TimerStep? {
-        guard deadline(moment.policy) <= moment.now else { return nil }
+    mutating func onTimer(at context: inout Context) -> TimerStep? {
+        guard deadline(context.policy) <= context.now else { return nil }
         switch state {
         case .queued:
             return .endInQueue
         case .acquiring:
-            return refuse(.expired, at: moment).map { .acquire($0) }
+            return refuse(.expired, at: context).map { .acquire($0) }
         case .waiting:
             return .beginAttempt
         case .held:
             // Read in place: a copy of the hold that is still in use would be copied again by the change.
-            let now = moment.now
-            if let reason = changeHeld({ now < $0.lossInstant(moment.policy) ? nil : $0.lossReason(at: now) }) {
+            let now = context.now
+            if let reason = changeHeld({ now < $0.lossInstant(context.policy) ? nil : $0.lossReason(at: now) }) {
                 return lose(reason).map { .lost($0) }
             }
             if changeHeld({ $0.extensionDeadline <= now }) == true {
-                return changeHeld { $0.beginExtension(ttl: $0.ttl, callers: [], at: moment) }.map {
+                return changeHeld { $0.beginExtension(ttl: $0.ttl, callers: [], at: context) }.map {
                     .extend($0)
                 }
             }
         case .lost(let hold, _):
-            if hold.value.activity.releasesAtEnd, hold.value.validUntil <= moment.now { return .release }
+            if hold.value.activity.releasesAtEnd, hold.value.validUntil <= context.now { return .release }
         case .releasing:
-            return continueRelease(at: moment)
+            return continueRelease(at: context)
         case .ended:
             return nil
         }
         let isHeld = isHeld
-        return changeHold { $0.beginRepair(isHeld: isHeld, at: &moment) }.map { .repair($0) }
+        return changeHold { $0.beginRepair(isHeld: isHeld, at: &context) }.map { .repair($0) }
     }
 }
 
@@ -536,7 +536,7 @@ extension LockMachine {
 
 extension LockMachine {
     /// Extends the lease for a caller, so that it is valid for `ttl` from now.
-    mutating func extend(_ caller: ExtensionID, ttl: Nanoseconds, at moment: borrowing Moment) -> Hold.ExtendStep {
+    mutating func extend(_ caller: ExtensionID, ttl: Nanoseconds, at context: borrowing Context) -> Hold.ExtendStep {
         switch state {
         case .held: break
         case .lost(let hold, .expired): return .refused(hold.value.refusal(.expired))
@@ -545,13 +545,13 @@ extension LockMachine {
         case .ended: return .refused(ExtensionRefusal(reason: .released, votes: []))
         case .queued, .acquiring, .waiting: preconditionFailure("a lock cannot be extended when \(self)")
         }
-        return changeHeld { $0.extend(for: [caller], ttl: ttl, at: moment) } ?? .wait
+        return changeHeld { $0.extend(for: [caller], ttl: ttl, at: context) } ?? .wait
     }
 
-    mutating func countExtension(_ vote: Vote, of node: Int, round: UInt32, at moment: inout Moment) -> Hold
+    mutating func countExtension(_ vote: Vote, of node: Int, round: UInt32, at context: inout Context) -> Hold
         .ExtensionOutcome?
     {
-        let outcome = changeHeld { $0.countExtension(vote, of: node, round: round, at: &moment) }
+        let outcome = changeHeld { $0.countExtension(vote, of: node, round: round, at: &context) }
         if case .lost(let loss, _) = outcome { _ = lose(loss.reason) }
         return outcome
     }
@@ -625,9 +625,9 @@ extension LockMachine {
 
     /// Counts the result of the release on one node.
     mutating func countRelease(
-        _ vote: Vote, of node: Int, isOpen: Bool = false, _ sign: KeySign?, at moment: borrowing Moment
+        _ vote: Vote, of node: Int, isOpen: Bool = false, _ sign: KeySign?, at context: borrowing Context
     ) -> ReleaseOutcome {
-        let policy = moment.policy
+        let policy = context.policy
         guard case .releasing(var hold, var releases) = state else { return ReleaseOutcome() }
         state = .ended(nil)
         releases.record(vote, of: node, isOpen: isOpen)
@@ -643,11 +643,11 @@ extension LockMachine {
         }
         outcome.wonAt = hold.value.wonAt
         // After the end of validity, keys may simply have expired.
-        if releases.isGone(policy), !releases.wasLost, moment.now < hold.value.validUntil {
+        if releases.isGone(policy), !releases.wasLost, context.now < hold.value.validUntil {
             let votes: [Vote] = (0..<policy.parameters.nodes).map {
                 releases.open.contains($0) ? .missing : releases.deleted.contains($0) ? .granted : .pending
             }
-            outcome.loss = Loss(reason: .taken, validUntil: moment.now, votes: votes)
+            outcome.loss = Loss(reason: .taken, validUntil: context.now, votes: votes)
         }
         if releases.isLeaving {
             outcome.marked = releases.deleted
@@ -658,17 +658,17 @@ extension LockMachine {
 
     /// Repeats a release that leaves something, or gives it up. Nodes that refused are asked again too, because the key of a
     /// contender's attempt is there only for a moment.
-    private mutating func continueRelease(at moment: borrowing Moment) -> TimerStep? {
+    private mutating func continueRelease(at context: borrowing Context) -> TimerStep? {
         guard case .releasing(var hold, let releases) = state, let leaving = hold.value.activity.leaving else {
             return nil
         }
-        guard moment.now < leaving.deadline else {
+        guard context.now < leaving.deadline else {
             state = .ended(nil)
             // A minimum hold that is over needs no node any more.
-            let isNeeded = leaving.isMarker || moment.now < leaving.expiry
+            let isNeeded = leaving.isMarker || context.now < leaving.expiry
             return .endRelease(ReleaseOutcome(wonAt: hold.value.wonAt, marked: isNeeded ? releases.deleted : nil))
         }
-        hold.value.activity.leaving?.planTry(ttl: request.ttl, at: moment)
+        hold.value.activity.leaving?.planTry(ttl: request.ttl, at: context)
         state = .releasing(hold, releases)
         return .leaveAgain(leaving, releases.failed.union(releases.confirmed).subtracting(releases.deleted))
     }

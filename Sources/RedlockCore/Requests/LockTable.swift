@@ -114,10 +114,10 @@ extension LockTable {
     }
 
     /// Follows up the next machine that changed, in the order of their first change; nil if none is left.
-    mutating func nextChange(at moment: borrowing Moment) -> (place: Int, LockMachine.FollowUp)? {
+    mutating func nextChange(at context: borrowing Context) -> (place: Int, LockMachine.FollowUp)? {
         guard !changed.isEmpty, let place = popChanged() else { return nil }
         places[place].isChanged = false
-        let followUp = machines[place].followUp(at: moment)
+        let followUp = machines[place].followUp(at: context)
         if places[place].isHeld != followUp.isHeld {
             places[place].isHeld = followUp.isHeld
             heldCount += followUp.isHeld ? 1 : -1

@@ -7,7 +7,7 @@ extension Requests {
     ) {
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
         let known = waiting.join(
-            Int(lock.place), key, deadline: request.deadline, at: batch.moment)
+            Int(lock.place), key, deadline: request.deadline, at: batch.context)
         if let known { request.key = known }
         locks.begin(lock, LockMachine(request: consume request, at: batch.now))
         guard known == nil else { return takeTurns(&nodes, &waiting, &batch) }
@@ -40,7 +40,7 @@ extension Requests {
     ) {
         precondition(request.maximumAttempts == 1, "an adoption has one attempt")
         var machine = LockMachine(request: request, at: batch.now)
-        machine.beginAttempt(at: &batch.moment, fresh: adoption.ownerID)
+        machine.beginAttempt(at: &batch.context, fresh: adoption.ownerID)
         machine.changeAttempt { $0.remarks.adoption = adoption }
         locks.begin(lock, machine)
         batch.report(.attempt(lock, number: 1))
@@ -62,9 +62,9 @@ extension Requests {
         let take: Verb.Take = number.map { .numbered($0) } ?? (isContended ? .contended : .plain)
         let queue = isContended && policy.parameters.hasQueues ? queueState(forAttemptOf: place, &nodes, &batch) : nil
         let permit = releasedPermit == nil ? nil : takeReleasedPermit(for: locks[place].request)
-        let ownerID = OwnerID(using: &batch.moment.generator)
+        let ownerID = OwnerID(using: &batch.context.generator)
         locks[place].beginAttempt(
-            at: &batch.moment, fresh: ownerID, proposing: number, asksWhy: take != .plain, releasedPermit: permit)
+            at: &batch.context, fresh: ownerID, proposing: number, asksWhy: take != .plain, releasedPermit: permit)
         if let queue { locks[place].changeAttempt { $0.remarks.queue = queue } }
         batch.report(.attempt(locks.lock(in: place), number: Int(locks[place].attemptNumber)))
         var command = locks[place].command(.take(milliseconds: locks[place].request.ttl.millisecondsRoundedUp, take))
@@ -105,7 +105,7 @@ extension Requests {
             vote = checkLostLeases(
                 vote, of: node, place, number: number, remaining: remaining, &nodes, &waiting, &batch)
         }
-        if let step = locks.count(in: place, { $0.count(vote, of: node, attempt: number, at: &batch.moment) }) {
+        if let step = locks.count(in: place, { $0.count(vote, of: node, attempt: number, at: &batch.context) }) {
             carryOut(step, place, &nodes, &waiting, &batch)
         }
     }
@@ -121,14 +121,14 @@ extension Requests {
             // So few leases fit into any window together. Neighbours in the table extend together, because they are
             // neighbours in memory too: leases in random order took half as much processor time again.
             if case let few = policy.parameters.window.lowerBound, locks.heldCount >= few {
-                locks[place].changeHeld { $0.spreadFirstExtension(group: place / few, batch.moment.rules) }
+                locks[place].changeHeld { $0.spreadFirstExtension(group: place / few, batch.context.rules) }
             }
             if batch.reports, let ownerID = locks[place].readAttempt(\.ownerID) {
                 batch.report(.granted(lock, grant, ownerID, waited: waited))
             }
             batch.answer(.granted(lock, grant))
             if grant.mode.hasRows { leaveQueuesAsSharedHolder(place, on: grant.tally.declined, &nodes, &batch) }
-            waiting.granted(place, isShared: grant.mode.hasRows, at: batch.moment)
+            waiting.granted(place, isShared: grant.mode.hasRows, at: batch.context)
             if locks[place].request.stepsDown { waiting.listen(for: place, &nodes, &batch) }
         case .raise(let raise):
             offer(raise, place, &nodes, &waiting, &batch)
@@ -215,7 +215,7 @@ extension Requests {
         batch.report(.vote(lock, node: node, vote))
         guard let place = locks.place(of: lock) else { return }
         checkKeyOfRaise(vote, of: node, place, attempt: attempt, &nodes, &waiting, &batch)
-        let step = locks[place].countRaise(vote, of: node, attempt: attempt, round: round, at: &batch.moment)
+        let step = locks[place].countRaise(vote, of: node, attempt: attempt, round: round, at: &batch.context)
         if let step { carryOut(step, place, &nodes, &waiting, &batch) }
     }
 }

@@ -90,8 +90,8 @@ extension Requests {
         precondition(locks[place].isUndecided, "only an undecided request fails for lack of room")
         reportOverload(&batch)
         backlog.remove(place)
-        let ownerID = OwnerID(using: &batch.moment.generator)
-        locks[place].beginAttempt(at: &batch.moment, fresh: ownerID)
+        let ownerID = OwnerID(using: &batch.context.generator)
+        locks[place].beginAttempt(at: &batch.context, fresh: ownerID)
         let purpose = Purpose.attempt(locks.lock(in: place), number: locks[place].attemptNumber)
         let failed = nodes.failuresWithoutRoom
         locks[place].recordAsked(NodeSet(), failed: failed)

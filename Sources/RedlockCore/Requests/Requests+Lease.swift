@@ -12,7 +12,7 @@ extension Requests {
             batch.answer(.notExtended(lock, refusal, callers: [caller]))
             return
         }
-        let step = locks[place].extend(caller, ttl: ttl, at: batch.moment)
+        let step = locks[place].extend(caller, ttl: ttl, at: batch.context)
         carryOut(step, place, callers: [caller], &nodes, &waiting, &batch)
     }
 
@@ -55,8 +55,8 @@ extension Requests {
     ) {
         batch.report(.vote(lock, node: node, vote))
         guard let place = locks.place(of: lock) else { return }
-        let sign = keySign(vote, of: node, place, nodes, at: batch.moment)
-        switch locks[place].countExtension(vote, of: node, round: round, at: &batch.moment) {
+        let sign = keySign(vote, of: node, place, nodes, at: batch.context)
+        switch locks[place].countExtension(vote, of: node, round: round, at: &batch.context) {
         case nil: break
         case .extended(let validUntil, let tally, let callers):
             batch.report(.extended(lock, validUntil: validUntil, votes: tally.votes))
@@ -79,7 +79,7 @@ extension Requests {
     private mutating func continueQueuedExtension(
         _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        guard let step = locks[place].changeHeld({ $0.beginQueuedExtension(at: batch.moment) }) else { return }
+        guard let step = locks[place].changeHeld({ $0.beginQueuedExtension(at: batch.context) }) else { return }
         carryOut(step, place, &nodes, &waiting, &batch)
     }
 
@@ -120,7 +120,7 @@ extension Requests {
         {
             return countExtension(vote, of: node, lock, round: extending.number, &nodes, &waiting, &batch)
         }
-        let isRepaired = locks[place].changeHeld { $0.countRepair(vote, of: node, round: round, at: &batch.moment) }
+        let isRepaired = locks[place].changeHeld { $0.countRepair(vote, of: node, round: round, at: &batch.context) }
         if isRepaired == true { batch.report(.repaired(lock, node: node)) }
     }
 

@@ -8,7 +8,7 @@ extension Requests {
     mutating func renewLeases(on node: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         guard nodes.isRecovering(node, at: batch.now) else { return }
         for place in locks.indices where locks.isUsed(place) && locks[place].isValid(at: batch.now) {
-            guard let step = locks[place].changeHeld({ $0.renew(for: node, at: batch.moment) }) else { continue }
+            guard let step = locks[place].changeHeld({ $0.renew(for: node, at: batch.context) }) else { continue }
             carryOut(step, place, &nodes, &waiting, &batch)
         }
     }
@@ -26,7 +26,7 @@ extension Requests {
         else { return false }
         let keys = hold.keys(on: node)
         // If this machine's clock has stood still, only keys that are there can show that the lease has not lapsed.
-        let isKeyDue = keys?.left(at: batch.moment) != nil && hold.activity.doubt == nil
+        let isKeyDue = keys?.left(at: batch.context) != nil && hold.activity.doubt == nil
         let hasLostData =
             nodes.isRecovering(node, at: batch.now) && nodes.hasLostData(node, since: keys?.start ?? .distantPast)
         guard policy.rules.mayReclaim(isKeyDue: isKeyDue, hasLostData: hasLostData) else { return false }
@@ -40,7 +40,7 @@ extension Requests {
 
 extension Hold {
     /// Begins a renewal if the lease has a key on the node. One that is under way may have passed the node by, so another follows it.
-    fileprivate mutating func renew(for node: Int, at moment: borrowing Moment) -> ExtendStep? {
-        keys(on: node) == nil ? nil : extend(for: [], ttl: unplannedTTL(at: moment.now), at: moment)
+    fileprivate mutating func renew(for node: Int, at context: borrowing Context) -> ExtendStep? {
+        keys(on: node) == nil ? nil : extend(for: [], ttl: unplannedTTL(at: context.now), at: context)
     }
 }

@@ -26,7 +26,7 @@ extension Requests {
         let minimumHold = locks[place].request.minimumHold
         if remembered != nil || minimumHold != nil, let hold = locks[place].hold {
             leaving = Leaving(
-                hold.value, minimumHold: minimumHold, isValid: isValid, remembered: remembered, at: batch.moment)
+                hold.value, minimumHold: minimumHold, isValid: isValid, remembered: remembered, at: batch.context)
         }
         guard locks[place].beginRelease(leaving) else { return }
         endExtensions(.released, place, &batch)
@@ -67,10 +67,10 @@ extension Requests {
         _ vote: Vote, of node: Int, _ lock: LockID, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         guard let place = locks.place(of: lock) else { return }
-        let sign = keySign(ofRelease: vote, node, place, nodes, at: batch.moment)
+        let sign = keySign(ofRelease: vote, node, place, nodes, at: batch.context)
         // A node in quarantine has kept other clients out, even without the key.
         let isOpen = (vote == .missing || vote == .heldByAnother) && !nodes.isRecovering(node, at: batch.now)
-        let outcome = locks.count(in: place) { $0.countRelease(vote, of: node, isOpen: isOpen, sign, at: batch.moment) }
+        let outcome = locks.count(in: place) { $0.countRelease(vote, of: node, isOpen: isOpen, sign, at: batch.context) }
         for node in outcome.gone { distrustForLostKey(on: node, early: outcome.early, &nodes, &waiting, &batch) }
         endRelease(outcome, lock, &batch)
     }
@@ -139,7 +139,7 @@ extension Requests {
             nodes.broadcast(command, to: targets, purpose: .none, &batch)
         }
         for node in leave(leaving, on: targets, place, &nodes, &batch) {
-            _ = locks[place].countRelease(.pending, of: node, nil, at: batch.moment)
+            _ = locks[place].countRelease(.pending, of: node, nil, at: batch.context)
         }
     }
 

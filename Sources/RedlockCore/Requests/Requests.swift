@@ -21,7 +21,7 @@ struct Requests: Sendable {
 
     /// Follows up every change of a request, so that the code that makes a change need not do it.
     mutating func applyChanges(_ waiting: inout Waiting, _ batch: inout Batch) {
-        while let (place, followUp) = locks.nextChange(at: batch.moment) {
+        while let (place, followUp) = locks.nextChange(at: batch.context) {
             if let news = followUp.news { reportRisk(news, place, &batch) }
             if !followUp.wantsLock { waiting.leave(place) }
             if !backlog.isEmpty { pruneBacklog(place) }
@@ -161,7 +161,7 @@ extension Requests {
     }
 
     private mutating func timer(of place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        switch locks[place].onTimer(at: &batch.moment) {
+        switch locks[place].onTimer(at: &batch.context) {
         case .endInQueue: waiting.endWait(of: place, policy)
         case .beginAttempt where backlog.hasAttempt(place): failWithoutRoom(place, &nodes, &waiting, &batch)
         case .beginAttempt: tryNow(place, &nodes, &waiting, &batch)
@@ -181,12 +181,12 @@ extension Requests {
 
     /// Treats a gain of the wall clock as time that may have passed, and checks all leases at once.
     mutating func compareClocks(wall: Int64, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        guard policy.parameters.watchesClocks, let gain = clientClocks.detectGain(wall: wall, at: batch.moment) else {
+        guard policy.parameters.watchesClocks, let gain = clientClocks.detectGain(wall: wall, at: batch.context) else {
             return
         }
         for place in locks.indices where locks.isUsed(place) {
             locks[place].attemptMayBeOlder(by: gain)
-            guard let step = locks[place].changeHeld({ $0.doubt(gain: gain, at: batch.moment) }) else { continue }
+            guard let step = locks[place].changeHeld({ $0.doubt(gain: gain, at: batch.context) }) else { continue }
             let validUntil = locks[place].hold?.value.validUntilInDoubt(at: batch.now) ?? batch.now
             batch.answer(.doubted(locks.lock(in: place), validUntil: validUntil))
             carryOut(step, place, &nodes, &waiting, &batch)

@@ -26,7 +26,7 @@ extension Requests {
             state.entry.order = .last
         }
         if state.entry.order == .last, let arrival {
-            state.entry.order = WaitQueue.Order(arrival: arrival, random: batch.moment.random())
+            state.entry.order = WaitQueue.Order(arrival: arrival, random: batch.context.random())
         }
         let left = locks[place].request.deadline - batch.now
         let lifetime = policy.rules.lifetimeOfEntry(fallback: policy.parameters.fallbackDelay, waitLeft: left)
@@ -51,7 +51,7 @@ extension Requests {
             return
         }
         var command = locks[place].command(.release())
-        (command.ownerID, command.entry) = (OwnerID(using: &batch.moment.generator), WaitQueue.Entry(order: order))
+        (command.ownerID, command.entry) = (OwnerID(using: &batch.context.generator), WaitQueue.Entry(order: order))
         nodes.broadcast(command, to: targets, purpose: .none, &batch)
     }
 
@@ -74,7 +74,7 @@ extension Requests {
             waiting.listen(for: place, &nodes, &batch)
         }
         let hasNoEntry = updateQueueState(after: refusal, place, &nodes, &batch)
-        let next = hasNoEntry ? batch.now : nextAttempt(after: refusal, place, at: &batch.moment)
+        let next = hasNoEntry ? batch.now : nextAttempt(after: refusal, place, at: &batch.context)
         locks[place].wait(until: next, at: batch.now)
         let (lock, waited) = (locks.lock(in: place), batch.now - locks[place].requestedAt)
         batch.report(.refused(lock, refusal, retryAt: locks[place].deadline(policy), waited: waited))
@@ -104,21 +104,21 @@ extension Requests {
 
     /// After an outage, the request pauses for the retry delay, and after split votes for a random time. Otherwise it waits for a
     /// notification, for the keys to expire, or for the fallback delay.
-    private mutating func nextAttempt(after refusal: Refusal, _ place: Int, at moment: inout Moment) -> Instant {
+    private mutating func nextAttempt(after refusal: Refusal, _ place: Int, at context: inout Context) -> Instant {
         guard let attempt = locks[place].attempt else { preconditionFailure("only an attempt is refused") }
-        let (random, fallback) = (moment.random(), policy.parameters.fallbackDelay)
+        let (random, fallback) = (context.random(), policy.parameters.fallbackDelay)
         guard refusal.reason == .heldByAnother else {
-            return moment.now + min(policy.retryDelay(random: random), fallback)
+            return context.now + min(policy.retryDelay(random: random), fallback)
         }
         guard !refusal.isSplit else {
-            let roundTrip = moment.now - attempt.start
-            return moment.now
+            let roundTrip = context.now - attempt.start
+            return context.now
                 + policy.rules.splitDelay(after: attempt.splits, roundTrip: roundTrip, atMost: fallback, random: random)
         }
-        guard attempt.remarks.notified.subtracting(attempt.tally.locked).isEmpty else { return moment.now }
+        guard attempt.remarks.notified.subtracting(attempt.tally.locked).isEmpty else { return context.now }
         locks[place].changeAttempt { $0.remarks.awaitsNotification = true }
         return min(
-            attempt.remarks.obstacles.firstExpiry, moment.now + policy.rules.fallbackDelay(fallback, random: random))
+            attempt.remarks.obstacles.firstExpiry, context.now + policy.rules.fallbackDelay(fallback, random: random))
     }
 }
 

@@ -68,11 +68,11 @@ extension Waiting {
     /// Adds a request. Returns the bytes of the key, which all requests for the resource share, and a turn follows.
     ///
     /// Returns nil if the resource is new to this process. The request then tries at once, and gets no turn.
-    mutating func join(_ place: Int, _ key: ResourceKey, deadline: Instant, at moment: borrowing Moment) -> [UInt8]? {
+    mutating func join(_ place: Int, _ key: ResourceKey, deadline: Instant, at context: borrowing Context) -> [UInt8]? {
         while members.count <= place { members.append(.none) }
         guard case .none = members[place] else { preconditionFailure("a request joins once") }
         // Rarely, that request is alone with another resource. A contention does it no harm.
-        if let other = loners[key.shortDigest] { _ = makeContention(for: Int(other), at: moment.now) }
+        if let other = loners[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
         guard let index = contentions.index(of: key) else {
             (members[place], loners[key.shortDigest]) = (.alone(key, isHeld: false), Int32(place))
             return nil
@@ -84,7 +84,7 @@ extension Waiting {
         } else {
             members[place] = .contending(Int32(index), contentions[index].queue.append(Waiter(place: place)))
             turns.append((place, .queued(behind: contentions[index].queue.count)))
-            if deadline <= moment.now { endWait(of: place, moment.policy) }
+            if deadline <= context.now { endWait(of: place, context.policy) }
         }
         return contentions[index].key.bytes
     }
@@ -111,31 +111,31 @@ extension Waiting {
             retire(index, &nodes, &batch)
             return true
         }
-        let next = batch.moment.rules.next(oldest: Int(ends.oldest), newest: Int(ends.newest))
+        let next = batch.context.rules.next(oldest: Int(ends.oldest), newest: Int(ends.newest))
         let waiter = contentions[index].queue.remove(WaiterQueue.Index(next))
         if waiter.isOverdue { contentions[index].overdueCount -= 1 }
         contentions[index].head = waiter.place
         members[waiter.place] = .contending(Int32(index), nil)
-        turns.append((waiter.place, turnOfNewHead(index, at: &batch.moment)))
+        turns.append((waiter.place, turnOfNewHead(index, at: &batch.context)))
         return true
     }
 
     /// Without wait queues, the tasks of one process could keep the lock for ever. So after a fallback delay they pause once.
-    private mutating func turnOfNewHead(_ index: Int, at moment: inout Moment) -> Turn {
-        guard !moment.parameters.hasQueues, contentions[index].busySince <= moment.now - moment.parameters.fallbackDelay
+    private mutating func turnOfNewHead(_ index: Int, at context: inout Context) -> Turn {
+        guard !context.parameters.hasQueues, contentions[index].busySince <= context.now - context.parameters.fallbackDelay
         else { return .tryNow }
         contentions[index].busySince = .distantFuture
-        return .pause(until: moment.now + moment.policy.retryDelay(random: moment.random()))
+        return .pause(until: context.now + context.policy.retryDelay(random: context.random()))
     }
 
     /// - Parameter isShared: Whether others can hold the resource beside it, so that the next request may ask.
-    mutating func granted(_ place: Int, isShared: Bool, at moment: borrowing Moment) {
+    mutating func granted(_ place: Int, isShared: Bool, at context: borrowing Context) {
         if case .alone(let key, _) = member(place) {
             members[place] = .alone(key, isHeld: true)
         } else if let index = contention(of: place) {
             (contentions[index].isHeld, contentions[index].latestRefusal) = (true, nil)
-            contentions[index].busySince = min(contentions[index].busySince, moment.now)
-            if !isShared { answerOverdue(index, moment.policy) }
+            contentions[index].busySince = min(contentions[index].busySince, context.now)
+            if !isShared { answerOverdue(index, context.policy) }
         }
         if isShared { leave(place) }
     }

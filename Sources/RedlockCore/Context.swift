@@ -2,7 +2,7 @@
 ///
 /// A method that takes it `inout` may draw random numbers. It cannot be copied, because copies of the generator would
 /// cost reference counting.
-struct Moment: ~Copyable {
+struct Context: ~Copyable {
     var now: Instant
     let policy: Policy
     /// Swapped in for a batch.
