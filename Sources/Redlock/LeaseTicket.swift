@@ -40,8 +40,8 @@ extension LeaseTicket: LosslessStringConvertible {
         let lease = [
             ownerID.description, String(milliseconds), fencingToken.map(String.init) ?? "-", Self.digits(resource.bytes),
         ]
-        let place = origin.map { [Self.digits($0.keyPrefix), $0.nodesText] } ?? []
-        return ([Self.mark] + lease + place).joined(separator: ".")
+        let index = origin.map { [Self.digits($0.keyPrefix), $0.nodesText] } ?? []
+        return ([Self.mark] + lease + index).joined(separator: ".")
     }
 
     /// Reads a ticket; nil if the text is none.

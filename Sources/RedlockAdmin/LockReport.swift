@@ -112,15 +112,15 @@ package struct LockReport: Hashable, Sendable {
     private static func owners(_ keys: [KeyReport?]) -> [Owner] {
         var owners: [Owner] = []
         // For look-up only.
-        var places: [StoredValue: Int] = [:]
+        var entries: [StoredValue: Int] = [:]
         for (node, key) in keys.enumerated() {
             for value in key?.value?.holders ?? [] {
-                let place = places[value.identity] ?? owners.count
-                places[value.identity] = place
-                if place == owners.count { owners.append(Owner()) }
-                guard !owners[place].nodes.contains(node) else { continue }
-                owners[place].values.append(value)
-                owners[place].nodes.insert(node)
+                let index = entries[value.identity] ?? owners.count
+                entries[value.identity] = index
+                if index == owners.count { owners.append(Owner()) }
+                guard !owners[index].nodes.contains(node) else { continue }
+                owners[index].values.append(value)
+                owners[index].nodes.insert(node)
             }
         }
         return owners

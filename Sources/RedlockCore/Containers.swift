@@ -127,7 +127,7 @@ package struct Deque<Element> {
     private mutating func grow() {
         var grown: [Element?] = []
         grown.reserveCapacity(max(2 * count, 8))
-        for index in 0..<count { grown.append(ring[position(index)].take()) }
+        for offset in 0..<count { grown.append(ring[position(offset)].take()) }
         for _ in count..<max(2 * count, 8) { grown.append(nil) }
         ring = grown
         head = 0
@@ -136,16 +136,16 @@ package struct Deque<Element> {
 
 extension Deque: Sendable where Element: Sendable {}
 
-/// Places by deadline, earliest first: a heap in which the deadline of a place can be changed.
+/// Indices by deadline, earliest first: a heap in which the deadline of an index can be changed.
 ///
-/// Equal deadlines come out in the order of the places, so that a run can be repeated exactly.
+/// Equal deadlines come out in the order of the indices, so that a run can be repeated exactly.
 package struct DeadlineQueue: Sendable {
     private struct Item: Sendable {
         var deadline: Instant
-        var place: Int32
+        var index: Int32
 
         func precedes(_ other: Item) -> Bool {
-            deadline != other.deadline ? deadline < other.deadline : place < other.place
+            deadline != other.deadline ? deadline < other.deadline : index < other.index
         }
     }
 
@@ -153,42 +153,42 @@ package struct DeadlineQueue: Sendable {
     private static let children = 4
 
     private var heap: [Item] = []
-    /// The position of each place in the heap; -1 if it is not there.
+    /// The position of each index in the heap; -1 if it is not there.
     private var positions: [Int32] = []
 
     package init() {}
 
-    package var first: (deadline: Instant, place: Int)? {
-        heap.first.map { ($0.deadline, Int($0.place)) }
+    package var first: (deadline: Instant, index: Int)? {
+        heap.first.map { ($0.deadline, Int($0.index)) }
     }
 
     var count: Int { heap.count }
 
-    func contains(_ place: Int) -> Bool { place < positions.count && positions[place] >= 0 }
+    func contains(_ index: Int) -> Bool { index < positions.count && positions[index] >= 0 }
 
-    subscript(place: Int) -> Instant {
-        contains(place) ? heap[Int(positions[place])].deadline : .distantFuture
+    subscript(index: Int) -> Instant {
+        contains(index) ? heap[Int(positions[index])].deadline : .distantFuture
     }
 
-    /// Sets the deadline of a place; `distantFuture` removes the place.
-    package mutating func set(_ place: Int, to deadline: Instant) {
+    /// Sets the deadline of an index; `distantFuture` removes the index.
+    package mutating func set(_ index: Int, to deadline: Instant) {
         if deadline == .distantFuture {
-            if contains(place) { remove(at: Int(positions[place])) }
+            if contains(index) { remove(at: Int(positions[index])) }
             return
         }
-        while positions.count <= place { positions.append(-1) }
-        let position = Int(positions[place])
+        while positions.count <= index { positions.append(-1) }
+        let position = Int(positions[index])
         if position < 0 {
-            let item = Item(deadline: deadline, place: Int32(place))
+            let item = Item(deadline: deadline, index: Int32(index))
             heap.append(item)
             siftUp(item, from: heap.count - 1)
         } else if heap[position].deadline != deadline {
-            move(Item(deadline: deadline, place: Int32(place)), from: position)
+            move(Item(deadline: deadline, index: Int32(index)), from: position)
         }
     }
 
     private mutating func remove(at position: Int) {
-        positions[Int(heap[position].place)] = -1
+        positions[Int(heap[position].index)] = -1
         let last = heap.removeLast()
         if position < heap.count { move(last, from: position) }
     }
@@ -230,7 +230,7 @@ package struct DeadlineQueue: Sendable {
 
     private mutating func put(_ item: Item, at position: Int) {
         heap[position] = item
-        positions[Int(item.place)] = Int32(position)
+        positions[Int(item.index)] = Int32(position)
     }
 }
 

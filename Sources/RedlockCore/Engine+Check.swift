@@ -46,22 +46,22 @@ extension Engine {
 
     private func checkRequests(against census: Census) -> Invariant? {
         var (contenders, held, lost) = (0, 0, 0)
-        for place in requests.locks.indices {
-            var machine = requests.locks[place]
-            let isUsed = requests.locks.isUsed(place)
-            guard requests.deadlines[place] == (isUsed ? machine.deadline(policy) : .distantFuture) else {
+        for index in requests.locks.indices {
+            var machine = requests.locks[index]
+            let isUsed = requests.locks.isUsed(index)
+            guard requests.deadlines[index] == (isUsed ? machine.deadline(policy) : .distantFuture) else {
                 return .deadline
             }
-            let waitsForRoom = requests.backlog.hasAttempt(place)
-            if waitsForRoom || requests.backlog.hasExtension(place), !requests.needsRoom(place) { return .backlog }
+            let waitsForRoom = requests.backlog.hasAttempt(index)
+            if waitsForRoom || requests.backlog.hasExtension(index), !requests.needsRoom(index) { return .backlog }
             guard isUsed else { continue }
             let contends = machine.readAttempt { $0.adoption == nil } ?? true
             let standing = contends ? machine.standing : nil
-            guard standing == waiting.standing(of: place) else { return .standing }
+            guard standing == waiting.standing(of: index) else { return .standing }
             if standing != nil { contenders += 1 }
             if machine.isHeld { held += 1 }
             guard machine.lossReason != nil, !machine.request.mode.hasRows else { continue }
-            guard requests.lostLeases.overlapping(machine.request).contains(place) else { return .lostList }
+            guard requests.lostLeases.overlapping(machine.request).contains(index) else { return .lostList }
             lost += 1
         }
         guard contenders == census.contenders else { return .contenders }

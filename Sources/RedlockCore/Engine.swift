@@ -246,7 +246,7 @@ extension Engine {
 extension Engine {
     /// The owner ID of the request's current attempt; nil if the request is over or has not begun.
     package func ownerID(of lock: LockID) -> OwnerID? {
-        requests.locks.place(of: lock).flatMap { requests.locks[$0].readAttempt(\.ownerID) }
+        requests.locks.index(of: lock).flatMap { requests.locks[$0].readAttempt(\.ownerID) }
     }
 
     /// Why a node casts no votes; nil if it does.

@@ -1,8 +1,8 @@
 /// Names one lock request for as long as its engine serves it. Never reused.
 package struct LockID: Hashable, Sendable {
-    /// Counts the requests of its place.
+    /// Counts the requests of its index.
     package let generation: UInt32
-    package let place: Int32
+    package let index: Int32
 }
 
 /// Names one call of extend.

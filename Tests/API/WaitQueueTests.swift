@@ -39,7 +39,7 @@ private final class Scene: Sendable {
     /// Lets a process ask, and returns when all nodes have this many requests in the line. It releases at once if it gets the lock.
     @discardableResult
     func queue(
-        _ process: Int, as place: Int, _ resource: Resource = "r", _ kind: LockKind<Lease> = .exclusive,
+        _ process: Int, as index: Int, _ resource: Resource = "r", _ kind: LockKind<Lease> = .exclusive,
         ttl: Duration = .seconds(10), wait: Duration = .seconds(600)
     ) async -> Task<Void, any Error> {
         let task = Task {
@@ -49,11 +49,11 @@ private final class Scene: Sendable {
             await lease.release()
         }
         // Without the clock guard, a process has no rank before its first retry.
-        while !processes[0].configuration.clockGuard, nodes[0].queueLength(of: resource) < place {
-            await nodes.wait { $0.waiters(for: resource) == place }
+        while !processes[0].configuration.clockGuard, nodes[0].queueLength(of: resource) < index {
+            await nodes.wait { $0.waiters(for: resource) == index }
             await clock.advance(by: .milliseconds(50))
         }
-        await nodes.wait { $0.allSatisfy { $0.queueLength(of: resource.all[0]) == place } }
+        await nodes.wait { $0.allSatisfy { $0.queueLength(of: resource.all[0]) == index } }
         // Two requests of the same moment may draw the same rank, and would share one place.
         await clock.advance(by: .milliseconds(1))
         return task

@@ -108,9 +108,9 @@ import Testing
         for _ in 0..<10 {
             for step in 0..<300 { queue.set(step % 100, to: Instant(nanoseconds: Int64(random.next() % 1_000))) }
             var order: [Instant] = []
-            while let (deadline, place) = queue.first {
+            while let (deadline, index) = queue.first {
                 order.append(deadline)
-                queue.set(place, to: .distantFuture)
+                queue.set(index, to: .distantFuture)
             }
             #expect(order == order.sorted())
         }

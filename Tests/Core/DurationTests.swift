@@ -73,10 +73,10 @@ import Testing
     func line() {
         play { script in
             let locks = (0..<4).map { _ in script.acquire(wait: .seconds(60)) }
-            let places = script.reports.compactMap { report -> [Int]? in
-                if case .queued(let lock, let place) = report { [locks.firstIndex(of: lock)!, place] } else { nil }
+            let entries = script.reports.compactMap { report -> [Int]? in
+                if case .queued(let lock, let index) = report { [locks.firstIndex(of: lock)!, index] } else { nil }
             }
-            #expect(places == [[1, 1], [2, 2], [3, 3]])
+            #expect(entries == [[1, 1], [2, 2], [3, 3]])
         }
     }
 

@@ -65,7 +65,7 @@ import Testing
     @Test("A front waits only briefly for room if a request behind it is overdue, and so does its successor")
     func hurried() {
         play(nodes: 1, narrow) { script in
-            func wait(_ lock: LockID) -> Nanoseconds { script.engine.requests.deadlines[Int(lock.place)] - script.now }
+            func wait(_ lock: LockID) -> Nanoseconds { script.engine.requests.deadlines[Int(lock.index)] - script.now }
             script.acquire("other")
             let cancelled = script.acquire(wait: .seconds(60))
             let (first, second) = (script.acquire(wait: .seconds(60)), script.acquire(wait: .seconds(60)))
@@ -376,7 +376,7 @@ import Testing
                 key: key, ttl: .zero, deadline: .distantFuture, mode: key == names ? .exclusive : .several)
         }
         var lost = LostLeases()
-        for (place, request) in [request(1, 2), request(2), request(3)].enumerated() { lost.insert(place, request) }
+        for (index, request) in [request(1, 2), request(2), request(3)].enumerated() { lost.insert(index, request) }
         #expect(lost.overlapping(request(1, 2)) == [0, 1])
         lost.remove(0, request(1, 2))
         #expect(lost.overlapping(request(1)) == [])
@@ -446,7 +446,7 @@ import Testing
     func spreading() {
         play(nodes: 1) { script in
             let locks = (0..<300).map { hold("\($0)", extendsItself: true, script) }
-            let instants = locks.compactMap { script.engine.requests.locks[Int($0.place)].readHold(\.nextExtension) }
+            let instants = locks.compactMap { script.engine.requests.locks[Int($0.index)].readHold(\.nextExtension) }
             let regular = script.now + .seconds(3)
             #expect(instants.prefix(Limits.window.lowerBound).allSatisfy { $0 == regular })
             #expect(instants.allSatisfy { script.now < $0 && $0 <= regular })
@@ -517,7 +517,7 @@ import Testing
     func paceOfBacklog() {
         var backlog = Backlog()
         let start = Instant(nanoseconds: 0)
-        for place in 0..<2 { backlog.addAttempt(place, requestedAt: start) }
+        for index in 0..<2 { backlog.addAttempt(index, requestedAt: start) }
         for instant in [start, start + .seconds(1)] { backlog.pace.advance(to: instant, nodeTimeout: .seconds(1)) }
         backlog.remove(0)
         #expect(backlog.pace.takesLonger(2, than: .seconds(1)))

@@ -50,11 +50,11 @@ import Testing
     func buffers(above: Int) {
         var deque = Deque<Int>()
         var waiters = WaiterQueue()
-        let indices = (0..<Limits.keptElements + above).map { place in
-            deque.append(place)
-            return waiters.append(Waiter(place: place))
+        let indices = (0..<Limits.keptElements + above).map { index in
+            deque.append(index)
+            return waiters.append(Waiter(index: index))
         }
-        for index in indices { _ = (deque.removeFirst(), waiters.remove(index)) }
+        for position in indices { _ = (deque.removeFirst(), waiters.remove(position)) }
         #expect(Heap(of: deque).largestBuffer == (above == 0 ? Limits.keptElements : 0))
         #expect(Heap(of: waiters).largestBuffer <= Limits.keptElements)
     }

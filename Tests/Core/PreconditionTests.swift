@@ -64,7 +64,7 @@ import Testing
         all["a request is answered before it is forgotten"] = { $0.machine.forget() }
         all["the start of an attempt never moves forward"] = { $0.machine.attemptMayBeOlder(by: .seconds(-1)) }
         all["a request has the latest name of its place"] = {
-            $0.requests.locks.begin(LockID(generation: 7, place: 1), $0.machine)
+            $0.requests.locks.begin(LockID(generation: 7, index: 1), $0.machine)
         }
         all["a name in use is not given back"] = { $0.requests.locks.giveBack($0.used) }
         all["a request ends once"] = { $0.requests.locks.end(1) }
@@ -118,8 +118,8 @@ import Testing
         all["a resource has one contention"] = { _ = $0.contentions.add(Contention(key: $0.key)) }
         all["a request leaves the queue once"] = { _ in
             var queue = WaiterQueue()
-            for place in 0...1 {
-                _ = queue.append(Waiter(place: place))
+            for index in 0...1 {
+                _ = queue.append(Waiter(index: index))
             }
             for _ in 1...2 { _ = queue.remove(WaiterQueue.Index(0)) }
         }
@@ -161,8 +161,8 @@ private final class Parts {
     let request = AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture)
     let key = ResourceKey(bytes: [1])
     let connection = ConnectionID(number: 1)
-    let used = LockID(generation: 0, place: 0)
-    let free = LockID(generation: 0, place: 1)
+    let used = LockID(generation: 0, index: 0)
+    let free = LockID(generation: 0, index: 1)
     var attempt = Attempt(number: 1, ownerID: OwnerID(number: 1), start: Instant(nanoseconds: 0), tally: Tally(nodes: 1))
     var machine = LockMachine.none
     var ended = LockMachine.none

@@ -65,16 +65,16 @@ import Testing
         var queue = DeadlineQueue()
         var model: [Int: Instant] = [:]
         for _ in 0..<5_000 {
-            let place = Int.random(in: 0..<50, using: &generator)
+            let index = Int.random(in: 0..<50, using: &generator)
             // Only a few different instants, so that some are equal.
             let deadline =
                 Int.random(in: 0..<4, using: &generator) == 0
                 ? Instant.distantFuture : Instant(nanoseconds: Int64.random(in: -20...20, using: &generator))
-            queue.set(place, to: deadline)
-            model[place] = deadline == .distantFuture ? nil : deadline
+            queue.set(index, to: deadline)
+            model[index] = deadline == .distantFuture ? nil : deadline
             let first = model.min { ($0.value, $0.key) < ($1.value, $1.key) }
             #expect(queue.first?.deadline == first?.value)
-            #expect(queue.first?.place == first?.key)
+            #expect(queue.first?.index == first?.key)
         }
     }
 
@@ -83,16 +83,16 @@ import Testing
         var generator = SplitMix64(seed: 6)
         var queue = DeadlineQueue()
         var expected: [(Int64, Int)] = []
-        for place in (0..<500).shuffled(using: &generator) {
+        for index in (0..<500).shuffled(using: &generator) {
             let deadline = Int64.random(in: 0..<50, using: &generator)
-            queue.set(place, to: Instant(nanoseconds: deadline))
-            expected.append((deadline, place))
+            queue.set(index, to: Instant(nanoseconds: deadline))
+            expected.append((deadline, index))
         }
         expected.sort { $0 < $1 }
-        for (deadline, place) in expected {
+        for (deadline, index) in expected {
             #expect(queue.first?.deadline == Instant(nanoseconds: deadline))
-            #expect(queue.first?.place == place)
-            queue.set(place, to: .distantFuture)
+            #expect(queue.first?.index == index)
+            queue.set(index, to: .distantFuture)
         }
         #expect(queue.first == nil)
     }
@@ -104,6 +104,6 @@ import Testing
         #expect(queue.first == nil)
         queue.set(3, to: Instant(nanoseconds: 1))
         queue.set(100, to: .distantFuture)
-        #expect(queue.first?.place == 3)
+        #expect(queue.first?.index == 3)
     }
 }

@@ -154,7 +154,7 @@ import Testing
             script.reply(0, .granted)
             #expect(script.engine.requests.locks.count == 0)
             let second = script.hold()
-            #expect(first.place == second.place)
+            #expect(first.index == second.index)
             #expect(first != second)
             _ = script.news()
             // Calls for the first lock do not affect the second.

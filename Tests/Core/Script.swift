@@ -129,7 +129,7 @@ final class Script {
     var isClosed: Bool { closedCount > 0 }
     var context: Context { Context(now: now, policy: engine.policy) }
 
-    func machine(of lock: LockID) -> LockMachine { engine.requests.locks[Int(lock.place)] }
+    func machine(of lock: LockID) -> LockMachine { engine.requests.locks[Int(lock.index)] }
 
     func complain(_ what: String) {
         Issue.record("\(what) (seed \(seed), at \(now.nanoseconds) ns)", sourceLocation: location)
@@ -262,8 +262,8 @@ extension Script {
 
     /// Confirms all unconfirmed subscriptions, in order.
     func confirm(_ node: Int) {
-        while let place = nodes[node].subscriptions.firstIndex(where: { !$0.isConfirmed }) {
-            nodes[node].subscriptions[place].isConfirmed = true
+        while let index = nodes[node].subscriptions.firstIndex(where: { !$0.isConfirmed }) {
+            nodes[node].subscriptions[index].isConfirmed = true
             push(node, .subscribed)
         }
     }

@@ -46,14 +46,14 @@ import Testing
     @Test("The table of requests follows up changes in their order, and knows no other places")
     func lockTable() throws {
         var table = LockTable()
-        #expect(table.place(of: LockID(generation: 0, place: 0)) == nil)
+        #expect(table.index(of: LockID(generation: 0, index: 0)) == nil)
         for _ in 0..<2 {
             let lock = table.newLock()
             table.begin(try #require(lock), .none)
         }
         let context = Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1)))
-        var places: [Int] = []
-        while let (place, _) = table.nextChange(at: context) { places.append(place) }
-        #expect(places == [0, 1])
+        var entries: [Int] = []
+        while let (index, _) = table.nextChange(at: context) { entries.append(index) }
+        #expect(entries == [0, 1])
     }
 }

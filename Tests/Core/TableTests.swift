@@ -15,7 +15,7 @@ import Testing
         table.capacity = count
         for _ in 0...count { if let lock = table.newLock() { table.begin(lock, .none) } }
         var order: [Int] = []
-        while let (place, _) = table.nextChange(at: context) { order.append(place) }
+        while let (index, _) = table.nextChange(at: context) { order.append(index) }
         #expect(order == Array(0..<count))
     }
 

@@ -33,9 +33,9 @@ import Testing
         var generator: any RandomNumberGenerator = SplitMix64(seed: 3)
         var seen = [Set<Character>](repeating: [], count: 40)
         for _ in 0..<1_000 {
-            for (place, digit) in text(OwnerID(using: &generator)).enumerated() { seen[place].insert(digit) }
+            for (index, digit) in text(OwnerID(using: &generator)).enumerated() { seen[index].insert(digit) }
         }
-        for place in 0..<40 { #expect(seen[place].count == 16, "digit \(place)") }
+        for index in 0..<40 { #expect(seen[index].count == 16, "digit \(index)") }
     }
 
     @Test("A token's digits are the drawn random numbers")

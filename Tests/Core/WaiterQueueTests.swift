@@ -4,29 +4,29 @@ import Testing
 @testable import RedlockCore
 
 @Suite("The queue of waiters") struct WaiterQueueTests {
-    private func waiter(_ place: Int) -> Waiter {
-        Waiter(place: place)
+    private func waiter(_ index: Int) -> Waiter {
+        Waiter(index: index)
     }
 
-    private func places(_ queue: WaiterQueue) -> [Int] {
-        var places: [Int] = []
-        queue.forEach { places.append(queue[$0].place) }
-        return places
+    private func entries(_ queue: WaiterQueue) -> [Int] {
+        var entries: [Int] = []
+        queue.forEach { entries.append(queue[$0].index) }
+        return entries
     }
 
     @Test("behaves like an array for random joins and departures", arguments: 0..<20)
     func agrees(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var queue = WaiterQueue()
-        var model: [(place: Int, index: WaiterQueue.Index)] = []
-        for place in 0..<300 {
+        var model: [(index: Int, index: WaiterQueue.Index)] = []
+        for index in 0..<300 {
             if model.isEmpty || random.next() % 5 < 3 {
-                model.append((place, queue.append(waiter(place))))
+                model.append((index, queue.append(waiter(index))))
             } else {
                 let leaving = model.remove(at: Int(random.next() % UInt64(model.count)))
-                #expect(queue.remove(leaving.index).place == leaving.place)
+                #expect(queue.remove(leaving.index).index == leaving.index)
             }
-            #expect(places(queue) == model.map(\.place))
+            #expect(entries(queue) == model.map(\.index))
             #expect(queue.ends?.oldest == model.first?.index && queue.ends?.newest == model.last?.index)
             #expect(queue.isEmpty == model.isEmpty)
         }
@@ -36,10 +36,10 @@ import Testing
     func room() {
         var queue = WaiterQueue()
         let first = queue.append(waiter(0))
-        for place in 1..<1_000 {
-            let place = queue.append(waiter(place))
-            #expect(place == 1)
-            _ = queue.remove(place)
+        for index in 1..<1_000 {
+            let index = queue.append(waiter(index))
+            #expect(index == 1)
+            _ = queue.remove(index)
         }
         _ = queue.remove(first)
         #expect(queue.isEmpty)

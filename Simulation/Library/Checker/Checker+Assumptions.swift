@@ -4,9 +4,9 @@ import RedlockCore
 
 extension Checker {
     mutating func breach(_ assumption: Assumption, _ subject: String) {
-        if let place = findings.breaches.firstIndex(where: { $0.assumption == assumption }) {
-            findings.breaches[place].latest = now
-            findings.breaches[place].latestSubject = subject
+        if let index = findings.breaches.firstIndex(where: { $0.assumption == assumption }) {
+            findings.breaches[index].latest = now
+            findings.breaches[index].latestSubject = subject
         } else {
             findings.breaches.append(
                 Breach(assumption: assumption, at: now, latest: now, subject: subject, latestSubject: subject))

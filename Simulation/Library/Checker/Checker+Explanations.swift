@@ -58,8 +58,8 @@ extension Checker {
         case .verb(.take(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): ttl = .milliseconds(time)
         case .verb(.raise), .verb(.release), .requestHandOver, .note, .ask, .replaceRecord: return
         }
-        let (client, place) = (attempts[attempt].client, attempt * options.nodes + node)
-        promises[place] = max(promises[place], clientTime(client) + (ttl - clients[client].rules.drift(of: ttl)))
+        let (client, index) = (attempts[attempt].client, attempt * options.nodes + node)
+        promises[index] = max(promises[index], clientTime(client) + (ttl - clients[client].rules.drift(of: ttl)))
         attempts[attempt].forgottenOn.remove(node)
     }
 

@@ -108,12 +108,12 @@ extension Checker {
 
     /// Records the first appearance of a token.
     mutating func recordAttempt(_ number: Int32, _ client: Int, _ resource: Int, _ ttl: Int64) {
-        let place = client * options.resources + resource
-        let last = Int(latestAttempt[place])
+        let index = client * options.resources + resource
+        let last = Int(latestAttempt[index])
         // A process tries for only one of its callers at a time, so its last attempt is over. A lease ends with its
         // release.
         if last >= 0, attempts[last].hold < 0 { endAttempt(last) }
-        latestAttempt[place] = number
+        latestAttempt[index] = number
         attempts.append(
             AttemptScene(
                 client: client, resource: resource, life: clients[client].life, start: now, began: clientTime(client),

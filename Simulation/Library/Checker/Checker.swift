@@ -161,7 +161,7 @@ extension Checker {
     /// Counts that an oracle checked something.
     @inline(__always)
     mutating func checked(_ oracle: Oracle) {
-        findings.checked[oracle.place] += 1
+        findings.checked[oracle.index] += 1
     }
 
     mutating func mark(_ mark: Mark) { findings.marks.insert(mark) }
@@ -187,9 +187,9 @@ extension Checker {
 
     /// Counts a broken promise; returns true if a similar one is already kept.
     mutating func isKnown(_ oracle: Oracle, isExplained: Bool) -> Bool {
-        if let place = findings.counts.firstIndex(where: { $0.oracle == oracle }) {
-            findings.counts[place].count += 1
-            findings.counts[place].unexplained += isExplained ? 0 : 1
+        if let index = findings.counts.firstIndex(where: { $0.oracle == oracle }) {
+            findings.counts[index].count += 1
+            findings.counts[index].unexplained += isExplained ? 0 : 1
         } else {
             findings.counts.append((oracle, 1, isExplained ? 0 : 1))
         }

@@ -81,9 +81,9 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case canary
 
     /// The place of the oracle in `allCases`.
-    var place: Int { Int(Self.places[self] ?? 0) }
+    var index: Int { Int(Self.entries[self] ?? 0) }
 
-    private static let places = Dictionary(uniqueKeysWithValues: allCases.enumerated().map { ($1, $0) })
+    private static let entries = Dictionary(uniqueKeysWithValues: allCases.enumerated().map { ($1, $0) })
 
     package var isLiveness: Bool {
         switch self {

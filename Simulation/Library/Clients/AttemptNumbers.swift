@@ -24,11 +24,11 @@ struct AttemptNumbers: Sendable {
     }
 
     func number(of ownerID: OwnerID) -> Int32? {
-        var place = ownerIDs.count - 1
+        var index = ownerIDs.count - 1
         let last = max(0, ownerIDs.count - Self.recent)
-        while place >= last {
-            if ownerIDs[place] == ownerID { return Int32(place) }
-            place -= 1
+        while index >= last {
+            if ownerIDs[index] == ownerID { return Int32(index) }
+            index -= 1
         }
         return last == 0 ? nil : numbers[ownerID]
     }

@@ -19,8 +19,8 @@ extension Clients {
         _ timeline: inout Timeline
     ) {
         let node = processes[client].view[nodeOfClient]
-        let place = network.links[network.link(client, node)].connection
-        guard place >= 0 else { return }
+        let index = network.links[network.link(client, node)].connection
+        guard index >= 0 else { return }
         timeline.outcome.commands += 1
         timeline.record(.sent(command.operation, attempt: attempt, client: client, node: node))
         if !command.key.isEmpty {
@@ -29,7 +29,7 @@ extension Clients {
                 command.words)
         }
         network.send(
-            .command(command, attempt: attempt), over: place, after: options.writeDelay, &timeline
+            .command(command, attempt: attempt), over: index, after: options.writeDelay, &timeline
         )
     }
 
@@ -47,10 +47,10 @@ extension Clients {
         _ isWanted: Bool, _ key: [UInt8], _ client: Int, _ nodeOfClient: Int, _ network: inout Network,
         _ timeline: inout Timeline
     ) {
-        let place = network.links[network.link(client, processes[client].view[nodeOfClient])].listener
-        guard place >= 0 else { return }
+        let index = network.links[network.link(client, processes[client].view[nodeOfClient])].listener
+        guard index >= 0 else { return }
         timeline.outcome.commands += 1
-        network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: place, &timeline)
+        network.send(.subscribe(isWanted, resource: SimulatedNode.resource(of: key)), over: index, &timeline)
     }
 
     /// Closes the client's connection for subscriptions, or for a confirmation. Later messages over it are dropped.
@@ -69,48 +69,48 @@ extension Clients {
 
 extension Clients {
     /// Takes the messages that have arrived at a client over a connection.
-    mutating func receive(over place: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        network.connections[place].toClient.isScheduled = false
-        let client = network.connections[place].client
-        let link = network.link(of: place)
-        let generation = network.connections[place].generation
-        while network.connections[place].generation == generation,
-            let arrival = network.connections[place].toClient.nextArrival
+    mutating func receive(over index: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        network.connections[index].toClient.isScheduled = false
+        let client = network.connections[index].client
+        let link = network.link(of: index)
+        let generation = network.connections[index].generation
+        while network.connections[index].generation == generation,
+            let arrival = network.connections[index].toClient.nextArrival
         {
-            if arrival > timeline.now { return network.scheduleToClient(place, &timeline) }
+            if arrival > timeline.now { return network.scheduleToClient(index, &timeline) }
             if network.links[link].blocksToClient > 0 {
-                return network.connections[place].toClient.block(at: timeline.now)
+                return network.connections[index].toClient.block(at: timeline.now)
             }
-            network.connections[place].toClient.blockedSince = -1
-            if network.connections[place].isClosedByClient {
-                return network.connections[place].toClient.messages.removeAll()
+            network.connections[index].toClient.blockedSince = -1
+            if network.connections[index].isClosedByClient {
+                return network.connections[index].toClient.messages.removeAll()
             }
             // The kernel keeps the message until the process runs.
             if processes[client].pauses > 0 { return }
-            take(network.connections[place].toClient.messages.popFirst()!.message, place, &network, &timeline)
+            take(network.connections[index].toClient.messages.popFirst()!.message, index, &network, &timeline)
         }
     }
 
     private mutating func take(
-        _ message: Connection.ToClient, _ place: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ message: Connection.ToClient, _ index: Int, _ network: inout Network, _ timeline: inout Timeline
     ) {
-        let client = network.connections[place].client
-        let node = network.connections[place].node
-        let id = network.connections[place].id
-        let nodeOfClient = network.connections[place].nodeOfClient
+        let client = network.connections[index].client
+        let node = network.connections[index].node
+        let id = network.connections[index].id
+        let nodeOfClient = network.connections[index].nodeOfClient
         switch message {
         case .connected(let handshake):
-            network.connections[place].readyAt = timeline.now
-            if network.connections[place].role == .commands {
+            network.connections[index].readyAt = timeline.now
+            if network.connections[index].role == .commands {
                 timeline.record(
                     .met(
                         client: client, node: node, handshake,
-                        connection: network.connections[place].serial))
+                        connection: network.connections[index].serial))
             }
             feed(.connected(node: nodeOfClient, id, handshake), to: client, &network, &timeline)
         case .reply(let reply):
             var replies = [reply]
-            popReplies(place, &network, at: timeline.now, into: &replies)
+            popReplies(index, &network, at: timeline.now, into: &replies)
             record(replies, client, node, &timeline)
             if replies.count > 1 { timeline.mark(.answersTogether) }
             for reply in replies {
@@ -126,11 +126,11 @@ extension Clients {
             feed(.pushed(node: nodeOfClient, id, push), to: client, &network, &timeline)
         case .closed(let reason):
             let isRefused = reason == Connection.refusal
-            let link = network.link(of: place)
-            let role = network.connections[place].role
+            let link = network.link(of: index)
+            let role = network.connections[index].role
             network.links[link][role] = -1
             if role == .commands { timeline.record(.connectionEnded(client: client, node: node)) }
-            network.free(place)
+            network.free(index)
             feed(
                 .disconnected(node: nodeOfClient, id, reason: reason, kind: isRefused ? .refused : .unreachable),
                 to: client, &network, &timeline)
@@ -139,12 +139,12 @@ extension Clients {
 
     /// Removes the replies that have arrived by now. They are read together.
     private func popReplies(
-        _ place: Int, _ network: inout Network, at now: Int64, into replies: inout [Connection.Reply]
+        _ index: Int, _ network: inout Network, at now: Int64, into replies: inout [Connection.Reply]
     ) {
-        while network.connections[place].toClient.nextArrival ?? .max <= now,
-            case .reply(let reply) = network.connections[place].toClient.messages.first?.message
+        while network.connections[index].toClient.nextArrival ?? .max <= now,
+            case .reply(let reply) = network.connections[index].toClient.messages.first?.message
         {
-            _ = network.connections[place].toClient.messages.popFirst()
+            _ = network.connections[index].toClient.messages.popFirst()
             replies.append(reply)
         }
     }

@@ -171,10 +171,10 @@ extension Clients {
             if let worker = worker(of: lock, client) { timeline.record(.toldOfWait(caller: worker, waited)) }
         case .lost(let lock, _, let held), .released(let lock, let held):
             if let worker = worker(of: lock, client) { timeline.record(.toldOfHold(caller: worker, held)) }
-        case .quarantined(let place, let quarantine):
+        case .quarantined(let index, let quarantine):
             switch quarantine.reason {
             case .clockJumped, .keyGone:
-                timeline.record(.suspected(client: client, node: processes[client].view[place]))
+                timeline.record(.suspected(client: client, node: processes[client].view[index]))
             default: break
             }
         default: break
@@ -184,14 +184,14 @@ extension Clients {
     /// Adds a client's findings about nodes to the trace.
     private func trace(_ report: Report, _ client: Int, _ timeline: inout Timeline) {
         switch report {
-        case .quarantined(let place, let quarantine):
-            let node = processes[client].view[place]
+        case .quarantined(let index, let quarantine):
+            let node = processes[client].view[index]
             let length = (quarantine.until - clientTime(client, at: timeline.now)).count
             timeline.trace(
                 .client, client: client, node: node,
                 "has node \(node) wait for \(Format.length(length)): \(quarantine.reason.words)")
-        case .quarantineOver(let place):
-            let node = processes[client].view[place]
+        case .quarantineOver(let index):
+            let node = processes[client].view[index]
             timeline.trace(.client, client: client, node: node, "has node \(node) vote again")
         default: break
         }

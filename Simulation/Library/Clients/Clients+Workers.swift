@@ -331,12 +331,12 @@ extension Clients {
         guard let worker = worker(of: lock, client), workers[worker].phase == .acquiring else {
             return timeline.record(.strayAnswer(client: client, "refused a lock that it does not wait for"))
         }
-        for (place, vote) in refusal.votes.enumerated() {
+        for (index, vote) in refusal.votes.enumerated() {
             guard case .failed(.quarantined(let quarantine, _)) = vote else { continue }
             timeline.mark(.quarantined)
             guard [.started, .replaced, .unidentified].contains(quarantine.reason) else { continue }
             let end = time(of: quarantine.until, client)
-            timeline.record(.toldOfQuarantine(client: client, node: processes[client].view[place], until: end))
+            timeline.record(.toldOfQuarantine(client: client, node: processes[client].view[index], until: end))
         }
         timeline.outcome.refusals += 1
         switch refusal.reason {

@@ -6,9 +6,9 @@ internal import RedlockNodeModel
 extension Cluster {
     /// Executes a command that has arrived over a connection, and returns the answer.
     mutating func execute(
-        _ command: Command, _ attempt: Int32, _ place: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ command: Command, _ attempt: Int32, _ index: Int, _ network: inout Network, _ timeline: inout Timeline
     ) -> Answer {
-        let node = network.connections[place].node
+        let node = network.connections[index].node
         makeRoom(node, &timeline)
         let store = nodes[node].store
         var (answer, effect): (Answer, StoredKeys.Effect)
@@ -16,15 +16,15 @@ extension Cluster {
             (answer, effect) = (refusal, .nothing)
         } else {
             // The release of another library neither knows the queue nor tells anybody.
-            let isForeign = network.connections[place].client < options.foreignClients
+            let isForeign = network.connections[index].client < options.foreignClients
             nodes[node].stored.hasQueues = store == .redis && !isForeign
             (answer, effect) = nodes[node].execute(
                 lasting(misplaced(store.capabilities.received(command), on: node), on: node), attempt: attempt,
-                connection: network.connections[place].serial,
+                connection: network.connections[index].serial,
                 at: timeline.now)
             answer = store.capabilities.reported(answer, to: command)
         }
-        publish(from: place, &network, &timeline)
+        publish(from: index, &network, &timeline)
         if store == .redis { occupy(node, isWrite: effect.isWrite, at: timeline.now) }
         timeline.mix(
             UInt64(truncatingIfNeeded: answer.code),
@@ -32,7 +32,7 @@ extension Cluster {
         if let kind = answer.errorKind, !effect.isWrite {
             timeline.mark(kind == .unknownScript ? .unknownScript : .errorReply)
         }
-        record(command, answer, effect, attempt, place, &network, &timeline)
+        record(command, answer, effect, attempt, index, &network, &timeline)
         return answer
     }
 
@@ -60,11 +60,11 @@ extension Cluster {
     }
 
     /// Publishes the messages of the last command. Clients of other libraries do not publish.
-    private mutating func publish(from place: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        let node = network.connections[place].node
+    private mutating func publish(from index: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        let node = network.connections[index].node
         guard !nodes[node].stored.published.isEmpty else { return }
         defer { nodes[node].stored.forgetMessages() }
-        guard network.connections[place].client >= options.foreignClients, !nodes[node].stored.defects.tellsNobody
+        guard network.connections[index].client >= options.foreignClients, !nodes[node].stored.defects.tellsNobody
         else { return }
         for (resource, message) in nodes[node].stored.published {
             guard let delay = noticeDelay(message, on: node) else { continue }
@@ -81,19 +81,19 @@ extension Cluster {
     // MARK: Records
 
     private func record(
-        _ command: Command, _ answer: Answer, _ effect: StoredKeys.Effect, _ attempt: Int32, _ place: Int,
+        _ command: Command, _ answer: Answer, _ effect: StoredKeys.Effect, _ attempt: Int32, _ index: Int,
         _ network: inout Network, _ timeline: inout Timeline
     ) {
-        let client = network.connections[place].client
-        let node = network.connections[place].node
+        let client = network.connections[index].client
+        let node = network.connections[index].node
         let resource = command.key.isEmpty ? -1 : SimulatedNode.resource(of: command)
-        if case .set = effect, network.connections[place].isClosedByClient { timeline.mark(.setOnOldConnection) }
+        if case .set = effect, network.connections[index].isClosedByClient { timeline.mark(.setOnOldConnection) }
         timeline.record(
             .executed(
                 command.operation,
                 isPartlySet(command, on: node) ? .partlySet : historyEffect(of: command, answer, effect),
                 attempt: attempt,
-                client: client, node: node, resource: resource, connection: network.connections[place].serial,
+                client: client, node: node, resource: resource, connection: network.connections[index].serial,
                 key: resource < 0 ? nil : nodes[node].key(resource).map { $0.record }))
         guard resource >= 0 else { return }
         timeline.trace(

@@ -8,13 +8,13 @@ extension Cluster {
     ///
     /// What gathers while a transaction is under way is the next one. A transaction that changes a row waits for those that change
     /// it already. So a client that gave up may still get the lock.
-    mutating func commitTime(over place: Int, _ network: inout Network, at now: Int64) -> Int64 {
-        if let transaction = network.connections[place].transaction { return transaction.commitsAt }
-        let node = network.connections[place].node
+    mutating func commitTime(over index: Int, _ network: inout Network, at now: Int64) -> Int64 {
+        if let transaction = network.connections[index].transaction { return transaction.commitsAt }
+        let node = network.connections[index].node
         var begins = now
         var count = 0
         var rows: [Int] = []
-        for next in network.connections[place].toNode.messages.waiting {
+        for next in network.connections[index].toNode.messages.waiting {
             guard next.arrival <= now, case .command(let command, _) = next.message else { break }
             count += 1
             if command.verb != nil { rows.append(SimulatedNode.resource(of: command)) }
@@ -22,7 +22,7 @@ extension Cluster {
         for row in rows { begins = max(begins, nodes[node].rowsLockedUntil[row]) }
         let end = begins + WorldOptions.transactionTime + nodes[node].serviceTime + nodes[node].fsyncTime
         for row in rows { nodes[node].rowsLockedUntil[row] = end }
-        network.connections[place].transaction = (end, count)
+        network.connections[index].transaction = (end, count)
         return end
     }
 

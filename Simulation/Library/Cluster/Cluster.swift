@@ -68,81 +68,81 @@ struct Cluster: Sendable {
 
 extension Cluster {
     /// Takes the messages that have arrived at a node over a connection.
-    mutating func receive(over place: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        network.connections[place].toNode.isScheduled = false
-        let node = network.connections[place].node
-        let link = network.link(of: place)
-        let generation = network.connections[place].generation
-        while network.connections[place].generation == generation,
-            let arrival = network.connections[place].toNode.nextArrival
+    mutating func receive(over index: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        network.connections[index].toNode.isScheduled = false
+        let node = network.connections[index].node
+        let link = network.link(of: index)
+        let generation = network.connections[index].generation
+        while network.connections[index].generation == generation,
+            let arrival = network.connections[index].toNode.nextArrival
         {
-            if arrival > timeline.now { return network.scheduleToNode(place, &timeline) }
+            if arrival > timeline.now { return network.scheduleToNode(index, &timeline) }
             if network.links[link].blocksToNode > 0 || nodes[node].power == .dark {
-                return network.connections[place].toNode.block(at: timeline.now)
+                return network.connections[index].toNode.block(at: timeline.now)
             }
-            network.connections[place].toNode.blockedSince = -1
-            if let old = deposed[node]?.incarnation, network.connections[place].incarnation == old {
+            network.connections[index].toNode.blockedSince = -1
+            if let old = deposed[node]?.incarnation, network.connections[index].incarnation == old {
                 takeAsDeposed(
-                    network.connections[place].toNode.messages.popFirst()!.message, place, &network, &timeline)
+                    network.connections[index].toNode.messages.popFirst()!.message, index, &network, &timeline)
                 continue
             }
-            if nodes[node].power == .down { return network.closeByNode(place, Connection.refusal, &timeline) }
+            if nodes[node].power == .down { return network.closeByNode(index, Connection.refusal, &timeline) }
             // The kernel keeps the message until the process runs.
             if nodes[node].pauses > 0 { return }
-            if let incarnation = network.connections[place].incarnation, incarnation != nodes[node].incarnation {
-                return network.closeByNode(place, Connection.reset, &timeline)
+            if let incarnation = network.connections[index].incarnation, incarnation != nodes[node].incarnation {
+                return network.closeByNode(index, Connection.reset, &timeline)
             }
             if nodes[node].busyUntil > timeline.now {
-                return network.scheduleToNode(place, notBefore: nodes[node].busyUntil, &timeline)
+                return network.scheduleToNode(index, notBefore: nodes[node].busyUntil, &timeline)
             }
-            if nodes[node].store != .redis, case .command = network.connections[place].toNode.messages.first?.message {
-                let commitsAt = commitTime(over: place, &network, at: timeline.now)
+            if nodes[node].store != .redis, case .command = network.connections[index].toNode.messages.first?.message {
+                let commitsAt = commitTime(over: index, &network, at: timeline.now)
                 guard commitsAt <= timeline.now else {
-                    return network.scheduleToNode(place, notBefore: commitsAt, &timeline)
+                    return network.scheduleToNode(index, notBefore: commitsAt, &timeline)
                 }
-                network.connections[place].transaction!.commands -= 1
-                if network.connections[place].transaction!.commands == 0 {
-                    network.connections[place].transaction = nil
+                network.connections[index].transaction!.commands -= 1
+                if network.connections[index].transaction!.commands == 0 {
+                    network.connections[index].transaction = nil
                 }
             }
-            take(network.connections[place].toNode.messages.popFirst()!.message, place, &network, &timeline)
+            take(network.connections[index].toNode.messages.popFirst()!.message, index, &network, &timeline)
         }
     }
 
     private mutating func take(
-        _ message: Connection.ToNode, _ place: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ message: Connection.ToNode, _ index: Int, _ network: inout Network, _ timeline: inout Timeline
     ) {
-        let node = network.connections[place].node
+        let node = network.connections[index].node
         switch message {
         case .hello:
-            network.connections[place].incarnation = nodes[node].incarnation
+            network.connections[index].incarnation = nodes[node].incarnation
             // Two more ways, because the handshake follows the handshake.
-            let handshake = 2 * network.links[network.link(of: place)].delay
-            network.send(.connected(handshake(of: node, at: timeline.now)), over: place, after: handshake, &timeline)
+            let handshake = 2 * network.links[network.link(of: index)].delay
+            network.send(.connected(handshake(of: node, at: timeline.now)), over: index, after: handshake, &timeline)
         case .command(let command, let attempt):
             let isLook = command.operation == .ask(.identity)
             let reply =
-                isLook ? probe(node, at: timeline.now) : execute(command, attempt, place, &network, &timeline)
-            if !network.connections[place].isClosedByClient {
+                isLook ? probe(node, at: timeline.now) : execute(command, attempt, index, &network, &timeline)
+            if !network.connections[index].isClosedByClient {
                 network.send(
                     .reply(Connection.Reply(answer: reply, verb: command.verb, attempt: attempt)),
-                    over: place,
+                    over: index,
                     after: max(nodes[node].busyUntil - timeline.now, 0) + Self.usualService, &timeline)
             }
-        case .subscribe(let isWanted, let resource): subscribe(place, to: resource, isWanted, &network, &timeline)
+        case .subscribe(let isWanted, let resource): subscribe(index, to: resource, isWanted, &network, &timeline)
         case .close:
-            network.free(place)
+            network.free(index)
         }
     }
 
     /// Lets a deposed primary answer. Its keys are not in the history, because they keep no new connection out.
     private mutating func takeAsDeposed(
-        _ message: Connection.ToNode, _ place: Int, _ network: inout Network, _ timeline: inout Timeline
+        _ message: Connection.ToNode, _ index: Int, _ network: inout Network, _ timeline: inout Timeline
     ) {
         guard case .command(let command, let attempt) = message else {
-            return take(message, place, &network, &timeline)
+            return take(message, index, &network, &timeline)
         }
-        let node = network.connections[place].node
+        let node = network.connections[index].node
         let answer =
             command.operation == .ask(.identity)
             ? Answer.identity(.server(deposed[node]!.facts(as: node, at: timeline.now)))
@@ -153,9 +153,9 @@ extension Cluster {
         {
             timeline.record(.numberLost(node: node, resource: resource, number))
         }
-        guard !network.connections[place].isClosedByClient else { return }
+        guard !network.connections[index].isClosedByClient else { return }
         let reply = Connection.Reply(answer: answer, verb: command.verb, attempt: attempt)
-        network.send(.reply(reply), over: place, after: Self.usualService, &timeline)
+        network.send(.reply(reply), over: index, after: Self.usualService, &timeline)
     }
 
     /// The time that a healthy node takes for a command, in nanoseconds.
@@ -163,17 +163,17 @@ extension Cluster {
 
     /// Changes a subscription, and confirms it.
     private func subscribe(
-        _ place: Int, to resource: Int, _ isWanted: Bool, _ network: inout Network, _ timeline: inout Timeline
+        _ index: Int, to resource: Int, _ isWanted: Bool, _ network: inout Network, _ timeline: inout Timeline
     ) {
         let bit = UInt32(1) << UInt32(resource)
         if isWanted {
-            network.connections[place].subscriptions |= bit
+            network.connections[index].subscriptions |= bit
         } else {
-            network.connections[place].subscriptions &= ~bit
+            network.connections[index].subscriptions &= ~bit
         }
-        guard !network.connections[place].isClosedByClient else { return }
+        guard !network.connections[index].isClosedByClient else { return }
         network.send(
-            .push(isWanted ? .subscribed : .unsubscribed), over: place, &timeline)
+            .push(isWanted ? .subscribed : .unsubscribed), over: index, &timeline)
     }
 
     // MARK: Resets
@@ -187,23 +187,23 @@ extension Cluster {
     }
 
     /// Resets a connection. Some of the data under way arrives, the rest is lost.
-    private mutating func cut(_ place: Int, _ link: Int, _ network: inout Network, _ timeline: inout Timeline) {
-        guard place >= 0, !network.connections[place].isClosedByNode else { return }
-        timeline.mark(network.connections[place].role == .subscriptions ? .subscriptionLost : .connectionReset)
-        let node = network.connections[place].node
+    private mutating func cut(_ index: Int, _ link: Int, _ network: inout Network, _ timeline: inout Timeline) {
+        guard index >= 0, !network.connections[index].isClosedByNode else { return }
+        timeline.mark(network.connections[index].role == .subscriptions ? .subscriptionLost : .connectionReset)
+        let node = network.connections[index].node
         let random = network.random[link].next()
-        let replies = network.connections[place].toClient.messages.count
-        network.connections[place].toClient.messages.truncate(to: Int(random >> 32) % (replies + 1))
-        var survivors = Int(random & 0xffff) % (network.connections[place].toNode.messages.count + 1)
+        let replies = network.connections[index].toClient.messages.count
+        network.connections[index].toClient.messages.truncate(to: Int(random >> 32) % (replies + 1))
+        var survivors = Int(random & 0xffff) % (network.connections[index].toNode.messages.count + 1)
         while survivors > 0, nodes[node].power == .up, deposed[node] == nil, nodes[node].pauses == 0,
             network.links[link].blocksToNode == 0,
-            let next = network.connections[place].toNode.messages.popFirst()
+            let next = network.connections[index].toNode.messages.popFirst()
         {
             if case .command(let command, let attempt) = next.message, command.operation != .ask(.identity) {
-                _ = execute(command, attempt, place, &network, &timeline)
+                _ = execute(command, attempt, index, &network, &timeline)
             }
             survivors -= 1
         }
-        network.closeByNode(place, Connection.reset, &timeline)
+        network.closeByNode(index, Connection.reset, &timeline)
     }
 }

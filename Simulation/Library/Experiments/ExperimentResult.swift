@@ -19,8 +19,8 @@ package struct ExperimentResult: Sendable {
 
     /// Performs the run with this number. The order of runs does not matter.
     package mutating func run(_ number: Int) {
-        let (place, seed) = number.quotientAndRemainder(dividingBy: seeds)
-        let (point, series) = place.quotientAndRemainder(dividingBy: experiment.series.count)
+        let (index, seed) = number.quotientAndRemainder(dividingBy: seeds)
+        let (point, series) = index.quotientAndRemainder(dividingBy: experiment.series.count)
         experiment.run(first + UInt64(seed), point: point, series: series, into: &cells[point][series])
     }
 
@@ -31,8 +31,8 @@ package struct ExperimentResult: Sendable {
     }
 
     /// Runs that broke a promise without a broken assumption, and their places.
-    package var violated: [(place: String, failure: Tally.Failure)] {
-        var all: [(place: String, failure: Tally.Failure)] = []
+    package var violated: [(index: String, failure: Tally.Failure)] {
+        var all: [(index: String, failure: Tally.Failure)] = []
         for (point, row) in zip(experiment.points, cells) {
             for (series, cell) in zip(experiment.series, row) {
                 all += cell.violated.sorted { $0.schedule.seed < $1.schedule.seed }

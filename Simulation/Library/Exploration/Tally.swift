@@ -59,7 +59,7 @@ package struct Tally: Sendable {
         }
         unexplainedGrants += outcome.unexplainedGrants
         unexplainedFencedGrants += outcome.unexplainedFencedGrants
-        for index in checked.indices { checked[index] += outcome.checked[index] }
+        for position in checked.indices { checked[position] += outcome.checked[position] }
         events += outcome.events
         duration += outcome.duration
         faults += schedule.faults.count
@@ -67,7 +67,7 @@ package struct Tally: Sendable {
         margins[outcome.leastMargin.map { min(max($0, 0), 8) } ?? 9] += 1
         // A sum, so that the order in which threads finish does not matter.
         hash &+= outcome.hash
-        for oracle in Set(outcome.violations.map(\.oracle)) { failures[oracle.place] += 1 }
+        for oracle in Set(outcome.violations.map(\.oracle)) { failures[oracle.index] += 1 }
         guard let worst = outcome.worst else { return }
         let failure = Failure(schedule: schedule, violation: worst)
         if outcome.verdict == .violated { violated.append(failure) } else { inconclusive.append(failure) }
@@ -101,9 +101,9 @@ package struct Tally: Sendable {
     }
 
     /// How often an oracle checked something.
-    package func checked(by oracle: Oracle) -> Int { checked[oracle.place] }
+    package func checked(by oracle: Oracle) -> Int { checked[oracle.index] }
     /// The number of runs in which an oracle failed.
-    package func failures(of oracle: Oracle) -> Int { failures[oracle.place] }
+    package func failures(of oracle: Oracle) -> Int { failures[oracle.index] }
 
     /// Whether too little happened for the verdict to mean anything.
     package var isVacuous: Bool { grants < runs * 2 }

@@ -35,7 +35,7 @@ struct Network: Sendable {
     /// The number of the link between a client and a node.
     func link(_ client: Int, _ node: Int) -> Int { client * nodes + node }
 
-    func link(of place: Int) -> Int { link(connections[place].client, connections[place].node) }
+    func link(of index: Int) -> Int { link(connections[index].client, connections[index].node) }
 
     /// Whether an arrival is for the present use of its connection's place in the table.
     @inline(__always)
@@ -64,35 +64,35 @@ extension Network {
 
     /// Sends a message from the client after a delay.
     mutating func send(
-        _ message: Connection.ToNode, over place: Int, after delay: Int64 = 0, _ timeline: inout Timeline
+        _ message: Connection.ToNode, over index: Int, after delay: Int64 = 0, _ timeline: inout Timeline
     ) {
-        connections[place].toNode.append(message, arrival: timeline.now + delay + transit(link(of: place)))
-        scheduleToNode(place, &timeline)
+        connections[index].toNode.append(message, arrival: timeline.now + delay + transit(link(of: index)))
+        scheduleToNode(index, &timeline)
     }
 
     /// Sends a message from the node after a delay.
     mutating func send(
-        _ message: Connection.ToClient, over place: Int, after delay: Int64 = 0, _ timeline: inout Timeline
+        _ message: Connection.ToClient, over index: Int, after delay: Int64 = 0, _ timeline: inout Timeline
     ) {
-        connections[place].toClient.append(message, arrival: timeline.now + delay + transit(link(of: place)))
-        scheduleToClient(place, &timeline)
+        connections[index].toClient.append(message, arrival: timeline.now + delay + transit(link(of: index)))
+        scheduleToClient(index, &timeline)
     }
 
     /// Schedules an event at the arrival of the oldest message to the node, but not before `time`.
-    mutating func scheduleToNode(_ place: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
-        guard !connections[place].toNode.isScheduled, let arrival = connections[place].toNode.nextArrival else {
+    mutating func scheduleToNode(_ index: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
+        guard !connections[index].toNode.isScheduled, let arrival = connections[index].toNode.nextArrival else {
             return
         }
-        connections[place].toNode.isScheduled = true
-        timeline.add(.toNode, place, connections[place].generation, at: max(arrival, time, timeline.now))
+        connections[index].toNode.isScheduled = true
+        timeline.add(.toNode, index, connections[index].generation, at: max(arrival, time, timeline.now))
     }
 
-    mutating func scheduleToClient(_ place: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
-        guard !connections[place].toClient.isScheduled, let arrival = connections[place].toClient.nextArrival else {
+    mutating func scheduleToClient(_ index: Int, notBefore time: Int64 = 0, _ timeline: inout Timeline) {
+        guard !connections[index].toClient.isScheduled, let arrival = connections[index].toClient.nextArrival else {
             return
         }
-        connections[place].toClient.isScheduled = true
-        timeline.add(.toClient, place, connections[place].generation, at: max(arrival, time, timeline.now))
+        connections[index].toClient.isScheduled = true
+        timeline.add(.toClient, index, connections[index].generation, at: max(arrival, time, timeline.now))
     }
 }
 
@@ -104,63 +104,63 @@ extension Network {
         _ client: Int, _ node: Int, nodeOfClient: Int, _ id: ConnectionID, for role: Connection.Role,
         _ timeline: inout Timeline
     ) {
-        let place: Int
+        let index: Int
         if let free = freeConnections.popLast() {
-            place = free
+            index = free
         } else {
-            place = connections.count
+            index = connections.count
             connections.append(Connection())
         }
         connectionCount += 1
-        connections[place].isInUse = true
-        connections[place].client = client
-        connections[place].node = node
-        connections[place].nodeOfClient = nodeOfClient
-        connections[place].id = id
-        connections[place].serial = connectionCount
-        connections[place].role = role
-        links[link(client, node)][role] = place
-        send(.hello, over: place, &timeline)
+        connections[index].isInUse = true
+        connections[index].client = client
+        connections[index].node = node
+        connections[index].nodeOfClient = nodeOfClient
+        connections[index].id = id
+        connections[index].serial = connectionCount
+        connections[index].role = role
+        links[link(client, node)][role] = index
+        send(.hello, over: index, &timeline)
     }
 
     /// Frees a connection that is gone at both ends.
-    mutating func free(_ place: Int) {
-        let generation = connections[place].generation
-        connections[place] = Connection()
-        connections[place].generation = generation &+ 1
-        freeConnections.append(place)
+    mutating func free(_ index: Int) {
+        let generation = connections[index].generation
+        connections[index] = Connection()
+        connections[index].generation = generation &+ 1
+        freeConnections.append(index)
     }
     /// Closes the client's end. Its sent messages are still delivered, and answers are dropped.
-    mutating func closeByClient(_ place: Int, _ timeline: inout Timeline) {
-        connections[place].isClosedByClient = true
-        if connections[place].isClosedByNode { free(place) } else { send(.close, over: place, &timeline) }
+    mutating func closeByClient(_ index: Int, _ timeline: inout Timeline) {
+        connections[index].isClosedByClient = true
+        if connections[index].isClosedByNode { free(index) } else { send(.close, over: index, &timeline) }
     }
 
     /// Closes the node's end. Its kernel reports this to the client.
-    mutating func closeByNode(_ place: Int, _ reason: String, _ timeline: inout Timeline) {
-        connections[place].isClosedByNode = true
-        connections[place].toNode.messages.removeAll()
-        if connections[place].isClosedByClient { return free(place) }
-        send(.closed(reason), over: place, &timeline)
+    mutating func closeByNode(_ index: Int, _ reason: String, _ timeline: inout Timeline) {
+        connections[index].isClosedByNode = true
+        connections[index].toNode.messages.removeAll()
+        if connections[index].isClosedByClient { return free(index) }
+        send(.closed(reason), over: index, &timeline)
     }
 
     /// Closes all accepted connections after the death of the node's process, as its kernel does.
     mutating func closeAll(of node: Int, incarnation: UInt32? = nil, _ timeline: inout Timeline) {
-        for place in connections.indices
-        where connections[place].isInUse && connections[place].node == node && !connections[place].isClosedByNode
-            && connections[place].incarnation != nil
-            && connections[place].incarnation == incarnation ?? connections[place].incarnation
+        for index in connections.indices
+        where connections[index].isInUse && connections[index].node == node && !connections[index].isClosedByNode
+            && connections[index].incarnation != nil
+            && connections[index].incarnation == incarnation ?? connections[index].incarnation
         {
-            closeByNode(place, "the node closed the connection", &timeline)
+            closeByNode(index, "the node closed the connection", &timeline)
         }
     }
 
     /// The connections that are subscribed to a resource's channel on the node, in this incarnation of the node.
     func subscribers(to resource: Int, on node: Int, incarnation: UInt32) -> [Int] {
         let bit = UInt32(1) << UInt32(resource)
-        return connections.indices.filter { place in
-            connections[place].subscriptions & bit != 0 && connections[place].isInUse && connections[place].node == node
-                && !connections[place].isClosedByNode && connections[place].incarnation == incarnation
+        return connections.indices.filter { index in
+            connections[index].subscriptions & bit != 0 && connections[index].isInUse && connections[index].node == node
+                && !connections[index].isClosedByNode && connections[index].incarnation == incarnation
         }
     }
 }
@@ -180,37 +180,37 @@ extension Network {
         if direction != .toNode { links[link].blocksToClient -= 1 }
         let toNode = direction != .toClient && links[link].blocksToNode == 0
         let toClient = direction != .toNode && links[link].blocksToClient == 0
-        for place in connections.indices where connections[place].isInUse && self.link(of: place) == link {
-            if toNode { retryToNode(place, &timeline) }
-            if toClient, connections[place].toClient.blockedSince >= 0 {
+        for index in connections.indices where connections[index].isInUse && self.link(of: index) == link {
+            if toNode { retryToNode(index, &timeline) }
+            if toClient, connections[index].toClient.blockedSince >= 0 {
                 let next = Retransmission.next(
-                    after: connections[place].toClient.blockedSince, notBefore: timeline.now)
-                scheduleToClient(place, notBefore: next, &timeline)
+                    after: connections[index].toClient.blockedSince, notBefore: timeline.now)
+                scheduleToClient(index, notBefore: next, &timeline)
             }
         }
     }
 
-    private mutating func retryToNode(_ place: Int, _ timeline: inout Timeline) {
-        guard connections[place].toNode.blockedSince >= 0 else { return }
-        let next = Retransmission.next(after: connections[place].toNode.blockedSince, notBefore: timeline.now)
-        scheduleToNode(place, notBefore: next, &timeline)
+    private mutating func retryToNode(_ index: Int, _ timeline: inout Timeline) {
+        guard connections[index].toNode.blockedSince >= 0 else { return }
+        let next = Retransmission.next(after: connections[index].toNode.blockedSince, notBefore: timeline.now)
+        scheduleToNode(index, notBefore: next, &timeline)
     }
 
     /// Delivers waiting messages to a node that runs again or has power again.
     mutating func deliverWaiting(toNode node: Int, _ timeline: inout Timeline) {
-        for place in connections.indices where connections[place].isInUse && connections[place].node == node {
-            if connections[place].toNode.blockedSince < 0 {
-                scheduleToNode(place, &timeline)
-            } else if links[link(of: place)].blocksToNode == 0 {
-                retryToNode(place, &timeline)
+        for index in connections.indices where connections[index].isInUse && connections[index].node == node {
+            if connections[index].toNode.blockedSince < 0 {
+                scheduleToNode(index, &timeline)
+            } else if links[link(of: index)].blocksToNode == 0 {
+                retryToNode(index, &timeline)
             }
         }
     }
 
     /// Delivers waiting messages to a client that runs again.
     mutating func deliverWaiting(toClient client: Int, _ timeline: inout Timeline) {
-        for place in connections.indices where connections[place].isInUse && connections[place].client == client {
-            if connections[place].toClient.blockedSince < 0 { scheduleToClient(place, &timeline) }
+        for index in connections.indices where connections[index].isInUse && connections[index].client == client {
+            if connections[index].toClient.blockedSince < 0 { scheduleToClient(index, &timeline) }
         }
     }
 }

@@ -65,8 +65,8 @@ package enum Explanation {
                     + "\(Format.count(outcome.attempts, "attempt"))."
             ]
         }
-        let place = "\(worst.oracle.rawValue) at \(Format.seconds(worst.at))"
-        var lines = [place + (afterMessage ? "." : ": \(worst.message).")]
+        let index = "\(worst.oracle.rawValue) at \(Format.seconds(worst.at))"
+        var lines = [index + (afterMessage ? "." : ": \(worst.message).")]
         if let breach = worst.violatedAssumption {
             let first =
                 breach.at < breach.latest ? ", and first at \(Format.seconds(breach.at)) by \(breach.subject)" : ""

@@ -105,13 +105,13 @@ struct Picture {
         var bars: [Bar] = []
         var open: [Int] = Array(repeating: -1, count: schedule.options.nodes * schedule.options.resources)
         for record in trace where record.kind == .key {
-            let place = record.node * schedule.options.resources + record.resource
-            if open[place] >= 0 {
-                bars[open[place]].to = min(bars[open[place]].to, record.at)
-                open[place] = -1
+            let index = record.node * schedule.options.resources + record.resource
+            if open[index] >= 0 {
+                bars[open[index]].to = min(bars[open[index]].to, record.at)
+                open[index] = -1
             }
             guard record.attempt >= 0 else { continue }
-            open[place] = bars.count
+            open[index] = bars.count
             bars.append(
                 Bar(
                     node: record.node, resource: record.resource, attempt: record.attempt, from: record.at,
@@ -132,30 +132,30 @@ struct Picture {
     private var beliefs: [Belief] {
         var beliefs: [Belief] = []
         /// The places of the latest beliefs of attempts. Searching for them would be slow in long runs.
-        var places: [Int64: Int] = [:]
+        var entries: [Int64: Int] = [:]
         for record in trace where record.kind == .believe || record.kind == .disbelieve {
             let key = Int64(record.client) << 32 | Int64(UInt32(bitPattern: record.attempt))
-            let place = places[key]
+            let index = entries[key]
             switch record.kind {
             case .believe:
-                if let place, beliefs[place].ending.isEmpty {
-                    beliefs[place].to = record.value
+                if let index, beliefs[index].ending.isEmpty {
+                    beliefs[index].to = record.value
                 } else {
-                    places[key] = beliefs.count
+                    entries[key] = beliefs.count
                     beliefs.append(
                         Belief(
                             client: record.client, resource: record.resource, attempt: record.attempt, from: record.at,
                             to: record.value))
                 }
             case .disbelieve:
-                guard let place else { break }
-                beliefs[place].to = min(beliefs[place].to, record.at)
-                beliefs[place].ending = record.text
+                guard let index else { break }
+                beliefs[index].to = min(beliefs[index].to, record.at)
+                beliefs[index].ending = record.text
             default: break
             }
         }
         // A belief that was still open when the run was stopped is shown until its planned end.
-        for index in beliefs.indices where beliefs[index].ending.isEmpty { beliefs[index].ending = "its end" }
+        for position in beliefs.indices where beliefs[position].ending.isEmpty { beliefs[position].ending = "its end" }
         return beliefs
     }
 

@@ -69,15 +69,15 @@ struct EventQueue: Sendable {
         let item = Item(
             time: time, sequence: sequence, kind: kind, subject: Int32(truncatingIfNeeded: subject), number: number)
         sequence += 1
-        var place = heap.count
+        var index = heap.count
         heap.append(item)
-        while place > 0 {
-            let parent = (place - 1) / 4
+        while index > 0 {
+            let parent = (index - 1) / 4
             guard item.precedes(heap[parent]) else { break }
-            heap[place] = heap[parent]
-            place = parent
+            heap[index] = heap[parent]
+            index = parent
         }
-        heap[place] = item
+        heap[index] = item
     }
 
     mutating func popFirst() -> Item? {
@@ -85,9 +85,9 @@ struct EventQueue: Sendable {
         let last = heap.removeLast()
         let count = heap.count
         guard count > 0 else { return first }
-        var place = 0
+        var index = 0
         while true {
-            let child = 4 * place + 1
+            let child = 4 * index + 1
             guard child < count else { break }
             var least = child
             var next = child + 1
@@ -97,10 +97,10 @@ struct EventQueue: Sendable {
                 next += 1
             }
             guard heap[least].precedes(last) else { break }
-            heap[place] = heap[least]
-            place = least
+            heap[index] = heap[least]
+            index = least
         }
-        heap[place] = last
+        heap[index] = last
         return first
     }
 }

@@ -4,31 +4,31 @@ internal import RedlockCore
 struct Agenda<Item: AnyObject> {
     private var queue = DeadlineQueue()
     private var items: [Item?] = []
-    private var places: [ObjectIdentifier: Int] = [:]
-    private var freePlaces: [Int] = []
+    private var entries: [ObjectIdentifier: Int] = [:]
+    private var freeIndices: [Int] = []
 
-    var count: Int { places.count }
+    var count: Int { entries.count }
     var nextTime: Instant? { queue.first?.deadline }
 
     /// Adds an item that is not in the agenda. `time` must be before `distantFuture`.
     mutating func add(_ item: Item, at time: Instant) {
-        let place = freePlaces.popLast() ?? items.count
-        if place == items.count { items.append(item) } else { items[place] = item }
-        places[ObjectIdentifier(item)] = place
-        queue.set(place, to: time)
+        let index = freeIndices.popLast() ?? items.count
+        if index == items.count { items.append(item) } else { items[index] = item }
+        entries[ObjectIdentifier(item)] = index
+        queue.set(index, to: time)
     }
 
     /// Removes the item, if it is in the agenda.
     mutating func remove(_ item: Item) {
-        guard let place = places.removeValue(forKey: ObjectIdentifier(item)) else { return }
-        queue.set(place, to: .distantFuture)
-        items[place] = nil
-        freePlaces.append(place)
+        guard let index = entries.removeValue(forKey: ObjectIdentifier(item)) else { return }
+        queue.set(index, to: .distantFuture)
+        items[index] = nil
+        freeIndices.append(index)
     }
 
     /// Removes and returns the earliest item; nil if none is due at this time.
     mutating func take(dueAt time: Instant) -> Item? {
-        guard let first = queue.first, first.deadline <= time, let item = items[first.place] else { return nil }
+        guard let first = queue.first, first.deadline <= time, let item = items[first.index] else { return nil }
         remove(item)
         return item
     }

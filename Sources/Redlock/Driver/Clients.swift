@@ -16,46 +16,46 @@ struct Client {
     var lease: LeaseState? { if case .lease(let lease) = recipient { lease } else { nil } }
 }
 
-/// The clients of all locks, by the locks' places.
+/// The clients of all locks, by the locks' indices.
 struct Clients {
-    private struct Place {
+    private struct Entry {
         /// That of the client's lock.
         var generation: UInt32 = 0
         var client: Client?
     }
 
-    private var places: [Place] = []
+    private var entries: [Entry] = []
     private var count = 0
 
     subscript(_ lock: LockID) -> Client? {
-        place(of: lock).flatMap { places[$0].client }
+        index(of: lock).flatMap { entries[$0].client }
     }
 
     /// The lease of a lock, without a copy of its client.
     func lease(of lock: LockID) -> LeaseState? {
-        place(of: lock).flatMap { places[$0].client?.lease }
+        index(of: lock).flatMap { entries[$0].client?.lease }
     }
 
     mutating func insert(_ request: LockRequest, of resource: Resource, as lock: LockID) {
-        while places.count <= lock.place { places.append(Place()) }
+        while entries.count <= lock.index { entries.append(Entry()) }
         count += 1
         let client = Client(resource: resource, number: count, recipient: .request(request))
-        places[Int(lock.place)] = Place(generation: lock.generation, client: client)
+        entries[Int(lock.index)] = Entry(generation: lock.generation, client: client)
     }
 
     /// Returns the request of a lock that is granted now; nil if the lock no longer exists.
     mutating func replaceRequest(of lock: LockID, by lease: LeaseState) -> LockRequest? {
-        guard let place = place(of: lock) else { return nil }
-        defer { places[place].client?.recipient = .lease(lease) }
-        return places[place].client?.request
+        guard let index = index(of: lock) else { return nil }
+        defer { entries[index].client?.recipient = .lease(lease) }
+        return entries[index].client?.request
     }
 
     mutating func remove(_ lock: LockID) -> Client? {
-        place(of: lock).flatMap { places[$0].client.take() }
+        index(of: lock).flatMap { entries[$0].client.take() }
     }
 
-    private func place(of lock: LockID) -> Int? {
-        let place = Int(lock.place)
-        return place < places.count && places[place].generation == lock.generation ? place : nil
+    private func index(of lock: LockID) -> Int? {
+        let index = Int(lock.index)
+        return index < entries.count && entries[index].generation == lock.generation ? index : nil
     }
 }

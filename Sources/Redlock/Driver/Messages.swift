@@ -29,10 +29,10 @@ extension Refusal {
 
     /// The message; if several resources were asked for, it names the first that was taken.
     func message(on resource: Resource) -> String {
-        guard reason == .heldByAnother, ahead == nil, let place = takenName.map(Int.init),
-            resource.all.indices.contains(place)
+        guard reason == .heldByAnother, ahead == nil, let index = takenName.map(Int.init),
+            resource.all.indices.contains(index)
         else { return message }
-        return "another client, or another task of this process, holds '\(resource.all[place])'"
+        return "another client, or another task of this process, holds '\(resource.all[index])'"
     }
 
     private var messageWithoutPause: String {

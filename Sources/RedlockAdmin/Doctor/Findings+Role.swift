@@ -48,13 +48,13 @@ extension NodeFindings {
     /// The servers behind Sentinels or a cluster, and what a failover costs.
     package static func topology(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
         guard let topology = server.topology else { return [] }
-        let places = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
+        let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
         let pause = Rules().quarantineLength(maximumTTL: expected.maximumTTL, partsPerMillion: 10_000).secondsText
         let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
         var findings = [
             Finding(
-                .note, .topology, seen: "{it is|each is} \(kind), with the locks on \(places.joined(separator: ", "))",
+                .note, .topology, seen: "{it is|each is} \(kind), with the locks on \(entries.joined(separator: ", "))",
                 risk: expected.quarantines
                     ? "After \(event), holders keep their locks, and new locks wait for \(pause)."
                     : "With the quarantine off, \(event) can give a lock two holders.",

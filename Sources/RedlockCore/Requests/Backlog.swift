@@ -14,30 +14,30 @@ struct Backlog: Sendable {
     /// Whether an overload was reported since the backlog was last empty.
     private var isReported = false
 
-    var firstExtension: (deadline: Instant, place: Int)? { extensions.first }
-    var firstAttempt: Int? { attempts.first?.place }
+    var firstExtension: (deadline: Instant, index: Int)? { extensions.first }
+    var firstAttempt: Int? { attempts.first?.index }
     var attemptCount: Int { attempts.count }
 
-    func hasExtension(_ place: Int) -> Bool { extensions.contains(place) }
-    func hasAttempt(_ place: Int) -> Bool { attempts.contains(place) }
+    func hasExtension(_ index: Int) -> Bool { extensions.contains(index) }
+    func hasAttempt(_ index: Int) -> Bool { attempts.contains(index) }
 
     /// Adds the extension of a lease, or moves it.
-    mutating func addExtension(_ place: Int, due: Instant) {
-        precondition(!hasAttempt(place), "a request waits for room for one thing")
-        extensions.set(place, to: due)
+    mutating func addExtension(_ index: Int, due: Instant) {
+        precondition(!hasAttempt(index), "a request waits for room for one thing")
+        extensions.set(index, to: due)
         isEmpty = false
     }
 
-    mutating func addAttempt(_ place: Int, requestedAt: Instant) {
-        precondition(!hasExtension(place), "a lease makes no attempt")
-        attempts.set(place, to: requestedAt)
+    mutating func addAttempt(_ index: Int, requestedAt: Instant) {
+        precondition(!hasExtension(index), "a lease makes no attempt")
+        attempts.set(index, to: requestedAt)
         isEmpty = false
     }
 
     /// Takes a request out, if it is here.
-    mutating func remove(_ place: Int) {
-        extensions.set(place, to: .distantFuture)
-        attempts.set(place, to: .distantFuture)
+    mutating func remove(_ index: Int) {
+        extensions.set(index, to: .distantFuture)
+        attempts.set(index, to: .distantFuture)
         if attempts.count == 0 { pace = Pace() }
         isEmpty = extensions.count == 0 && attempts.count == 0
         if isEmpty { (isReported, hasExtendedLast) = (false, false) }

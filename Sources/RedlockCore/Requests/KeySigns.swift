@@ -15,7 +15,7 @@ extension Requests {
     /// What a node's answer to an extension or a release says about our key; nil if that is nothing new.
     ///
     /// A node that was restarted since it granted does not count here, because the quarantine covers that case.
-    func keySign(_ vote: Vote, of node: Int, _ place: Int, _ nodes: borrowing Nodes, at context: borrowing Context)
+    func keySign(_ vote: Vote, of node: Int, _ index: Int, _ nodes: borrowing Nodes, at context: borrowing Context)
         -> KeySign?
     {
         guard policy.noticesLostKeys else { return nil }
@@ -23,7 +23,7 @@ extension Requests {
         case .granted:
             return .present
         case .missing, .heldByAnother:
-            guard let keys = locks[place].hold?.value.keys(on: node), let early = keys.left(at: context),
+            guard let keys = locks[index].hold?.value.keys(on: node), let early = keys.left(at: context),
                 !nodes.hasLostData(node, since: keys.wonAt)
             else { return nil }
             return .gone(early: early)
@@ -34,24 +34,24 @@ extension Requests {
 
     /// What a node's answer to a release says about our key. That the node had the key and deleted it is normal, and
     /// matters only if another node did not have it.
-    func keySign(ofRelease vote: Vote, _ node: Int, _ place: Int, _ nodes: borrowing Nodes, at context: borrowing Context)
+    func keySign(ofRelease vote: Vote, _ node: Int, _ index: Int, _ nodes: borrowing Nodes, at context: borrowing Context)
         -> KeySign?
     {
-        if case .granted = vote, locks[place].readHold(\.activity.keyAnswers.gone.isEmpty) != false { return nil }
-        return keySign(vote, of: node, place, nodes, at: context)
+        if case .granted = vote, locks[index].readHold(\.activity.keyAnswers.gone.isEmpty) != false { return nil }
+        return keySign(vote, of: node, index, nodes, at: context)
     }
 
     /// Checks what a vote on an attempt says about the key of a lost lease of this process that is not released. A node
     /// that grants does not have that key any more. Returns the vote as it counts.
     mutating func checkLostLeases(
-        _ vote: Vote, of node: Int, _ place: Int, number: UInt32, remaining: Nanoseconds?, _ nodes: inout Nodes,
+        _ vote: Vote, of node: Int, _ index: Int, number: UInt32, remaining: Nanoseconds?, _ nodes: inout Nodes,
         _ waiting: inout Waiting, _ batch: inout Batch
     ) -> Vote {
         guard policy.noticesLostKeys else { return vote }
-        let askedAt = locks[place].attempt?.askedAt ?? batch.now
-        let ownerID = locks[place].readAttempt(\.ownerID)
+        let askedAt = locks[index].attempt?.askedAt ?? batch.now
+        let ownerID = locks[index].readAttempt(\.ownerID)
         // A request that adopts the lease has its owner ID, and is no successor.
-        for lost in lostLeases.overlapping(locks[place].request) where locks[lost].readAttempt(\.ownerID) != ownerID {
+        for lost in lostLeases.overlapping(locks[index].request) where locks[lost].readAttempt(\.ownerID) != ownerID {
             // If a quorum lost the keys of a lease, that says more than one node does.
             guard case .lost(let hold, let reason) = locks[lost].state, reason != .taken,
                 let keys = hold.value.keys(on: node), let early = keys.left(at: batch.context),
@@ -64,7 +64,7 @@ extension Requests {
             case .granted, .fencingTokenTooLow: sign = .gone(early: early)
             case .heldByAnother:
                 // With several names, the key that is taken may be that of another name.
-                guard let remaining, locks[place].request.mode != .several, locks[lost].request.mode != .several else {
+                guard let remaining, locks[index].request.mode != .several, locks[lost].request.mode != .several else {
                     continue
                 }
                 // A key that lives longer may be another's. Or it is ours, after a late command or an extension that failed.
@@ -83,13 +83,13 @@ extension Requests {
     /// Checks a vote on a raise. A node that granted the attempt a moment ago, and does not have the key any more, lost
     /// it before its time.
     mutating func checkKeyOfRaise(
-        _ vote: Vote, of node: Int, _ place: Int, attempt number: UInt32, _ nodes: inout Nodes,
+        _ vote: Vote, of node: Int, _ index: Int, attempt number: UInt32, _ nodes: inout Nodes,
         _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         guard vote == .missing || vote == .heldByAnother, policy.noticesLostKeys,
-            case .acquiring(let box) = locks[place].state, box.value.number == number
+            case .acquiring(let box) = locks[index].state, box.value.number == number
         else { return }
-        let ttl = locks[place].request.ttl
+        let ttl = locks[index].request.ttl
         let attempt = box.value
         let early = attempt.start + (ttl - policy.drift(of: ttl)) - batch.now
         // If no other node has the key, somebody deleted it.
@@ -105,14 +105,14 @@ extension Requests {
         _ sign: KeySign, of node: Int, _ lock: LockID, round: UInt32, _ nodes: inout Nodes, _ waiting: inout Waiting,
         _ batch: inout Batch
     ) {
-        guard let place = locks.place(of: lock) else { return }
-        if case .gone = sign, let loss = locks[place].loseIfUnguarded(policy) {
-            reportLoss(loss, place, &batch)
+        guard let index = locks.index(of: lock) else { return }
+        if case .gone = sign, let loss = locks[index].loseIfUnguarded(policy) {
+            reportLoss(loss, index, &batch)
         }
-        let gone = locks[place].changeHold { $0.countKeySign(sign, on: node, round: round) } ?? NodeSet()
+        let gone = locks[index].changeHold { $0.countKeySign(sign, on: node, round: round) } ?? NodeSet()
         for node in gone {
             distrustForLostKey(
-                on: node, early: locks[place].hold?.value.activity.keyAnswers.early ?? .zero, &nodes, &waiting, &batch)
+                on: node, early: locks[index].hold?.value.activity.keyAnswers.early ?? .zero, &nodes, &waiting, &batch)
         }
     }
 

@@ -1,10 +1,10 @@
-/// The lock requests that are being served, by place, and those that changed since the engine last followed up.
+/// The lock requests that are being served, by index, and those that changed since the engine last followed up.
 ///
-/// Code that changes a machine uses the subscript or ``count(in:_:)``, which record the change. So one place follows up every change:
+/// Code that changes a machine uses the subscript or ``count(in:_:)``, which record the change. So one function follows up every change:
 /// ``Requests/applyChanges(_:_:)``.
 struct LockTable: Sendable {
-    /// What is kept about a place beside its machine.
-    struct Place: Sendable {
+    /// What is kept about an index beside its machine.
+    struct Entry: Sendable {
         var generation: UInt32 = 0
         var isUsed = false
         var isChanged = false
@@ -12,14 +12,14 @@ struct LockTable: Sendable {
         var isHeld = false
     }
 
-    /// The last request of a place. After it the place stays empty, because a name that came twice could release another lease.
+    /// The last request of an index. After it the index stays empty, because a name that came twice could release another lease.
     var lastGeneration = UInt32.max
-    /// The most places. Only tests change it.
+    /// The most indices. Only tests change it.
     var capacity = Limits.locks
     private var machines: [LockMachine] = []
-    private var places: [Place] = []
+    private var entries: [Entry] = []
     private var free: [Int32] = []
-    /// Places whose machines changed, in the order of their first change.
+    /// Indices whose machines changed, in the order of their first change.
     private var changed: [Int] = []
     /// How many of these have been followed up.
     private var followedUp = 0
@@ -29,53 +29,53 @@ struct LockTable: Sendable {
     private(set) var heldCount = 0
 
     /// The number of requests that are not decided yet. It looks at all of them.
-    var waitingCount: Int { places.indices.count { places[$0].isUsed && machines[$0].isUndecided } }
+    var waitingCount: Int { entries.indices.count { entries[$0].isUsed && machines[$0].isUndecided } }
 
     var hasChanges: Bool { followedUp < changed.count }
 
-    /// All places, in use or free.
-    var indices: Range<Int> { places.indices }
+    /// All indices, in use or free.
+    var indices: Range<Int> { entries.indices }
 
-    /// The machine in a place that is in use.
-    subscript(place: Int) -> LockMachine {
-        @inline(__always) _read { yield machines[place] }
+    /// The machine in an index that is in use.
+    subscript(index: Int) -> LockMachine {
+        @inline(__always) _read { yield machines[index] }
         @inline(__always) _modify {
-            scheduleFollowUp(of: place)
-            yield &machines[place]
+            scheduleFollowUp(of: index)
+            yield &machines[index]
         }
     }
 
     /// Changes a machine by a vote. If its attempt or its release stays open, nothing follows from that. Four votes of ten are such.
     @inline(__always)
-    mutating func count<Result>(in place: Int, _ vote: (inout LockMachine) -> Result) -> Result {
-        let wasOpen = machines[place].awaitsVotes
-        let result = vote(&machines[place])
-        if !wasOpen || !machines[place].awaitsVotes { scheduleFollowUp(of: place) }
+    mutating func count<Result>(in index: Int, _ vote: (inout LockMachine) -> Result) -> Result {
+        let wasOpen = machines[index].awaitsVotes
+        let result = vote(&machines[index])
+        if !wasOpen || !machines[index].awaitsVotes { scheduleFollowUp(of: index) }
         return result
     }
 
-    /// Notes that the machine in this place changed, and must be followed up.
+    /// Notes that the machine in this index changed, and must be followed up.
     @inline(__always)
-    mutating func scheduleFollowUp(of place: Int) {
-        guard !places[place].isChanged else { return }
-        precondition(places[place].isUsed, "only a request that is served changes")
-        places[place].isChanged = true
-        changed.append(place)
+    mutating func scheduleFollowUp(of index: Int) {
+        guard !entries[index].isChanged else { return }
+        precondition(entries[index].isUsed, "only a request that is served changes")
+        entries[index].isChanged = true
+        changed.append(index)
     }
 
-    func isUsed(_ place: Int) -> Bool { places[place].isUsed }
+    func isUsed(_ index: Int) -> Bool { entries[index].isUsed }
 
-    /// The place of a request; nil if it is not being served.
-    func place(of lock: LockID) -> Int? {
-        let place = Int(lock.place)
-        guard place < places.count, places[place].generation == lock.generation, places[place].isUsed else {
+    /// The index of a request; nil if it is not being served.
+    func index(of lock: LockID) -> Int? {
+        let index = Int(lock.index)
+        guard index < entries.count, entries[index].generation == lock.generation, entries[index].isUsed else {
             return nil
         }
-        return place
+        return index
     }
 
-    func lock(in place: Int) -> LockID {
-        LockID(generation: places[place].generation, place: Int32(place))
+    func lock(in index: Int) -> LockID {
+        LockID(generation: entries[index].generation, index: Int32(index))
     }
 }
 
@@ -84,45 +84,45 @@ struct LockTable: Sendable {
 extension LockTable {
     /// Returns a name for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
     mutating func newLock() -> LockID? {
-        while let place = free.popLast() {
-            guard places[Int(place)].generation < lastGeneration else { continue }
-            places[Int(place)].generation += 1
-            return lock(in: Int(place))
+        while let index = free.popLast() {
+            guard entries[Int(index)].generation < lastGeneration else { continue }
+            entries[Int(index)].generation += 1
+            return lock(in: Int(index))
         }
-        guard places.count < capacity else { return nil }
-        places.append(Place())
+        guard entries.count < capacity else { return nil }
+        entries.append(Entry())
         machines.append(.none)
-        return lock(in: places.count - 1)
+        return lock(in: entries.count - 1)
     }
 
     mutating func begin(_ lock: LockID, _ machine: consuming LockMachine) {
         precondition(
-            places[Int(lock.place)].generation == lock.generation, "a request has the latest name of its place")
-        let place = Int(lock.place)
-        precondition(!places[place].isUsed, "a lock's number is used once")
-        places[place].isUsed = true
-        machines[place] = consume machine
-        places[place].isChanged = true
-        changed.append(place)
+            entries[Int(lock.index)].generation == lock.generation, "a request has the latest name of its place")
+        let index = Int(lock.index)
+        precondition(!entries[index].isUsed, "a lock's number is used once")
+        entries[index].isUsed = true
+        machines[index] = consume machine
+        entries[index].isChanged = true
+        changed.append(index)
         count += 1
     }
 
     /// Frees the name of a request that is not served at all.
     mutating func giveBack(_ lock: LockID) {
-        precondition(!places[Int(lock.place)].isUsed, "a name in use is not given back")
-        free.append(lock.place)
+        precondition(!entries[Int(lock.index)].isUsed, "a name in use is not given back")
+        free.append(lock.index)
     }
 
     /// Follows up the next machine that changed, in the order of their first change; nil if none is left.
-    mutating func nextChange(at context: borrowing Context) -> (place: Int, LockMachine.FollowUp)? {
-        guard !changed.isEmpty, let place = popChanged() else { return nil }
-        places[place].isChanged = false
-        let followUp = machines[place].followUp(at: context)
-        if places[place].isHeld != followUp.isHeld {
-            places[place].isHeld = followUp.isHeld
+    mutating func nextChange(at context: borrowing Context) -> (index: Int, LockMachine.FollowUp)? {
+        guard !changed.isEmpty, let index = popChanged() else { return nil }
+        entries[index].isChanged = false
+        let followUp = machines[index].followUp(at: context)
+        if entries[index].isHeld != followUp.isHeld {
+            entries[index].isHeld = followUp.isHeld
             heldCount += followUp.isHeld ? 1 : -1
         }
-        return (place, followUp)
+        return (index, followUp)
     }
 
     private mutating func popChanged() -> Int? {
@@ -137,11 +137,11 @@ extension LockTable {
         return changed[followedUp - 1]
     }
 
-    mutating func end(_ place: Int) {
-        precondition(places[place].isUsed, "a request ends once")
-        machines[place].forget()
-        places[place].isUsed = false
-        free.append(Int32(place))
+    mutating func end(_ index: Int) {
+        precondition(entries[index].isUsed, "a request ends once")
+        machines[index].forget()
+        entries[index].isUsed = false
+        free.append(Int32(index))
         count -= 1
     }
 }

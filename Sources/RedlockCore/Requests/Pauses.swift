@@ -69,13 +69,13 @@ extension Requests {
     private var shortestPauseOfNode: Nanoseconds { max(Limits.shortestPause, policy.parameters.nodeTimeout) }
 
     /// The pauses since the round that a lease has its validity from.
-    private func pauses(in place: Int) -> Pauses.Sum? {
-        guard !pauses.isEmpty, let hold = locks[place].hold?.value else { return nil }
-        return pauses.sum(since: hold.guarding.keys.start, atLeast: shortestPause(of: locks[place].request))
+    private func pauses(in index: Int) -> Pauses.Sum? {
+        guard !pauses.isEmpty, let hold = locks[index].hold?.value else { return nil }
+        return pauses.sum(since: hold.guarding.keys.start, atLeast: shortestPause(of: locks[index].request))
     }
 
-    func explain(_ loss: inout Loss, _ place: Int) {
-        guard let pause = pauses(in: place), let hold = locks[place].hold?.value else { return }
+    func explain(_ loss: inout Loss, _ index: Int) {
+        guard let pause = pauses(in: index), let hold = locks[index].hold?.value else { return }
         switch loss.reason {
         case .expired, .notExtended:
             loss.votes = hold.votes(on: pause.end)
@@ -88,35 +88,35 @@ extension Requests {
         loss.pause = pause.length
     }
 
-    func explain(_ risk: inout RiskReport, _ place: Int) {
-        guard risk.risk == .notExtended, let pause = pauses(in: place), let hold = locks[place].hold?.value else {
+    func explain(_ risk: inout RiskReport, _ index: Int) {
+        guard risk.risk == .notExtended, let pause = pauses(in: index), let hold = locks[index].hold?.value else {
             return
         }
         risk.votes = hold.votes(on: pause.end)
         risk.pause = pause.length
     }
 
-    func explain(_ refusal: inout ExtensionRefusal, _ place: Int) {
+    func explain(_ refusal: inout ExtensionRefusal, _ index: Int) {
         switch refusal.reason {
         case .expired, .lost:
-            guard refusal.reason == .expired || locks[place].lossReason == .notExtended, let pause = pauses(in: place),
-                let hold = locks[place].hold?.value
+            guard refusal.reason == .expired || locks[index].lossReason == .notExtended, let pause = pauses(in: index),
+                let hold = locks[index].hold?.value
             else { return }
             refusal.votes = hold.votes(on: pause.end)
             refusal.pause = pause.length
         case .notExtended:
-            guard !pauses.isEmpty, let hold = locks[place].hold?.value else { return }
+            guard !pauses.isEmpty, let hold = locks[index].hold?.value else { return }
             refusal.pause = pauses.sum(since: hold.votesAskedAt, atLeast: shortestPauseOfNode)?.length
         case .released:
             return
         }
     }
 
-    func explain(_ refusal: inout Refusal, _ place: Int) {
-        guard !pauses.isEmpty, let attempt = locks[place].attempt else { return }
+    func explain(_ refusal: inout Refusal, _ index: Int) {
+        guard !pauses.isEmpty, let attempt = locks[index].attempt else { return }
         switch refusal.reason {
         case .expired:
-            let shortest = shortestPause(of: locks[place].request)
+            let shortest = shortestPause(of: locks[index].request)
             guard let pause = pauses.sum(since: attempt.start, atLeast: shortest) else { return }
             refusal.votes = attempt.votes(on: pause.end)
             refusal.pause = pause.length

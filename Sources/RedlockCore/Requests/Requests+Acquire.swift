@@ -7,26 +7,26 @@ extension Requests {
     ) {
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
         let known = waiting.join(
-            Int(lock.place), key, deadline: request.deadline, at: batch.context)
+            Int(lock.index), key, deadline: request.deadline, at: batch.context)
         if let known { request.key = known }
         locks.begin(lock, LockMachine(request: consume request, at: batch.now))
         guard known == nil else { return takeTurns(&nodes, &waiting, &batch) }
-        tryNow(Int(lock.place), &nodes, &waiting, &batch)
+        tryNow(Int(lock.index), &nodes, &waiting, &batch)
     }
 
     /// Begins an attempt, or lets it wait for room.
     mutating func tryNow(
-        _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        guard !mustWaitForRoom(nodes) else { return postponeAttempt(place, &nodes, &waiting, &batch) }
-        beginAttempt(place, &nodes, &waiting, &batch)
+        guard !mustWaitForRoom(nodes) else { return postponeAttempt(index, &nodes, &waiting, &batch) }
+        beginAttempt(index, &nodes, &waiting, &batch)
     }
 
     /// Refuses a request that comes during the shutdown.
     mutating func turnAway(_ lock: LockID, _ request: AcquireRequest, _ nodes: inout Nodes, _ batch: inout Batch) {
         locks.begin(lock, LockMachine(request: request, at: batch.now))
-        if let refusal = locks[Int(lock.place)].abandon(.shutDown, policy) {
-            refuse(Int(lock.place), refusal, &nodes, &batch)
+        if let refusal = locks[Int(lock.index)].abandon(.shutDown, policy) {
+            refuse(Int(lock.index), refusal, &nodes, &batch)
         }
     }
 
@@ -45,43 +45,43 @@ extension Requests {
         locks.begin(lock, machine)
         batch.report(.attempt(lock, number: 1))
         let command = machine.command(.extend(milliseconds: request.ttl.millisecondsRoundedUp))
-        askAllNodes(command, Int(lock.place), &nodes, &waiting, &batch)
+        askAllNodes(command, Int(lock.index), &nodes, &waiting, &batch)
     }
 
     /// Begins an attempt. Its time counts from here, before anything is sent.
     mutating func beginAttempt(
-        _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         precondition(!batch.isShuttingDown, "no attempt begins during the shutdown")
-        let number = locks[place].request.wallClock.map {
-            numbers.propose(for: locks[place].request.key, wallClock: $0.microseconds(at: batch.now), policy.rules)
+        let number = locks[index].request.wallClock.map {
+            numbers.propose(for: locks[index].request.key, wallClock: $0.microseconds(at: batch.now), policy.rules)
         }
         // A plain SET until there is contention, because it costs a node least.
         let isContended =
-            locks[place].attemptNumber > 0 || locks[place].request.mode != .exclusive || waiting.isListening(for: place)
+            locks[index].attemptNumber > 0 || locks[index].request.mode != .exclusive || waiting.isListening(for: index)
         let take: Verb.Take = number.map { .numbered($0) } ?? (isContended ? .contended : .plain)
-        let queue = isContended && policy.parameters.hasQueues ? queueState(forAttemptOf: place, &nodes, &batch) : nil
-        let permit = releasedPermit == nil ? nil : takeReleasedPermit(for: locks[place].request)
+        let queue = isContended && policy.parameters.hasQueues ? queueState(forAttemptOf: index, &nodes, &batch) : nil
+        let permit = releasedPermit == nil ? nil : takeReleasedPermit(for: locks[index].request)
         let ownerID = OwnerID(using: &batch.context.generator)
-        locks[place].beginAttempt(
+        locks[index].beginAttempt(
             at: &batch.context, fresh: ownerID, proposing: number, asksWhy: take != .plain, releasedPermit: permit)
-        if let queue { locks[place].changeAttempt { $0.remarks.queue = queue } }
-        batch.report(.attempt(locks.lock(in: place), number: Int(locks[place].attemptNumber)))
-        var command = locks[place].command(.take(milliseconds: locks[place].request.ttl.millisecondsRoundedUp, take))
+        if let queue { locks[index].changeAttempt { $0.remarks.queue = queue } }
+        batch.report(.attempt(locks.lock(in: index), number: Int(locks[index].attemptNumber)))
+        var command = locks[index].command(.take(milliseconds: locks[index].request.ttl.millisecondsRoundedUp, take))
         command.entry = queue?.entry
         // A first attempt that nobody seems to contend must not overtake a release that has to be sent again.
-        if queue?.entry.milliseconds ?? 0 > 0, locks[place].attemptNumber > 1 || waiting.isListening {
+        if queue?.entry.milliseconds ?? 0 > 0, locks[index].attemptNumber > 1 || waiting.isListening {
             command.spelling = nodes.spelling(ofAcquireFor: command.mode, on: nodes.all, at: batch.now)
         }
-        askAllNodes(command, place, &nodes, &waiting, &batch)
+        askAllNodes(command, index, &nodes, &waiting, &batch)
     }
 
     private mutating func askAllNodes(
-        _ command: Command, _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ command: Command, _ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        let purpose = Purpose.attempt(locks.lock(in: place), number: locks[place].attemptNumber)
+        let purpose = Purpose.attempt(locks.lock(in: index), number: locks[index].attemptNumber)
         let (asked, failed) = nodes.broadcast(command, to: nodes.all, purpose: purpose, &batch)
-        locks[place].recordAsked(asked, failed: failed)
+        locks[index].recordAsked(asked, failed: failed)
         for (node, failure) in failed { count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch) }
     }
 
@@ -92,65 +92,65 @@ extension Requests {
         var vote = vote
         if case .fencingTokenTooLow(let highest) = vote { vote = checkNumber(highest, of: node, lock, attempt: number) }
         batch.report(.vote(lock, node: node, vote))
-        guard let place = locks.place(of: lock) else { return }
+        guard let index = locks.index(of: lock) else { return }
         var remaining: Nanoseconds?
         if let answer, case .refused(_, let time, _, _) = answer {
             remaining = time
-            if locks[place].attemptNumber == number, case let mode = locks[place].request.mode {
-                locks[place].changeAttempt { $0.record(refusal: answer, of: node, mode, at: batch.now) }
-                leaveQueuesAsSharedHolder(place, on: NodeSet(node), &nodes, &batch)
+            if locks[index].attemptNumber == number, case let mode = locks[index].request.mode {
+                locks[index].changeAttempt { $0.record(refusal: answer, of: node, mode, at: batch.now) }
+                leaveQueuesAsSharedHolder(index, on: NodeSet(node), &nodes, &batch)
             }
         }
         if !lostLeases.isEmpty {
             vote = checkLostLeases(
-                vote, of: node, place, number: number, remaining: remaining, &nodes, &waiting, &batch)
+                vote, of: node, index, number: number, remaining: remaining, &nodes, &waiting, &batch)
         }
-        if let step = locks.count(in: place, { $0.count(vote, of: node, attempt: number, at: &batch.context) }) {
-            carryOut(step, place, &nodes, &waiting, &batch)
+        if let step = locks.count(in: index, { $0.count(vote, of: node, attempt: number, at: &batch.context) }) {
+            carryOut(step, index, &nodes, &waiting, &batch)
         }
     }
 
     mutating func carryOut(
-        _ step: LockMachine.AcquireStep, _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting,
+        _ step: LockMachine.AcquireStep, _ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting,
         _ batch: inout Batch
     ) {
-        let lock = locks.lock(in: place)
-        let waited = batch.now - locks[place].requestedAt
+        let lock = locks.lock(in: index)
+        let waited = batch.now - locks[index].requestedAt
         switch step {
         case .granted(let grant):
             // So few leases fit into any window together. Neighbours in the table extend together, because they are
             // neighbours in memory too: leases in random order took half as much processor time again.
             if case let few = policy.parameters.window.lowerBound, locks.heldCount >= few {
-                locks[place].changeHeld { $0.spreadFirstExtension(group: place / few, batch.context.rules) }
+                locks[index].changeHeld { $0.spreadFirstExtension(group: index / few, batch.context.rules) }
             }
-            if batch.reports, let ownerID = locks[place].readAttempt(\.ownerID) {
+            if batch.reports, let ownerID = locks[index].readAttempt(\.ownerID) {
                 batch.report(.granted(lock, grant, ownerID, waited: waited))
             }
             batch.answer(.granted(lock, grant))
-            if grant.mode.hasRows { leaveQueuesAsSharedHolder(place, on: grant.tally.declined, &nodes, &batch) }
-            waiting.granted(place, isShared: grant.mode.hasRows, at: batch.context)
-            if locks[place].request.stepsDown { waiting.listen(for: place, &nodes, &batch) }
+            if grant.mode.hasRows { leaveQueuesAsSharedHolder(index, on: grant.tally.declined, &nodes, &batch) }
+            waiting.granted(index, isShared: grant.mode.hasRows, at: batch.context)
+            if locks[index].request.stepsDown { waiting.listen(for: index, &nodes, &batch) }
         case .raise(let raise):
-            offer(raise, place, &nodes, &waiting, &batch)
-        case .retry where locks[place].request.endsIfDenied && policy.quorum.isOutOfReach(without: nodes.denied):
-            if let refusal = locks[place].abandon(.denied, policy) { refuse(place, refusal, &nodes, &batch) }
+            offer(raise, index, &nodes, &waiting, &batch)
+        case .retry where locks[index].request.endsIfDenied && policy.quorum.isOutOfReach(without: nodes.denied):
+            if let refusal = locks[index].abandon(.denied, policy) { refuse(index, refusal, &nodes, &batch) }
         case .retry(var refusal):
-            noteRefusal(&refusal, place, &waiting)
-            retry(after: refusal, place, &nodes, &waiting, &batch)
+            noteRefusal(&refusal, index, &waiting)
+            retry(after: refusal, index, &nodes, &waiting, &batch)
         case .refused(var refusal):
-            noteRefusal(&refusal, place, &waiting)
-            refuse(place, refusal, &nodes, &batch)
+            noteRefusal(&refusal, index, &waiting)
+            refuse(index, refusal, &nodes, &batch)
         case .refusedPermanently(let refusal):
-            refuse(place, refusal, &nodes, &batch)
+            refuse(index, refusal, &nodes, &batch)
         }
         takeTurns(&nodes, &waiting, &batch)
     }
 
     /// Explains a refusal, and passes it on to the requests that are queued behind this one.
-    private mutating func noteRefusal(_ refusal: inout Refusal, _ place: Int, _ waiting: inout Waiting) {
-        explain(&refusal, place)
-        waiting.refused(place, refusal, policy)
-        if refusal.reason == .heldByAnother, !lostLeases.overlapping(locks[place].request).isEmpty {
+    private mutating func noteRefusal(_ refusal: inout Refusal, _ index: Int, _ waiting: inout Waiting) {
+        explain(&refusal, index)
+        waiting.refused(index, refusal, policy)
+        if refusal.reason == .heldByAnother, !lostLeases.overlapping(locks[index].request).isEmpty {
             refusal.ahead = .lostHolder
         }
     }
@@ -160,21 +160,21 @@ extension Requests {
         _ lock: LockID, _ reason: Refusal.Reason, _ nodes: inout Nodes, _ waiting: borrowing Waiting,
         _ batch: inout Batch
     ) {
-        guard let place = locks.place(of: lock) else { return }
-        guard var refusal = locks[place].abandon(reason, policy) else { return }
-        refusal.ahead = waiting.ahead(of: place)
-        refuse(place, refusal, &nodes, &batch)
+        guard let index = locks.index(of: lock) else { return }
+        guard var refusal = locks[index].abandon(reason, policy) else { return }
+        refusal.ahead = waiting.ahead(of: index)
+        refuse(index, refusal, &nodes, &batch)
     }
 
     /// Answers the caller at once. Nobody waits for the releases.
-    mutating func refuse(_ place: Int, _ refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch) {
-        precondition(!locks[place].isUndecided, "a request that is refused has ended")
-        let lock = locks.lock(in: place)
-        let waited = batch.now - locks[place].requestedAt
+    mutating func refuse(_ index: Int, _ refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch) {
+        precondition(!locks[index].isUndecided, "a request that is refused has ended")
+        let lock = locks.lock(in: index)
+        let waited = batch.now - locks[index].requestedAt
         batch.report(.refused(lock, refusal, retryAt: nil, waited: waited))
         batch.answer(.refused(lock, refusal))
-        if case .alreadyDone = refusal.reason, spreadMarker(place, &nodes, &batch) { return }
-        releaseAttempt(place, after: refusal, &nodes, &batch)
+        if case .alreadyDone = refusal.reason, spreadMarker(index, &nodes, &batch) { return }
+        releaseAttempt(index, after: refusal, &nodes, &batch)
     }
 }
 
@@ -185,20 +185,20 @@ extension Requests {
     /// proposal is above it.
     private mutating func checkNumber(_ highest: Int64, of node: Int, _ lock: LockID, attempt: UInt32) -> Vote {
         var vote = Vote.fencingTokenTooLow(highest)
-        guard let place = locks.place(of: lock) else { return vote }
-        if Limits.isNearClocksEnd(highest) { vote = locks[place].checked(vote, of: node, attempt: attempt, policy) }
-        if vote.isOurs { numbers.remember(highest, of: locks[place].request.key) }
+        guard let index = locks.index(of: lock) else { return vote }
+        if Limits.isNearClocksEnd(highest) { vote = locks[index].checked(vote, of: node, attempt: attempt, policy) }
+        if vote.isOurs { numbers.remember(highest, of: locks[index].request.key) }
         return vote
     }
 
     private mutating func offer(
-        _ raise: Raise, _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ raise: Raise, _ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        let lock = locks.lock(in: place)
+        let lock = locks.lock(in: index)
         batch.report(.raised(lock, number: raise.number, nodes: raise.nodes))
-        numbers.remember(raise.number, of: locks[place].request.key)
-        let purpose = Purpose.raise(lock, attempt: locks[place].attemptNumber, round: raise.round)
-        let command = locks[place].command(.raise(to: raise.number))
+        numbers.remember(raise.number, of: locks[index].request.key)
+        let purpose = Purpose.raise(lock, attempt: locks[index].attemptNumber, round: raise.round)
+        let command = locks[index].command(.raise(to: raise.number))
         for (node, failure) in nodes.broadcast(command, to: raise.nodes, purpose: purpose, &batch).failed {
             count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch)
         }
@@ -213,9 +213,9 @@ extension Requests {
             vote = checkNumber(highest, of: node, lock, attempt: attempt)
         }
         batch.report(.vote(lock, node: node, vote))
-        guard let place = locks.place(of: lock) else { return }
-        checkKeyOfRaise(vote, of: node, place, attempt: attempt, &nodes, &waiting, &batch)
-        let step = locks[place].countRaise(vote, of: node, attempt: attempt, round: round, at: &batch.context)
-        if let step { carryOut(step, place, &nodes, &waiting, &batch) }
+        guard let index = locks.index(of: lock) else { return }
+        checkKeyOfRaise(vote, of: node, index, attempt: attempt, &nodes, &waiting, &batch)
+        let step = locks[index].countRaise(vote, of: node, attempt: attempt, round: round, at: &batch.context)
+        if let step { carryOut(step, index, &nodes, &waiting, &batch) }
     }
 }

@@ -12,38 +12,38 @@ extension Requests {
     /// Begins the next extension or attempt of the backlog; false if there is none, or no room.
     mutating func admitNext(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) -> Bool {
         guard nodes.hasRoom(policy, waitsForStalled: true) else { return false }
-        if let (due, place) = backlog.firstExtension,
-            backlog.firstAttempt == nil || extendsFirst(place, due: due, at: batch.now)
+        if let (due, index) = backlog.firstExtension,
+            backlog.firstAttempt == nil || extendsFirst(index, due: due, at: batch.now)
         {
             backlog.hasExtendedLast = true
-            admitExtension(place, due: due, &nodes, &waiting, &batch)
-        } else if let place = backlog.firstAttempt {
+            admitExtension(index, due: due, &nodes, &waiting, &batch)
+        } else if let index = backlog.firstAttempt {
             backlog.hasExtendedLast = false
             backlog.pace.advance(to: batch.now, nodeTimeout: policy.parameters.nodeTimeout)
             backlog.pace.countAttempt()
-            backlog.remove(place)
-            beginAttempt(place, &nodes, &waiting, &batch)
+            backlog.remove(index)
+            beginAttempt(index, &nodes, &waiting, &batch)
         } else {
             return false
         }
         return true
     }
 
-    private func extendsFirst(_ place: Int, due: Instant, at now: Instant) -> Bool {
-        let start = locks[place].readHold(\.guarding.keys.start) ?? now
+    private func extendsFirst(_ index: Int, due: Instant, at now: Instant) -> Bool {
+        let start = locks[index].readHold(\.guarding.keys.start) ?? now
         return policy.rules.extendsFirst(passed: now - start, left: due - now, hasExtendedLast: backlog.hasExtendedLast)
     }
 
     /// Takes a request out of the backlog if it has nothing to send any more.
-    mutating func pruneBacklog(_ place: Int) {
-        if backlog.hasAttempt(place) || backlog.hasExtension(place), !needsRoom(place) { backlog.remove(place) }
+    mutating func pruneBacklog(_ index: Int) {
+        if backlog.hasAttempt(index) || backlog.hasExtension(index), !needsRoom(index) { backlog.remove(index) }
     }
 
     /// Whether a request is in the backlog with a reason.
-    func needsRoom(_ place: Int) -> Bool {
-        if backlog.hasAttempt(place) { return locks[place].isUndecided }
-        return backlog.hasExtension(place) && locks[place].isHeld
-            && locks[place].readHold(\.isExtending) == true
+    func needsRoom(_ index: Int) -> Bool {
+        if backlog.hasAttempt(index) { return locks[index].isUndecided }
+        return backlog.hasExtension(index) && locks[index].isHeld
+            && locks[index].readHold(\.isExtending) == true
     }
 
     private mutating func reportOverload(_ batch: inout Batch) {
@@ -59,26 +59,26 @@ extension Requests {
     ///
     /// A new request is refused at once if the attempts ahead of it will take longer than that.
     mutating func postponeAttempt(
-        _ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         let now = batch.now
         let connected = max(nodes.firstDialsDeadline ?? now, now)
-        let until = max(locks[place].request.deadline, connected + shortestWaitForRoom)
+        let until = max(locks[index].request.deadline, connected + shortestWaitForRoom)
         backlog.pace.advance(to: now, nodeTimeout: policy.parameters.nodeTimeout)
         // An older request is not the last in the backlog.
-        if locks[place].requestedAt == now, backlog.pace.takesLonger(backlog.attemptCount, than: until - now) {
-            locks[place].endWait(at: now)
-            return failWithoutRoom(place, &nodes, &waiting, &batch)
+        if locks[index].requestedAt == now, backlog.pace.takesLonger(backlog.attemptCount, than: until - now) {
+            locks[index].endWait(at: now)
+            return failWithoutRoom(index, &nodes, &waiting, &batch)
         }
-        locks[place].waitForRoom(until: until)
-        backlog.addAttempt(place, requestedAt: locks[place].requestedAt)
-        hurryHead(of: place, waiting, at: now)
+        locks[index].waitForRoom(until: until)
+        backlog.addAttempt(index, requestedAt: locks[index].requestedAt)
+        hurryHead(of: index, waiting, at: now)
     }
 
     /// Shortens the time of an attempt in the backlog, if a request that is queued behind it is overdue. That request gets its
     /// answer only when the attempt is decided.
-    mutating func hurryHead(of place: Int, _ waiting: borrowing Waiting, at now: Instant) {
-        guard let head = waiting.headWithOverdue(of: place), backlog.hasAttempt(head) else { return }
+    mutating func hurryHead(of index: Int, _ waiting: borrowing Waiting, at now: Instant) {
+        guard let head = waiting.headWithOverdue(of: index), backlog.hasAttempt(head) else { return }
         let until = min(locks[head].deadline(policy), now + shortestWaitForRoom)
         locks[head].waitForRoom(until: until)
     }
@@ -86,15 +86,15 @@ extension Requests {
     private var shortestWaitForRoom: Nanoseconds { policy.parameters.nodeTimeout * Limits.timeoutsInBacklog }
 
     /// Ends an attempt that gets no room in time. It asks no node.
-    mutating func failWithoutRoom(_ place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        precondition(locks[place].isUndecided, "only an undecided request fails for lack of room")
+    mutating func failWithoutRoom(_ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        precondition(locks[index].isUndecided, "only an undecided request fails for lack of room")
         reportOverload(&batch)
-        backlog.remove(place)
+        backlog.remove(index)
         let ownerID = OwnerID(using: &batch.context.generator)
-        locks[place].beginAttempt(at: &batch.context, fresh: ownerID)
-        let purpose = Purpose.attempt(locks.lock(in: place), number: locks[place].attemptNumber)
+        locks[index].beginAttempt(at: &batch.context, fresh: ownerID)
+        let purpose = Purpose.attempt(locks.lock(in: index), number: locks[index].attemptNumber)
         let failed = nodes.failuresWithoutRoom
-        locks[place].recordAsked(NodeSet(), failed: failed)
+        locks[index].recordAsked(NodeSet(), failed: failed)
         for (node, failure) in failed { count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch) }
     }
 }
@@ -102,28 +102,28 @@ extension Requests {
 // MARK: - Extensions
 
 extension Requests {
-    mutating func postponeExtension(_ place: Int) {
-        guard let lostAt = locks[place].readHold({ $0.lossInstant(policy) }) else { return }
-        backlog.addExtension(place, due: lostAt)
+    mutating func postponeExtension(_ index: Int) {
+        guard let lostAt = locks[index].readHold({ $0.lossInstant(policy) }) else { return }
+        backlog.addExtension(index, due: lostAt)
     }
 
     private mutating func admitExtension(
-        _ place: Int, due: Instant, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
+        _ index: Int, due: Instant, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        let ttl = locks[place].request.ttl
-        let lostAt = locks[place].readHold { $0.lossInstant(policy) } ?? due
+        let ttl = locks[index].request.ttl
+        let lostAt = locks[index].readHold { $0.lossInstant(policy) } ?? due
         // Under overload, the first lease is always about to be lost. If all room went to such leases, none would be kept.
         if due <= lostAt, policy.rules.isTooLate(left: lostAt - batch.now, ttl: ttl, policy.parameters.nodeTimeout) {
-            return backlog.addExtension(place, due: lostAt + ttl)
+            return backlog.addExtension(index, due: lostAt + ttl)
         }
-        backlog.remove(place)
-        guard let round = locks[place].changeHeld({ $0.admitExtension(at: batch.now) }) else { return }
-        sendExtension(round: round.number, ttl: round.ttl, place, &nodes, &waiting, &batch)
+        backlog.remove(index)
+        guard let round = locks[index].changeHeld({ $0.admitExtension(at: batch.now) }) else { return }
+        sendExtension(round: round.number, ttl: round.ttl, index, &nodes, &waiting, &batch)
     }
 
     /// Names the overload as the cause, if a lease is lost while its extension is in the backlog.
-    mutating func explainByBacklog(_ loss: inout Loss, _ place: Int, _ nodes: borrowing Nodes, _ batch: inout Batch) {
-        guard backlog.hasExtension(place), loss.reason != .maximumHold else { return }
+    mutating func explainByBacklog(_ loss: inout Loss, _ index: Int, _ nodes: borrowing Nodes, _ batch: inout Batch) {
+        guard backlog.hasExtension(index), loss.reason != .maximumHold else { return }
         reportOverload(&batch)
         loss.votes = nodes.failuresWithoutRoom.map { .failed($0.failure) }
     }

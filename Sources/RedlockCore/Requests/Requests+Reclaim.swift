@@ -7,9 +7,9 @@ extension Requests {
     /// Renews every lease that has a key on the node.
     mutating func renewLeases(on node: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         guard nodes.isRecovering(node, at: batch.now) else { return }
-        for place in locks.indices where locks.isUsed(place) && locks[place].isValid(at: batch.now) {
-            guard let step = locks[place].changeHeld({ $0.renew(for: node, at: batch.context) }) else { continue }
-            carryOut(step, place, &nodes, &waiting, &batch)
+        for index in locks.indices where locks.isUsed(index) && locks[index].isValid(at: batch.now) {
+            guard let step = locks[index].changeHeld({ $0.renew(for: node, at: batch.context) }) else { continue }
+            carryOut(step, index, &nodes, &waiting, &batch)
         }
     }
 
@@ -21,8 +21,8 @@ extension Requests {
     ) -> Bool {
         // A reservation for a waiter looks like another holder, and gives way to a repair.
         guard case .extend(let milliseconds) = command.verb, vote == .missing || vote == .heldByAnother,
-            case .extend(let lock, _) = purpose, let place = locks.place(of: lock),
-            locks[place].isValid(at: batch.now), let hold = locks[place].hold?.value
+            case .extend(let lock, _) = purpose, let index = locks.index(of: lock),
+            locks[index].isValid(at: batch.now), let hold = locks[index].hold?.value
         else { return false }
         let keys = hold.keys(on: node)
         // If this machine's clock has stood still, only keys that are there can show that the lease has not lapsed.
@@ -30,7 +30,7 @@ extension Requests {
         let hasLostData =
             nodes.isRecovering(node, at: batch.now) && nodes.hasLostData(node, since: keys?.start ?? .distantPast)
         guard policy.rules.mayReclaim(isKeyDue: isKeyDue, hasLostData: hasLostData) else { return false }
-        let repair = locks[place].command(.repair(milliseconds: milliseconds))
+        let repair = locks[index].command(.repair(milliseconds: milliseconds))
         for (_, failure) in nodes.broadcast(repair, to: NodeSet(node), purpose: purpose, &batch).failed {
             count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch)
         }

@@ -3,12 +3,12 @@
 extension Requests {
     /// Releases every key that a refused attempt set or may still set. A failed adoption releases nothing: the lease may
     /// still be another's, or be adopted again.
-    mutating func releaseAttempt(_ place: Int, after refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch) {
-        guard let attempt = locks[place].attempt, attempt.adoption == nil else { return }
+    mutating func releaseAttempt(_ index: Int, after refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch) {
+        guard let attempt = locks[index].attempt, attempt.adoption == nil else { return }
         let targets = policy.rules.nodesToRelease(
             asked: attempt.asked, granted: attempt.tally.locked, repaired: NodeSet())
-        var command = locks[place].command(.release())
-        command.entry = entry(after: refusal, place)
+        var command = locks[index].command(.release())
+        command.entry = entry(after: refusal, index)
         nodes.broadcast(command, to: targets, purpose: .none, &batch)
     }
 
@@ -19,58 +19,58 @@ extension Requests {
         _ lock: LockID, remembered: Nanoseconds? = nil, _ nodes: inout Nodes, _ waiting: inout Waiting,
         _ batch: inout Batch
     ) {
-        guard let place = locks.place(of: lock) else { return }
-        let isValid = locks[place].isValid(at: batch.now)
-        let wasLost = locks[place].lossReason != nil
+        guard let index = locks.index(of: lock) else { return }
+        let isValid = locks[index].isValid(at: batch.now)
+        let wasLost = locks[index].lossReason != nil
         var leaving: Leaving?
-        let minimumHold = locks[place].request.minimumHold
-        if remembered != nil || minimumHold != nil, let hold = locks[place].hold {
+        let minimumHold = locks[index].request.minimumHold
+        if remembered != nil || minimumHold != nil, let hold = locks[index].hold {
             leaving = Leaving(
                 hold.value, minimumHold: minimumHold, isValid: isValid, remembered: remembered, at: batch.context)
         }
-        guard locks[place].beginRelease(leaving) else { return }
-        endExtensions(.released, place, &batch)
+        guard locks[index].beginRelease(leaving) else { return }
+        endExtensions(.released, index, &batch)
         let rules = policy.rules
-        let targets = locks[place].readHold {
+        let targets = locks[index].readHold {
             rules.nodesToRelease(
                 asked: $0.attempt.asked, granted: $0.attempt.tally.locked, repaired: $0.guarding.repaired)
         }
         guard let targets else { return }
         let awaited: NodeSet
         if let leaving {
-            leaveQueuesAsHolder(place, &nodes, &batch)
+            leaveQueuesAsHolder(index, &nodes, &batch)
             // The more nodes remember, the better.
             awaited = leave(
-                leaving, on: leaving.isMarker ? targets.union(nodes.distinct) : targets, place, &nodes, &batch)
+                leaving, on: leaving.isMarker ? targets.union(nodes.distinct) : targets, index, &nodes, &batch)
         } else {
-            awaited = deleteKeys(on: targets, place, &nodes, &batch)
+            awaited = deleteKeys(on: targets, index, &nodes, &batch)
         }
-        if wasLost, !locks[place].request.mode.hasRows { lostLeases.remove(place, locks[place].request) }
+        if wasLost, !locks[index].request.mode.hasRows { lostLeases.remove(index, locks[index].request) }
         for node in nodes.all.subtracting(awaited) {
             countRelease(.failed(.unreachable("not asked")), of: node, lock, &nodes, &waiting, &batch)
         }
     }
 
     /// Sends the release of a lease. Returns the nodes that will answer.
-    private mutating func deleteKeys(on targets: NodeSet, _ place: Int, _ nodes: inout Nodes, _ batch: inout Batch)
+    private mutating func deleteKeys(on targets: NodeSet, _ index: Int, _ nodes: inout Nodes, _ batch: inout Batch)
         -> NodeSet
     {
-        var command = locks[place].command(.release())
+        var command = locks[index].command(.release())
         // A node that refused the winning attempt still has the request's entry.
-        command.entry = locks[place].readAttempt { $0.queue.map { WaitQueue.Entry(order: $0.entry.order) } } ?? nil
-        command.isForeign = locks[place].readAttempt { $0.adoption != nil } == true
+        command.entry = locks[index].readAttempt { $0.queue.map { WaitQueue.Entry(order: $0.entry.order) } } ?? nil
+        command.isForeign = locks[index].readAttempt { $0.adoption != nil } == true
         if case .permit = command.mode { releasedPermit = (command.key, command.mode) }
-        return nodes.broadcast(command, to: targets, purpose: .release(locks.lock(in: place)), &batch).asked
+        return nodes.broadcast(command, to: targets, purpose: .release(locks.lock(in: index)), &batch).asked
     }
 
     mutating func countRelease(
         _ vote: Vote, of node: Int, _ lock: LockID, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        guard let place = locks.place(of: lock) else { return }
-        let sign = keySign(ofRelease: vote, node, place, nodes, at: batch.context)
+        guard let index = locks.index(of: lock) else { return }
+        let sign = keySign(ofRelease: vote, node, index, nodes, at: batch.context)
         // A node in quarantine has kept other clients out, even without the key.
         let isOpen = (vote == .missing || vote == .heldByAnother) && !nodes.isRecovering(node, at: batch.now)
-        let outcome = locks.count(in: place) { $0.countRelease(vote, of: node, isOpen: isOpen, sign, at: batch.context) }
+        let outcome = locks.count(in: index) { $0.countRelease(vote, of: node, isOpen: isOpen, sign, at: batch.context) }
         for node in outcome.gone { distrustForLostKey(on: node, early: outcome.early, &nodes, &waiting, &batch) }
         endRelease(outcome, lock, &batch)
     }
@@ -92,9 +92,9 @@ extension Requests {
 
     /// Lets a lease expire that nobody can release any more. Only a release can leave a minimum hold that lasts longer.
     mutating func drop(_ lock: LockID, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        guard let place = locks.place(of: lock), let hold = locks[place].hold?.value else { return }
-        if locks[place].isHeld,
-            hold.attempt.start + (locks[place].request.minimumHold ?? .zero) <= hold.guarding.keys.until
+        guard let index = locks.index(of: lock), let hold = locks[index].hold?.value else { return }
+        if locks[index].isHeld,
+            hold.attempt.start + (locks[index].request.minimumHold ?? .zero) <= hold.guarding.keys.until
         {
             detach(lock, &nodes, &batch)
         } else {
@@ -104,12 +104,12 @@ extension Requests {
 
     /// Forgets a lease without a release, so that another process can adopt it.
     mutating func detach(_ lock: LockID, _ nodes: inout Nodes, _ batch: inout Batch) {
-        guard let place = locks.place(of: lock), locks[place].isHeld else {
+        guard let index = locks.index(of: lock), locks[index].isHeld else {
             return batch.answer(.detached(lock, false))
         }
-        endExtensions(.released, place, &batch)
-        leaveQueuesAsHolder(place, &nodes, &batch)
-        locks[place].detach()
+        endExtensions(.released, index, &batch)
+        leaveQueuesAsHolder(index, &nodes, &batch)
+        locks[index].detach()
         batch.answer(.detached(lock, true))
     }
 }
@@ -118,40 +118,40 @@ extension Requests {
 
 extension Requests {
     mutating func beginWork(_ lock: LockID) {
-        if let place = locks.place(of: lock) { locks[place].changeHold { $0.hasWorked = true } }
+        if let index = locks.index(of: lock) { locks[index].changeHold { $0.hasWorked = true } }
     }
 
     /// Sends what a release leaves. Returns the nodes that will answer.
     private func leave(
-        _ leaving: Leaving, on targets: NodeSet, _ place: Int, _ nodes: inout Nodes, _ batch: inout Batch
+        _ leaving: Leaving, on targets: NodeSet, _ index: Int, _ nodes: inout Nodes, _ batch: inout Batch
     ) -> NodeSet {
-        let command = locks[place].command(.release(leaving: leaving.remains(at: batch.now)))
-        return nodes.broadcast(command, to: targets, purpose: .release(locks.lock(in: place)), &batch).asked
+        let command = locks[index].command(.release(leaving: leaving.remains(at: batch.now)))
+        return nodes.broadcast(command, to: targets, purpose: .release(locks.lock(in: index)), &batch).asked
     }
 
     /// Repeats it on the nodes that can answer now. The others are still owed the first try.
     mutating func leaveAgain(
-        _ leaving: Leaving, on targets: NodeSet, _ place: Int, _ nodes: inout Nodes, _ batch: inout Batch
+        _ leaving: Leaving, on targets: NodeSet, _ index: Int, _ nodes: inout Nodes, _ batch: inout Batch
     ) {
         let targets = targets.filter { nodes.isResponsive($0) }
         if case let left = leaving.keepsLockUntil - batch.now, left > .zero {
-            let command = locks[place].command(.extend(milliseconds: left.millisecondsRoundedUp))
+            let command = locks[index].command(.extend(milliseconds: left.millisecondsRoundedUp))
             nodes.broadcast(command, to: targets, purpose: .none, &batch)
         }
-        for node in leave(leaving, on: targets, place, &nodes, &batch) {
-            _ = locks[place].countRelease(.pending, of: node, nil, at: batch.context)
+        for node in leave(leaving, on: targets, index, &nodes, &batch) {
+            _ = locks[index].countRelease(.pending, of: node, nil, at: batch.context)
         }
     }
 
     /// Gives the marker to the nodes that an attempt asked, in place of its release: some may have lost it, or be new.
     /// Returns false if too few nodes have confirmed it.
-    func spreadMarker(_ place: Int, _ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
-        guard let attempt = locks[place].attempt, case let permanentRefusals = attempt.remarks.permanentRefusals,
+    func spreadMarker(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
+        guard let attempt = locks[index].attempt, case let permanentRefusals = attempt.remarks.permanentRefusals,
             permanentRefusals.areConfirmed(policy.quorum)
         else { return false }
         let verb = Verb.release(leaving: .marker(milliseconds: permanentRefusals.doneFor.millisecondsRoundedUp))
-        nodes.broadcast(locks[place].command(verb), to: attempt.asked, purpose: .none, &batch)
-        leaveQueues(place, on: attempt.asked, &nodes, &batch)
+        nodes.broadcast(locks[index].command(verb), to: attempt.asked, purpose: .none, &batch)
+        leaveQueues(index, on: attempt.asked, &nodes, &batch)
         return true
     }
 }

@@ -21,44 +21,44 @@ struct Requests: Sendable {
 
     /// Follows up every change of a request, so that the code that makes a change need not do it.
     mutating func applyChanges(_ waiting: inout Waiting, _ batch: inout Batch) {
-        while let (place, followUp) = locks.nextChange(at: batch.context) {
-            if let news = followUp.news { reportRisk(news, place, &batch) }
-            if !followUp.wantsLock { waiting.leave(place) }
-            if !backlog.isEmpty { pruneBacklog(place) }
-            if followUp.hasEnded { locks.end(place) }
-            deadlines.set(place, to: followUp.deadline)
+        while let (index, followUp) = locks.nextChange(at: batch.context) {
+            if let news = followUp.news { reportRisk(news, index, &batch) }
+            if !followUp.wantsLock { waiting.leave(index) }
+            if !backlog.isEmpty { pruneBacklog(index) }
+            if followUp.hasEnded { locks.end(index) }
+            deadlines.set(index, to: followUp.deadline)
         }
     }
 
     /// Carries out the turns that follow from the last input of ``Waiting``.
     mutating func takeTurns(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        while let (place, turn) = waiting.nextTurn() {
+        while let (index, turn) = waiting.nextTurn() {
             switch turn {
-            case .pause(let end) where batch.now < locks[place].request.deadline:
-                locks[place].wait(until: end, at: batch.now)
-            case .tryNow, .pause: tryNow(place, &nodes, &waiting, &batch)
-            case .queued(let count): batch.report(.queued(locks.lock(in: place), behind: count))
+            case .pause(let end) where batch.now < locks[index].request.deadline:
+                locks[index].wait(until: end, at: batch.now)
+            case .tryNow, .pause: tryNow(index, &nodes, &waiting, &batch)
+            case .queued(let count): batch.report(.queued(locks.lock(in: index), behind: count))
             case .overdue:
-                locks[place].becomeOverdue()
-                hurryHead(of: place, waiting, at: batch.now)
+                locks[index].becomeOverdue()
+                hurryHead(of: index, waiting, at: batch.now)
             case .refuse(let refusal):
-                locks[place].endInQueue()
-                refuse(place, refusal, &nodes, &batch)
+                locks[index].endInQueue()
+                refuse(index, refusal, &nodes, &batch)
             case .refuseBesideHolder(let holder):
                 var refusal = Refusal(
                     reason: .heldByAnother, attempts: 0, votes: locks[holder].readHold(\.evidence) ?? [])
                 refusal.ahead = .holder
-                locks[place].endInQueue()
-                refuse(place, refusal, &nodes, &batch)
+                locks[index].endInQueue()
+                refuse(index, refusal, &nodes, &batch)
             }
         }
     }
 
     /// Refuses all requests that wait, and reports all leases as lost.
     mutating func shutDown(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        for place in locks.indices where locks.isUsed(place) {
-            abandon(locks.lock(in: place), .shutDown, &nodes, waiting, &batch)
-            if let loss = locks[place].shutDown() { reportLoss(loss, place, &batch) }
+        for index in locks.indices where locks.isUsed(index) {
+            abandon(locks.lock(in: index), .shutDown, &nodes, waiting, &batch)
+            if let loss = locks[index].shutDown() { reportLoss(loss, index, &batch) }
         }
     }
 }
@@ -92,8 +92,8 @@ extension Requests {
         _ batch: inout Batch
     ) {
         let vote = Vote.failed(.quarantined(quarantine, at: batch.now))
-        for place in locks.indices where locks.isUsed(place) {
-            let (lock, machine) = (locks.lock(in: place), locks[place])
+        for index in locks.indices where locks.isUsed(index) {
+            let (lock, machine) = (locks.lock(in: index), locks[index])
             if policy.rules.takesBackVotes,
                 let number = machine.attemptGranted(by: node, endingBefore: quarantine.until)
             {
@@ -102,8 +102,8 @@ extension Requests {
             if policy.rules.takesBackVotes, machine.isHeld, let round = machine.hold?.value.extensionGranted(by: node) {
                 count(vote, of: node, for: .extend(lock, round: round), &nodes, &waiting, &batch)
             }
-            if let loss = locks[place].distrust(node, vote, endingBefore: quarantine.until, reason, policy) {
-                reportLoss(loss, place, &batch)
+            if let loss = locks[index].distrust(node, vote, endingBefore: quarantine.until, reason, policy) {
+                reportLoss(loss, index, &batch)
             }
         }
     }
@@ -111,7 +111,7 @@ extension Requests {
     /// Whether a command that was queued for a connection should still be sent.
     func isWanted(_ purpose: Purpose) -> Bool {
         func machine(_ lock: LockID) -> LockMachine? {
-            locks.place(of: lock).map { locks[$0] }
+            locks.index(of: lock).map { locks[$0] }
         }
         switch purpose {
         case .attempt(let lock, let number):
@@ -144,36 +144,36 @@ extension Requests {
         var callsInARow = 0
         var setAside: [Int] = []
         while calls > 0, let due = deadlines.first, due.deadline <= batch.now {
-            callsInARow = due.place == latest ? callsInARow + 1 : 1
-            latest = due.place
+            callsInARow = due.index == latest ? callsInARow + 1 : 1
+            latest = due.index
             guard callsInARow <= Limits.callsPerTimer else {
-                deadlines.set(due.place, to: .distantFuture)
-                setAside.append(due.place)
+                deadlines.set(due.index, to: .distantFuture)
+                setAside.append(due.index)
                 continue
             }
             calls -= 1
-            timer(of: due.place, &nodes, &waiting, &batch)
+            timer(of: due.index, &nodes, &waiting, &batch)
             applyChanges(&waiting, &batch)
         }
         // These are due again at once, and the shell counts such timer inputs.
-        for place in setAside where locks.isUsed(place) { locks.scheduleFollowUp(of: place) }
+        for index in setAside where locks.isUsed(index) { locks.scheduleFollowUp(of: index) }
         applyChanges(&waiting, &batch)
     }
 
-    private mutating func timer(of place: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        switch locks[place].onTimer(at: &batch.context) {
-        case .endInQueue: waiting.endWait(of: place, policy)
-        case .beginAttempt where backlog.hasAttempt(place): failWithoutRoom(place, &nodes, &waiting, &batch)
-        case .beginAttempt: tryNow(place, &nodes, &waiting, &batch)
-        case .acquire(let step): carryOut(step, place, &nodes, &waiting, &batch)
-        case .extend(let step): carryOut(step, place, &nodes, &waiting, &batch)
-        case .repair(let repair): send(repair, place, &nodes, &batch)
+    private mutating func timer(of index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        switch locks[index].onTimer(at: &batch.context) {
+        case .endInQueue: waiting.endWait(of: index, policy)
+        case .beginAttempt where backlog.hasAttempt(index): failWithoutRoom(index, &nodes, &waiting, &batch)
+        case .beginAttempt: tryNow(index, &nodes, &waiting, &batch)
+        case .acquire(let step): carryOut(step, index, &nodes, &waiting, &batch)
+        case .extend(let step): carryOut(step, index, &nodes, &waiting, &batch)
+        case .repair(let repair): send(repair, index, &nodes, &batch)
         case .lost(var loss):
-            explainByBacklog(&loss, place, nodes, &batch)
-            reportLoss(loss, place, &batch)
-        case .release: release(locks.lock(in: place), &nodes, &waiting, &batch)
-        case .leaveAgain(let leaving, let targets): leaveAgain(leaving, on: targets, place, &nodes, &batch)
-        case .endRelease(let outcome): endRelease(outcome, locks.lock(in: place), &batch)
+            explainByBacklog(&loss, index, nodes, &batch)
+            reportLoss(loss, index, &batch)
+        case .release: release(locks.lock(in: index), &nodes, &waiting, &batch)
+        case .leaveAgain(let leaving, let targets): leaveAgain(leaving, on: targets, index, &nodes, &batch)
+        case .endRelease(let outcome): endRelease(outcome, locks.lock(in: index), &batch)
         case nil: break
         }
         takeTurns(&nodes, &waiting, &batch)
@@ -184,12 +184,12 @@ extension Requests {
         guard policy.parameters.watchesClocks, let gain = clientClocks.detectGain(wall: wall, at: batch.context) else {
             return
         }
-        for place in locks.indices where locks.isUsed(place) {
-            locks[place].attemptMayBeOlder(by: gain)
-            guard let step = locks[place].changeHeld({ $0.doubt(gain: gain, at: batch.context) }) else { continue }
-            let validUntil = locks[place].hold?.value.validUntilInDoubt(at: batch.now) ?? batch.now
-            batch.answer(.doubted(locks.lock(in: place), validUntil: validUntil))
-            carryOut(step, place, &nodes, &waiting, &batch)
+        for index in locks.indices where locks.isUsed(index) {
+            locks[index].attemptMayBeOlder(by: gain)
+            guard let step = locks[index].changeHeld({ $0.doubt(gain: gain, at: batch.context) }) else { continue }
+            let validUntil = locks[index].hold?.value.validUntilInDoubt(at: batch.now) ?? batch.now
+            batch.answer(.doubted(locks.lock(in: index), validUntil: validUntil))
+            carryOut(step, index, &nodes, &waiting, &batch)
         }
     }
 }

@@ -1,6 +1,6 @@
 /// A request, as the contention for its resource sees it.
 struct Waiter: Hashable, Sendable {
-    let place: Int
+    let index: Int
     /// Its wait is over, but its answer is not known yet.
     var isOverdue = false
 }

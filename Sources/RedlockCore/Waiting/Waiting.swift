@@ -31,7 +31,7 @@ struct Waiting: Sendable {
     /// The requests that are alone, by ``ResourceKey/shortDigest``, which takes less memory than the key. For look-up only, because
     /// the order of a dictionary differs between runs.
     private var loners: [Int32: Int32] = [:]
-    private var turns = Deque<(place: Int, Turn)>()
+    private var turns = Deque<(index: Int, Turn)>()
     /// The contentions whose head has left.
     private var vacated: [Int] = []
     private var lingering = Deque<(id: ContentionID, until: Instant)>()
@@ -42,23 +42,23 @@ struct Waiting: Sendable {
     var hasTurns: Bool { !turns.isEmpty }
 
     /// Call it after each change until it returns nil.
-    mutating func nextTurn() -> (place: Int, Turn)? { turns.popFirst() }
+    mutating func nextTurn() -> (index: Int, Turn)? { turns.popFirst() }
 
-    private func member(_ place: Int) -> Member { place < members.count ? members[place] : .none }
+    private func member(_ index: Int) -> Member { index < members.count ? members[index] : .none }
 
     /// The index of a request's contention; nil if it has none, or is alone.
-    private func contention(of place: Int) -> Int? {
-        if case .contending(let index, _) = member(place) { Int(index) } else { nil }
+    private func contention(of index: Int) -> Int? {
+        if case .contending(let entry, _) = member(index) { Int(entry) } else { nil }
     }
 
     /// The same, but the contention of a request that is alone is made now.
-    private mutating func makeContention(for place: Int, at now: Instant) -> Int? {
-        guard case .alone(let key, let isHeld) = member(place) else { return contention(of: place) }
+    private mutating func makeContention(for index: Int, at now: Instant) -> Int? {
+        guard case .alone(let key, let isHeld) = member(index) else { return contention(of: index) }
         loners[key.shortDigest] = nil
-        let index = contentions.add(Contention(key: key, head: place))
-        members[place] = .contending(Int32(index), nil)
-        if isHeld { (contentions[index].isHeld, contentions[index].busySince) = (true, now) }
-        return index
+        let entry = contentions.add(Contention(key: key, head: index))
+        members[index] = .contending(Int32(entry), nil)
+        if isHeld { (contentions[entry].isHeld, contentions[entry].busySince) = (true, now) }
+        return entry
     }
 }
 
@@ -68,55 +68,55 @@ extension Waiting {
     /// Adds a request. Returns the bytes of the key, which all requests for the resource share, and a turn follows.
     ///
     /// Returns nil if the resource is new to this process. The request then tries at once, and gets no turn.
-    mutating func join(_ place: Int, _ key: ResourceKey, deadline: Instant, at context: borrowing Context) -> [UInt8]? {
-        while members.count <= place { members.append(.none) }
-        guard case .none = members[place] else { preconditionFailure("a request joins once") }
+    mutating func join(_ index: Int, _ key: ResourceKey, deadline: Instant, at context: borrowing Context) -> [UInt8]? {
+        while members.count <= index { members.append(.none) }
+        guard case .none = members[index] else { preconditionFailure("a request joins once") }
         // Rarely, that request is alone with another resource. A contention does it no harm.
         if let other = loners[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
-        guard let index = contentions.index(of: key) else {
-            (members[place], loners[key.shortDigest]) = (.alone(key, isHeld: false), Int32(place))
+        guard let entry = contentions.index(of: key) else {
+            (members[index], loners[key.shortDigest]) = (.alone(key, isHeld: false), Int32(index))
             return nil
         }
-        if contentions[index].isIdle {
-            (contentions[index].head, contentions[index].lingersUntil) = (place, .distantFuture)
-            members[place] = .contending(Int32(index), nil)
-            turns.append((place, .tryNow))
+        if contentions[entry].isIdle {
+            (contentions[entry].head, contentions[entry].lingersUntil) = (index, .distantFuture)
+            members[index] = .contending(Int32(entry), nil)
+            turns.append((index, .tryNow))
         } else {
-            members[place] = .contending(Int32(index), contentions[index].queue.append(Waiter(place: place)))
-            turns.append((place, .queued(behind: contentions[index].queue.count)))
-            if deadline <= context.now { endWait(of: place, context.policy) }
+            members[index] = .contending(Int32(entry), contentions[entry].queue.append(Waiter(index: index)))
+            turns.append((index, .queued(behind: contentions[entry].queue.count)))
+            if deadline <= context.now { endWait(of: index, context.policy) }
         }
-        return contentions[index].key.bytes
+        return contentions[entry].key.bytes
     }
 
     /// Takes out a request that does not want the lock any more, has lost it, or holds it beside others.
-    mutating func leave(_ place: Int) {
-        switch member(place) {
+    mutating func leave(_ index: Int) {
+        switch member(index) {
         case .none: return
         case .alone(let key, _): loners[key.shortDigest] = nil
-        case .contending(let index, let queued?):
-            if contentions[Int(index)].queue.remove(queued).isOverdue { contentions[Int(index)].overdueCount -= 1 }
-        case .contending(let index, nil):
-            (contentions[Int(index)].head, contentions[Int(index)].isHeld) = (nil, false)
-            vacated.append(Int(index))
+        case .contending(let entry, let queued?):
+            if contentions[Int(entry)].queue.remove(queued).isOverdue { contentions[Int(entry)].overdueCount -= 1 }
+        case .contending(let entry, nil):
+            (contentions[Int(entry)].head, contentions[Int(entry)].isHeld) = (nil, false)
+            vacated.append(Int(entry))
         }
-        members[place] = .none
+        members[index] = .none
     }
 
     /// Makes the next request the head of a contention whose head has left; false if there is no such contention.
     @inline(__always)
     mutating func advance(_ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
-        guard let index = vacated.popLast() else { return false }
-        guard let ends = contentions[index].queue.ends else {
-            retire(index, &nodes, &batch)
+        guard let entry = vacated.popLast() else { return false }
+        guard let ends = contentions[entry].queue.ends else {
+            retire(entry, &nodes, &batch)
             return true
         }
         let next = batch.context.rules.next(oldest: Int(ends.oldest), newest: Int(ends.newest))
-        let waiter = contentions[index].queue.remove(WaiterQueue.Index(next))
-        if waiter.isOverdue { contentions[index].overdueCount -= 1 }
-        contentions[index].head = waiter.place
-        members[waiter.place] = .contending(Int32(index), nil)
-        turns.append((waiter.place, turnOfNewHead(index, at: &batch.context)))
+        let waiter = contentions[entry].queue.remove(WaiterQueue.Index(next))
+        if waiter.isOverdue { contentions[entry].overdueCount -= 1 }
+        contentions[entry].head = waiter.index
+        members[waiter.index] = .contending(Int32(entry), nil)
+        turns.append((waiter.index, turnOfNewHead(entry, at: &batch.context)))
         return true
     }
 
@@ -129,75 +129,75 @@ extension Waiting {
     }
 
     /// - Parameter isShared: Whether others can hold the resource beside it, so that the next request may ask.
-    mutating func granted(_ place: Int, isShared: Bool, at context: borrowing Context) {
-        if case .alone(let key, _) = member(place) {
-            members[place] = .alone(key, isHeld: true)
-        } else if let index = contention(of: place) {
-            (contentions[index].isHeld, contentions[index].latestRefusal) = (true, nil)
-            contentions[index].busySince = min(contentions[index].busySince, context.now)
-            if !isShared { answerOverdue(index, context.policy) }
+    mutating func granted(_ index: Int, isShared: Bool, at context: borrowing Context) {
+        if case .alone(let key, _) = member(index) {
+            members[index] = .alone(key, isHeld: true)
+        } else if let entry = contention(of: index) {
+            (contentions[entry].isHeld, contentions[entry].latestRefusal) = (true, nil)
+            contentions[entry].busySince = min(contentions[entry].busySince, context.now)
+            if !isShared { answerOverdue(entry, context.policy) }
         }
-        if isShared { leave(place) }
+        if isShared { leave(index) }
     }
 
     /// Notes a refusal of the head. Split votes answer no other request, until they count as an outage.
-    mutating func refused(_ place: Int, _ refusal: Refusal, _ policy: Policy) {
-        guard let index = contention(of: place) else { return }
-        contentions[index].latestRefusal = refusal.isSplit && refusal.reason == .heldByAnother ? nil : refusal
-        contentions[index].busySince = .distantFuture
-        answerOverdue(index, policy)
+    mutating func refused(_ index: Int, _ refusal: Refusal, _ policy: Policy) {
+        guard let entry = contention(of: index) else { return }
+        contentions[entry].latestRefusal = refusal.isSplit && refusal.reason == .heldByAnother ? nil : refusal
+        contentions[entry].busySince = .distantFuture
+        answerOverdue(entry, policy)
     }
 
     /// Ends the wait of a queued request. If nothing is known yet, its answer follows when the head has one.
-    mutating func endWait(of place: Int, _ policy: Policy) {
-        guard case .contending(let short, let queued?) = member(place), case let index = Int(short) else { return }
-        if contentions[index].isHeld, let holder = contentions[index].head {
-            turns.append((place, .refuseBesideHolder(holder)))
-        } else if var refusal = contentions[index].latestRefusal {
+    mutating func endWait(of index: Int, _ policy: Policy) {
+        guard case .contending(let short, let queued?) = member(index), case let entry = Int(short) else { return }
+        if contentions[entry].isHeld, let holder = contentions[entry].head {
+            turns.append((index, .refuseBesideHolder(holder)))
+        } else if var refusal = contentions[entry].latestRefusal {
             (refusal.attempts, refusal.ahead, refusal.pause) = (0, .contender, nil)
-            turns.append((place, .refuse(refusal)))
+            turns.append((index, .refuse(refusal)))
         } else {
-            guard !exchange(&contentions[index].queue[queued].isOverdue, with: true) else { return }
-            contentions[index].overdueCount += 1
-            return turns.append((place, .overdue))
+            guard !exchange(&contentions[entry].queue[queued].isOverdue, with: true) else { return }
+            contentions[entry].overdueCount += 1
+            return turns.append((index, .overdue))
         }
-        leave(place)
+        leave(index)
     }
 
-    private mutating func answerOverdue(_ index: Int, _ policy: Policy) {
-        guard contentions[index].overdueCount > 0, policy.rules.answersOverdueWaiters else { return }
+    private mutating func answerOverdue(_ entry: Int, _ policy: Policy) {
+        guard contentions[entry].overdueCount > 0, policy.rules.answersOverdueWaiters else { return }
         var overdue: [Int] = []
-        let queue = contentions[index].queue
-        queue.forEach { if queue[$0].isOverdue { overdue.append(queue[$0].place) } }
-        for place in overdue { endWait(of: place, policy) }
+        let queue = contentions[entry].queue
+        queue.forEach { if queue[$0].isOverdue { overdue.append(queue[$0].index) } }
+        for index in overdue { endWait(of: index, policy) }
     }
 
     /// What is ahead of a request in this process; nil unless it is queued.
-    func ahead(of place: Int) -> Refusal.Ahead? {
-        guard case .contending(let index, _?) = member(place) else { return nil }
-        return contentions[Int(index)].isHeld ? .holder : .contender
+    func ahead(of index: Int) -> Refusal.Ahead? {
+        guard case .contending(let entry, _?) = member(index) else { return nil }
+        return contentions[Int(entry)].isHeld ? .holder : .contender
     }
 
     /// The head of a request's contention, if a request behind it has no time left and waits for its outcome.
-    func headWithOverdue(of place: Int) -> Int? {
-        contention(of: place).flatMap { contentions[$0].overdueCount > 0 ? contentions[$0].head : nil }
+    func headWithOverdue(of index: Int) -> Int? {
+        contention(of: index).flatMap { contentions[$0].overdueCount > 0 ? contentions[$0].head : nil }
     }
 }
 
 // MARK: - Subscriptions
 
 extension Waiting {
-    func isListening(for place: Int) -> Bool {
-        contention(of: place).map { contentions[$0].subscribed != nil } ?? false
+    func isListening(for index: Int) -> Bool {
+        contention(of: index).map { contentions[$0].subscribed != nil } ?? false
     }
 
     /// Subscribes to the channels of a request's resource, until the resource has not been wanted for a while.
-    mutating func listen(for place: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
-        guard !isListening(for: place), contentions.listeningCount < Limits.watchedResources, !batch.isShuttingDown,
-            let index = makeContention(for: place, at: batch.now)
+    mutating func listen(for index: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+        guard !isListening(for: index), contentions.listeningCount < Limits.watchedResources, !batch.isShuttingDown,
+            let entry = makeContention(for: index, at: batch.now)
         else { return }
-        contentions.beginListening(index)
-        for node in nodes.all { subscribe(index, on: node, &nodes, &batch) }
+        contentions.beginListening(entry)
+        for node in nodes.all { subscribe(entry, on: node, &nodes, &batch) }
     }
 
     mutating func subscribeAll(on node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
@@ -256,15 +256,15 @@ extension Waiting {
 
 extension Waiting {
     /// Where a request stands in its contention; nil if it is in none.
-    func standing(of place: Int) -> Standing? {
-        switch member(place) {
+    func standing(of index: Int) -> Standing? {
+        switch member(index) {
         case .none: nil
         case .alone(let key, let isHeld):
-            loners[key.shortDigest] != Int32(place) || contentions.index(of: key) != nil
+            loners[key.shortDigest] != Int32(index) || contentions.index(of: key) != nil
                 ? nil : isHeld ? .held : .asking
-        case .contending(let index, let queued?): contentions[Int(index)].queue[queued].place == place ? .queued : nil
-        case .contending(let index, nil):
-            contentions[Int(index)].head != place ? nil : contentions[Int(index)].isHeld ? .held : .asking
+        case .contending(let entry, let queued?): contentions[Int(entry)].queue[queued].index == index ? .queued : nil
+        case .contending(let entry, nil):
+            contentions[Int(entry)].head != index ? nil : contentions[Int(entry)].isHeld ? .held : .asking
         }
     }
 
