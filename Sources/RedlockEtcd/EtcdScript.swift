@@ -31,7 +31,7 @@ struct EtcdScript: Sendable {
     /// Nil if this is done in place of a command.
     private(set) var command: Command?
 
-    var isAcquire: Bool { command?.isTake == true }
+    var isAcquire: Bool { command?.isAcquire == true }
     var writes: Bool { if case .ask? = command?.operation { false } else { true } }
 }
 
@@ -76,7 +76,7 @@ extension EtcdScript {
         let place = EtcdKeys.lock(key)
         let value = [UInt8]("\(ownerID) \(label)".utf8)
         switch verb {
-        case .take(let milliseconds, let take):
+        case .acquire(let milliseconds, let take):
             self.init(taking: key, value, seconds: Self.seconds(milliseconds), take)
         case .raise(let number):
             self.init(key) { _ in
@@ -137,7 +137,7 @@ extension EtcdScript {
 
 extension EtcdScript {
     /// Takes the key if it is free.
-    private init(taking key: [UInt8], _ value: [UInt8], seconds: Int64, _ take: Verb.Take) {
+    private init(taking key: [UInt8], _ value: [UInt8], seconds: Int64, _ take: Verb.Acquisition) {
         let place = EtcdKeys.lock(key)
         let raise = take.number.map { [Self.raise(key, to: $0)] } ?? []
         self.init(key: key, seconds: seconds) { context in

@@ -19,14 +19,14 @@ extension StoredKeys {
             Entry(ownerID: command.ownerID, expiresAt: wall + milliseconds, origin: origin)
         }
         switch command.verb {
-        case .take(let milliseconds, .plain):
+        case .acquire(let milliseconds, .plain):
             let current = keys[resources[0]]
             guard current == nil || defects.setsOverOthers && current?.isReserved == false else {
                 return (.refused(), .nothing)
             }
             set(entry(milliseconds), resources)
             return (.granted, .set(over: current))
-        case .take(let milliseconds, let take):
+        case .acquire(let milliseconds, let take):
             return acquire(command, entry(milliseconds), resources, number: take.number, wall)
         case .raise(let number):
             guard !isGone && !isForeign || defects.raisesNumbersWithoutCheck else {

@@ -24,10 +24,10 @@ extension StoredKeys {
         var others = isRows ? rows[resource].filter { $0.expiresAt >= wall } : []
         // A holder is known by its permit too, but not to an operator.
         let own = others.firstIndex { $0.ownerID == command.ownerID && ($0.permit == permit || command.isForeign) }
-        if command.isTake || command.setsKey && own == nil, let error = memoryError { return (.error(error), .nothing) }
+        if command.isAcquire || command.setsKey && own == nil, let error = memoryError { return (.error(error), .nothing) }
         let ttl: Int64
         switch command.verb {
-        case .take(let milliseconds, _):
+        case .acquire(let milliseconds, _):
             if let refusal = refusal(of: command, resource, others, permit: permit, isOther: isOther, wall) {
                 return (refusal, .nothing)
             }
@@ -51,9 +51,9 @@ extension StoredKeys {
         }
         let earlier = own.map { others.remove(at: $0).expiresAt } ?? 0
         others.append(
-            Row(ownerID: command.ownerID, expiresAt: max(command.isTake ? 0 : earlier, wall + ttl), permit: permit))
+            Row(ownerID: command.ownerID, expiresAt: max(command.isAcquire ? 0 : earlier, wall + ttl), permit: permit))
         store(others, want, origin, resource, wall)
-        guard command.isTake else { return (.granted, .nothing) }
+        guard command.isAcquire else { return (.granted, .nothing) }
         leave(command, resource)
         serveHead(
             after: command, resource, mayShare: others.count < want.permits ?? .max && !defects.notifiesNoReader, wall)

@@ -343,7 +343,7 @@ extension StoredKeys {
         let isShared = command.mode.hasRows
         let script: Script
         switch command.verb {
-        case .take(_, let take) where take != .plain: script = isShared ? .acquireShared : .acquire
+        case .acquire(_, let take) where take != .plain: script = isShared ? .acquireShared : .acquire
         case .extend: script = isShared ? .extendShared : .extend
         case .repair where isShared: script = .extendShared
         case .raise: script = .raise
@@ -380,7 +380,7 @@ extension StoredKeys {
         if isReplica, command.verb != nil { return Self.readOnly }
         if let error = errors.last, !Self.isOutOfMemory(error) { return error }
         // Without memory, a script starts, and fails at the step that needs more memory.
-        guard case .take(_, .plain) = command.verb else { return nil }
+        guard case .acquire(_, .plain) = command.verb else { return nil }
         return memoryError
     }
 

@@ -6,12 +6,12 @@ extension Answer {
     /// Reads the reply to a verb.
     package init(_ reply: Reply, to verb: Verb) {
         switch (verb, reply) {
-        case (.take, .ok), (.raise, .ok): self = .granted
-        case (.take(_, .plain), .null): self = .refused()
-        case (.take(_, .plain), _): self = .failed(NodeError(reply))
-        case (.take, .list(let parts)), (.raise, .list(let parts)):
+        case (.acquire, .ok), (.raise, .ok): self = .granted
+        case (.acquire(_, .plain), .null): self = .refused()
+        case (.acquire(_, .plain), _): self = .failed(NodeError(reply))
+        case (.acquire, .list(let parts)), (.raise, .list(let parts)):
             self = Self.refusal(parts) ?? .failed(NodeError(reply))
-        case (.take, _): self = .failed(NodeError(reply))
+        case (.acquire, _): self = .failed(NodeError(reply))
         case (.release(.nothing), .integer(1)): self = .released
         case (.extend, .integer(1)), (.repair, .integer(1)), (.release, .integer(1)): self = .granted
         case (.extend, .integer(0)), (.raise, .integer(0)), (.release, .integer(0)): self = .missing

@@ -77,12 +77,12 @@ package struct CommandFormatter {
         var queues: [[UInt8]] { names.map(Command.SideKey.queue.beside) }
         var counters: [[UInt8]] { command.counterNames.map(Command.numberKey) + [keys.lowWaterMark] }
         switch verb {
-        case .take(let milliseconds, .plain):
+        case .acquire(let milliseconds, .plain):
             add("SET")
             add(key: command.key)
             addValue(command)
             add(["NX", "PX", String(milliseconds)])
-        case .take(let milliseconds, let take):
+        case .acquire(let milliseconds, let take):
             add(Script.acquire, keys: names + queues + (take.number == nil ? [] : counters), for: command)
             addRequest(command)
             add([milliseconds, take.number].compactMap { $0.map(String.init) })
@@ -114,7 +114,7 @@ package struct CommandFormatter {
         ]
         let permit = if case .permit(let permit, _) = command.mode { String(permit) } else { "r" }
         switch verb {
-        case .take(let milliseconds, _):
+        case .acquire(let milliseconds, _):
             add(Script.acquireShared, keys: names, for: command)
             addRequest(command)
             add([String(milliseconds), permit])

@@ -23,7 +23,7 @@ final class CommandLayout {
         init?(_ command: Command) {
             guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
             switch command.verb {
-            case .take(let time, .plain): (isExtension, milliseconds) = (false, time)
+            case .acquire(let time, .plain): (isExtension, milliseconds) = (false, time)
             case .extend(let time): (isExtension, milliseconds) = (true, time)
             default: return nil
             }

@@ -1,19 +1,19 @@
 internal import RedlockCore
 
-/// A take without contention, or a release. A server does many of them in one statement at a fraction of the cost.
+/// An acquire without contention, or a release. A server does many of them in one statement at a fraction of the cost.
 struct SQLChange: Hashable, Sendable {
     var key: [UInt8]
     var ownerID: OwnerID
-    /// The ttl of a take; zero for a release.
+    /// The ttl of an acquire; zero for a release.
     var milliseconds: Int64 = 0
     var label = ""
 
-    var isTake: Bool { milliseconds > 0 }
+    var isAcquire: Bool { milliseconds > 0 }
 
     /// Nil for any other statement.
     init?(_ statement: SQLStatement) {
         switch statement {
-        case .take(let key, let ownerID, let milliseconds, let label, isContended: false):
+        case .acquire(let key, let ownerID, let milliseconds, let label, isContended: false):
             (self.key, self.ownerID, self.milliseconds, self.label) = (key, ownerID, milliseconds, label)
         case .free(let key, let ownerID):
             (self.key, self.ownerID) = (key, ownerID)

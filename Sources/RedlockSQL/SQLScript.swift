@@ -46,13 +46,13 @@ extension SQLScript {
         let (key, ownerID) = (command.key, command.ownerID)
         let state = SQLStatement.state(key: key)
         switch verb {
-        case .take(let milliseconds, .plain):
+        case .acquire(let milliseconds, .plain):
             // Most keys are free, and one statement takes them. Only a refusal needs to know more.
-            let take = SQLStatement.take(
+            let take = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: false)
             self.init(key, [take]) { $0[0].isTaken ? .granted : .refused() }
             sequel = { $0[0].isTaken ? nil : SQLScript(taking: key, ownerID, milliseconds, .plain, label) }
-        case .take(let milliseconds, let take):
+        case .acquire(let milliseconds, let take):
             self.init(taking: key, ownerID, milliseconds, take, label)
         case .raise(let number):
             self.init(key, [.raise(key: key, ownerID: ownerID, number: number), state]) { results in
@@ -63,7 +63,7 @@ extension SQLScript {
         case .extend(let milliseconds):
             self.init(extending: key, ownerID, milliseconds, after: [], without: .missing)
         case .repair(let milliseconds):
-            let take = SQLStatement.take(
+            let take = SQLStatement.acquire(
                 key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
             self.init(extending: key, ownerID, milliseconds, after: [take], without: .refused())
         case .release(.nothing):
@@ -78,10 +78,10 @@ extension SQLScript {
     }
 
     private init(
-        taking key: [UInt8], _ ownerID: OwnerID, _ milliseconds: Int64, _ take: Verb.Take, _ label: String
+        taking key: [UInt8], _ ownerID: OwnerID, _ milliseconds: Int64, _ take: Verb.Acquisition, _ label: String
     ) {
         var statements: [SQLStatement] = [
-            .take(key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
+            .acquire(key: key, ownerID: ownerID, milliseconds: milliseconds, label: label, isContended: true)
         ]
         if let number = take.number { statements.append(.raise(key: key, ownerID: ownerID, number: number)) }
         let last = statements.count

@@ -6,7 +6,7 @@ enum SQLStatement: Hashable, Sendable {
     /// Gives the key this owner ID, and the label of its holder, if it is free. See ``SQLResult/isTaken``.
     ///
     /// - Parameter isContended: If so, a refusal must lock no row. Otherwise contenders would wait for each other's commits.
-    case take(key: [UInt8], ownerID: OwnerID, milliseconds: Int64, label: String, isContended: Bool)
+    case acquire(key: [UInt8], ownerID: OwnerID, milliseconds: Int64, label: String, isContended: Bool)
     /// Raises the expiry of the key to this time from now, and never lowers it, if it holds the owner ID.
     case extend(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
     /// Sets the expiry of the key to this time from now, if it holds the owner ID. Changes a row if so.
@@ -50,7 +50,7 @@ struct SQLResult: Hashable, Sendable {
     /// How many rows were changed.
     var changed = 0
 
-    /// Whether a take changed its row, and read its owner ID there. A change alone may be that of a trigger, or of a table with versions.
+    /// Whether an acquire changed its row, and read its owner ID there. A change alone may be that of a trigger, or of a table with versions.
     var isTaken: Bool { changed > 0 && !row.isEmpty }
 
     subscript(column: Int) -> Int64? {

@@ -229,7 +229,7 @@ extension InMemoryNodes.Node {
         _ key: [UInt8], _ ownerID: OwnerID, for time: Duration, _ now: InMemoryNodes.Moment
     ) {
         let milliseconds = Nanoseconds(time.limitedNanoseconds).millisecondsRoundedUp
-        let command = Command(.verb(.take(milliseconds: milliseconds)), key: key, ownerID: ownerID)
+        let command = Command(.verb(.acquire(milliseconds: milliseconds)), key: key, ownerID: ownerID)
         _ = execute(command, on: ResourceKey(bytes: key), now)
     }
 }

@@ -29,7 +29,7 @@ import Testing
         let commands = FloorCommands(keyPrefix: "floor:", depth: 12)
         #expect(commands.acquires.count == 12 && commands.releases.count == 12)
         for index in [0, 9, 11] {
-            #expect(text(commands.acquires[index]) == formatted(.verb(.take(milliseconds: 10_000)), "floor:\(index)"))
+            #expect(text(commands.acquires[index]) == formatted(.verb(.acquire(milliseconds: 10_000)), "floor:\(index)"))
         }
     }
 

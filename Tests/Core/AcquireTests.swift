@@ -70,7 +70,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         play(nodes: 3) { script in
             script.acquire("invoice:42", ttl: .microseconds(10_500_001))
             let command = script.sent(0)[0]
-            #expect(command.operation == .verb(.take(milliseconds: 10_501)), "a part of a millisecond counts as one")
+            #expect(command.operation == .verb(.acquire(milliseconds: 10_501)), "a part of a millisecond counts as one")
             #expect(command.key == [UInt8]("invoice:42".utf8))
             #expect(script.sent(1) == [command])
             #expect(script.sent(2) == [command])

@@ -59,7 +59,7 @@ struct ClockWatchTests {
             #expect(script.operations(0).count { $0 == .ask(.clock) } == 1)
             script.advance(by: .seconds(1))
             let lock = Self.hold(script)
-            #expect(script.operations(0).suffix(2) == [.ask(.clock), .verb(.take(milliseconds: 10_000))])
+            #expect(script.operations(0).suffix(2) == [.ask(.clock), .verb(.acquire(milliseconds: 10_000))])
             script.release(lock)
             Self.settle(script)
         }

@@ -388,7 +388,7 @@ extension ExtensionTests {
         play(nodes: 1) { script in
             let lock = script.hold(ttl: .seconds(9))
             script.advance(by: .seconds(8))
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 9_000))])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 9_000))])
             _ = lock
         }
     }

@@ -81,7 +81,7 @@ import Testing
     func proposal() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000, .numbered(5_000)))])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .numbered(5_000)))])
             script.reply(0...1, .granted)
             #expect(token(script.news()) == 5_000)
             script.reply(2, .granted)
@@ -147,7 +147,7 @@ import Testing
     func fencingOff() {
         play(nodes: 3) { script in
             let lock = script.acquire()
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000))])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000))])
             script.reply(0...1, .granted)
             let told = script.news()
             #expect(told.count == 1 && token(told) == nil)
@@ -164,7 +164,7 @@ import Testing
             script.reply(0, .missing)
             script.advance(by: .milliseconds(250))
             let numbers = script.operations(0).compactMap {
-                if case .verb(.take(_, .numbered(let number))) = $0 { number } else { nil }
+                if case .verb(.acquire(_, .numbered(let number))) = $0 { number } else { nil }
             }
             try #require(numbers.count == 2)
             #expect(numbers[1] - 5_000 == 203_000)
@@ -180,7 +180,7 @@ import Testing
     func wrongWallClock(wallClock: Int64, number: Int64) {
         play(nodes: 1) { script in
             script.acquire(wallClock: wallClock)
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000, .numbered(number)))])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .numbered(number)))])
         }
     }
 
@@ -189,7 +189,7 @@ import Testing
         play(nodes: 1) { script in
             for expected in 7_000...7_003 as ClosedRange<Int64> {
                 let lock = script.acquire(wallClock: 7_000)
-                #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000, .numbered(expected))))
+                #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .numbered(expected))))
                 script.serve(0)
                 #expect(token(script.news()) == expected)
                 script.release(lock)
@@ -197,7 +197,7 @@ import Testing
                 _ = script.news()
             }
             script.acquire("other", wallClock: 7_000)
-            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000, .numbered(7_000))))
+            #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .numbered(7_000))))
         }
     }
 
@@ -280,7 +280,7 @@ import Testing
             script.acquire(wallClock: 5_000)
             script.reply(0...1, .tooLow(9_000))
             script.reply(2, .tooLow(9_500))
-            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000, .numbered(5_000)))])
+            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000, .numbered(5_000)))])
             script.reply(0, .granted)
             // A quorum has the key, but one of its nodes has not accepted the number.
             for node in 0..<3 { #expect(script.operations(node).last == .verb(.raise(to: 9_501))) }
@@ -297,7 +297,7 @@ import Testing
             script.acquire(attempts: 1, wallClock: 5_000)
             var rounds: UInt32 = 0
             var highest: Int64 = 9_000
-            while case .verb(.take(_, .numbered))? = script.unanswered(0).first?.operation {
+            while case .verb(.acquire(_, .numbered))? = script.unanswered(0).first?.operation {
                 script.reply(0...2, .tooLow(highest))
             }
             while case .verb(.raise)? = script.unanswered(0).first?.operation, rounds < 100 {
@@ -346,7 +346,7 @@ import Testing
             for node in 0..<5 { script.serve(node) }
             _ = script.news()
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(2).last == .verb(.take(milliseconds: 10_000, .numbered(5_001))))
+            #expect(script.operations(2).last == .verb(.acquire(milliseconds: 10_000, .numbered(5_001))))
         }
     }
 
@@ -418,7 +418,7 @@ import Testing
             script.refuse(0...1, for: 1)
             script.reply(0...1, .missing)
             awaitAttempt(3)
-            let above = Verb.take(milliseconds: 10_000, .numbered(Limits.fencingProposal + excess + 1))
+            let above = Verb.acquire(milliseconds: 10_000, .numbered(Limits.fencingProposal + excess + 1))
             #expect((script.sent(0).last?.verb == above) == (excess == 0))
         }
     }
@@ -452,7 +452,7 @@ import Testing
             for node in [0, 1, 2, 0, 1, 2] { script.serve(node) }
             _ = script.news()
             script.acquire(wallClock: 5_000)
-            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000, .numbered(number + 2))))
+            #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000, .numbered(number + 2))))
             #expect(script.unanswered(0).count == 1 && script.unanswered(1).count == 1)
             script.reply(0, .tooLow(number + 4))
             script.reply(1, .granted)
@@ -537,7 +537,7 @@ import Testing
             #expect(script.news() == [])
             script.reply(0, .granted)
             for _ in 0..<50 where script.unanswered(0).isEmpty { script.advance(by: .milliseconds(10)) }
-            guard case .verb(.take(_, .numbered(let number)))? = script.unanswered(0).first?.operation else {
+            guard case .verb(.acquire(_, .numbered(let number)))? = script.unanswered(0).first?.operation else {
                 return script.complain("no other attempt")
             }
             #expect(number > 9_001)

@@ -246,7 +246,7 @@ private struct Fuzzer {
         if areHonest {
             // An unknown script or an error changes nothing on the node.
             if !command.isRelease, chance(3) { return .error("OOM command not allowed") }
-            if case .verb(.take(_, .plain)) = command.operation {
+            if case .verb(.acquire(_, .plain)) = command.operation {
             } else if command.spelling == .digest, chance(10) {
                 return .error("NOSCRIPT No matching script")
             }

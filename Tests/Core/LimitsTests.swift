@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct LimitsTests {
     private var context: Context { Context(now: Instant(nanoseconds: 0), policy: Policy(Parameters(nodes: 1))) }
-    private let acquire = Command(.verb(.take(milliseconds: 1_000)), key: [1], ownerID: OwnerID(number: 1))
+    private let acquire = Command(.verb(.acquire(milliseconds: 1_000)), key: [1], ownerID: OwnerID(number: 1))
     private let release = Command(.verb(.release()), key: [1], ownerID: OwnerID(number: 1))
     private let broadcast = BroadcastID(number: 1)
     private let connection = ConnectionID(number: 1)
@@ -83,7 +83,7 @@ import Testing
             // Otherwise the attempt would wait for room.
             $0.window = Int.max...Int.max
         } script: { script in
-            script.fill(0, with: .verb(.take(milliseconds: 1_000)), times: Limits.commandsPerNode)
+            script.fill(0, with: .verb(.acquire(milliseconds: 1_000)), times: Limits.commandsPerNode)
             let lock = script.acquire()
             let refusal = Refusal(reason: .unavailable, attempts: 1, votes: [.failed(.overloaded)])
             #expect(script.news() == [.refused(lock, refusal)])

@@ -352,7 +352,7 @@ import Testing
             crowd(granting: 10, script)
             script.release(holder)
             for _ in 0..<2 { script.reply(0, .granted) }
-            #expect(names(script.unanswered(0).filter(\.isTake)) == ["a"])
+            #expect(names(script.unanswered(0).filter(\.isAcquire)) == ["a"])
         }
     }
 

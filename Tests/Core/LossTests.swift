@@ -37,7 +37,7 @@ import Testing
             // The first extension was due after a third of the ttl.
             loss.pause = .seconds(3_600) - .seconds(10) / 3
             #expect(script.news() == [.lost(lock, loss)])
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000))], "it does not extend what is over")
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000))], "it does not extend what is over")
         }
     }
 
@@ -193,7 +193,7 @@ import Testing
         play(nodes: 3) { script in
             let lock = script.hold(ttl: .seconds(10))
             script.advance(by: .seconds(9))
-            for node in 0..<3 { #expect(script.operations(node) == [.verb(.take(milliseconds: 10_000))]) }
+            for node in 0..<3 { #expect(script.operations(node) == [.verb(.acquire(milliseconds: 10_000))]) }
             _ = script.news()
             script.release(lock)
             for node in 0..<3 { #expect(script.operations(node).last == .verb(.release())) }

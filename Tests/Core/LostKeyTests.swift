@@ -173,7 +173,7 @@ struct LostKeyTests {
             #expect(quarantine.reason == .keyGone(early: .milliseconds(9_398)))
             for node in 2...4 { script.serve(node) }
             script.cancel(script.acquire("other"))
-            #expect(!script.unanswered(0).contains { $0.isTake })
+            #expect(!script.unanswered(0).contains { $0.isAcquire })
             script.release(lock)
         }
     }

@@ -27,7 +27,7 @@ import Testing
             script.reply(0...1, .granted)
             guard case .granted(lock, _)? = script.news().last else { return script.complain("not granted") }
             script.release(lock)
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000, .contended)), .verb(.release())])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000, .contended)), .verb(.release())])
         }
     }
 

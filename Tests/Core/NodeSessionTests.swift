@@ -423,7 +423,7 @@ import Testing
             #expect(script.sent(0) == [])
             script.advance(by: .milliseconds(50))
             script.connected(0)
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000))])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000))])
             // The command is sent only now, but the node timeout and the validity still count from the start.
             script.advance(by: .milliseconds(49))
             #expect(script.news() == [])
@@ -479,10 +479,10 @@ import Testing
             let lock = script.acquire()
             script.reply(0...1, .granted)
             script.connected(2)
-            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000))])
+            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000))])
             script.reply(2, .granted)
             script.release(lock)
-            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
+            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000)), .verb(.release())])
         }
     }
 
@@ -510,7 +510,7 @@ import Testing
             script.extend(lock)
             script.reply(0...1, .error("READONLY"))
             script.connected(2)
-            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000))])
+            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000))])
             script.disconnect(2)
             script.advance(by: .milliseconds(20))
             script.extend(lock)
@@ -532,7 +532,7 @@ import Testing
                 script.reply(0...1, .granted)
             }
             script.connected(2)
-            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.extend(milliseconds: 20_000))])
+            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000)), .verb(.extend(milliseconds: 20_000))])
         }
     }
 
@@ -601,7 +601,7 @@ import Testing
             script.reply(0...1, .granted)
             script.advance(by: .milliseconds(100))
             script.release(lock)
-            #expect(script.operations(2) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
+            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000)), .verb(.release())])
             script.serve(2)
             #expect(!script.hasKey(2))
         }
@@ -676,7 +676,7 @@ import Testing
             script.acquire("another")
             script.connected(0)
             #expect(
-                script.unanswered(0).map(\.operation) == [.verb(.release()), .verb(.take(milliseconds: 10_000))])
+                script.unanswered(0).map(\.operation) == [.verb(.release()), .verb(.acquire(milliseconds: 10_000))])
             #expect(script.unanswered(0).first?.ownerID == ownerID)
             #expect(script.engine.nodes.owedReleases(of: 0) == 0)
         }

@@ -23,7 +23,7 @@ import Testing
             script.cancel(locks[0])
             for _ in 0..<200 {
                 while let command = script.unanswered(0).first {
-                    if command.isTake { script.refuse(0) } else { script.reply(0, script.execute(command, on: 0)) }
+                    if command.isAcquire { script.refuse(0) } else { script.reply(0, script.execute(command, on: 0)) }
                 }
                 script.listening(0)
                 script.advance(by: .milliseconds(50))
@@ -53,7 +53,7 @@ import Testing
             _ = script.hold()
             for _ in 0..<100 { script.acquire(wait: .seconds(60)) }
             script.advance(by: .seconds(5))
-            for node in 0..<3 { #expect(script.operations(node) == [.verb(.take(milliseconds: 10_000))]) }
+            for node in 0..<3 { #expect(script.operations(node) == [.verb(.acquire(milliseconds: 10_000))]) }
             #expect(script.news() == [])
         }
     }
@@ -68,7 +68,7 @@ import Testing
             script.release(first)
             for node in 0..<3 {
                 #expect(
-                    script.unanswered(node).map(\.operation) == [.verb(.release()), .verb(.take(milliseconds: 10_000))])
+                    script.unanswered(node).map(\.operation) == [.verb(.release()), .verb(.acquire(milliseconds: 10_000))])
                 #expect(script.unanswered(node)[0].ownerID != script.unanswered(node)[1].ownerID)
             }
             serveAll(script)

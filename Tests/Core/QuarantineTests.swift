@@ -87,7 +87,7 @@ struct QuarantineTests {
         Self.play { script in
             script[server: 0].startedAt = script.now
             script.run(for: Self.length - Nanoseconds(1))
-            #expect(!script.isGranted() && !script.operations(0).contains(.verb(.take(milliseconds: 10_000))))
+            #expect(!script.isGranted() && !script.operations(0).contains(.verb(.acquire(milliseconds: 10_000))))
             script.run(for: Nanoseconds(1))
             #expect(script.isGranted())
             #expect(

@@ -108,7 +108,7 @@ import Testing
             let lock = script.hold()
             script.release(lock)
             script.release(lock)
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 10_000)), .verb(.release())])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000)), .verb(.release())])
             script.reply(0, .granted)
             #expect(script.news() == [.released(lock)])
             script.release(lock)
@@ -160,7 +160,7 @@ import Testing
             // Calls for the first lock do not affect the second.
             script.release(first)
             script.cancel(first)
-            #expect(script.operations(0).last == .verb(.take(milliseconds: 10_000)))
+            #expect(script.operations(0).last == .verb(.acquire(milliseconds: 10_000)))
         }
     }
 

@@ -65,7 +65,7 @@ import Testing
         play(nodes: 5) { script in
             _ = script.hold()
             script.advance(by: .seconds(8))
-            for node in 0..<5 { #expect(script.operations(node) == [.verb(.take(milliseconds: 10_000))]) }
+            for node in 0..<5 { #expect(script.operations(node) == [.verb(.acquire(milliseconds: 10_000))]) }
             #expect(script.risks == [])
         }
     }

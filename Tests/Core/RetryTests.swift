@@ -182,7 +182,7 @@ import Testing
         try play(nodes: 1) { script in
             let lock = script.acquire(ttl: .milliseconds(50), wait: .seconds(1))
             script.advance(by: .milliseconds(48))
-            #expect(script.operations(0) == [.verb(.take(milliseconds: 50)), .verb(.release())])
+            #expect(script.operations(0) == [.verb(.acquire(milliseconds: 50)), .verb(.release())])
             script.serve(0)
             script.advance(to: try retry(script))
             script.serve(0)

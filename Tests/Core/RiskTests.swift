@@ -98,7 +98,7 @@ import Testing
                 script.connected(2, .server(facts))
             case .overloaded:
                 script.connected(2)
-                script.fill(2, with: .verb(.take(milliseconds: 1_000)), times: Limits.commandsPerNode)
+                script.fill(2, with: .verb(.acquire(milliseconds: 1_000)), times: Limits.commandsPerNode)
             }
             let start = script.now
             let lock = script.acquire(extendsItself: true)

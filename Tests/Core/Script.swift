@@ -438,7 +438,7 @@ extension Script {
     /// The node answers that another client has the key, and for how long if the command asks for that.
     func refuse(_ node: Int, for milliseconds: Int64 = 60_000) {
         guard let command = nodes[node].unanswered.first else { return complain("node \(node) was asked nothing") }
-        if case .verb(.take(_, .contended)) = command.operation {
+        if case .verb(.acquire(_, .contended)) = command.operation {
             reply(node, .refused(remaining: milliseconds < 0 ? .forever : .milliseconds(milliseconds)))
         } else {
             reply(node, command.isRelease ? .missing : .refused())
@@ -493,11 +493,11 @@ extension Script {
         -> Answer
     {
         switch verb {
-        case .take(let milliseconds, .plain):
+        case .acquire(let milliseconds, .plain):
             guard held == nil else { return .refused() }
             nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return .granted
-        case .take(let milliseconds, .numbered(let number)):
+        case .acquire(let milliseconds, .numbered(let number)):
             if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID) }
             nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return accept(number, of: command.key, on: node)
@@ -505,7 +505,7 @@ extension Script {
             guard let held else { return .missing }
             guard held.ownerID == command.ownerID else { return .refused(milliseconds: 1) }
             return accept(number, of: command.key, on: node)
-        case .take(let milliseconds, .contended):
+        case .acquire(let milliseconds, .contended):
             if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID) }
             nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return .granted

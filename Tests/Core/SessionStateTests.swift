@@ -16,7 +16,7 @@ import Testing
 
     private func server(up seconds: Int64 = 86_400) -> NodeFacts { NodeFacts("a", up: .seconds(seconds)) }
 
-    private func entry(_ verb: Verb = .take(milliseconds: 1), at time: Int64 = 0) -> NodeSession.Entry {
+    private func entry(_ verb: Verb = .acquire(milliseconds: 1), at time: Int64 = 0) -> NodeSession.Entry {
         NodeSession.Entry(Command(.verb(verb), key: [1], ownerID: OwnerID(number: 1)), at: at(time))
     }
 

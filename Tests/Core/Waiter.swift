@@ -28,13 +28,13 @@ extension Script {
         let counts = (0..<nodeCount).map { unanswered($0).count }
         for node in 0..<nodeCount {
             for command in unanswered(node).prefix(counts[node]) {
-                reply(node, command.isTake ? answer(node) : execute(command, on: node))
+                reply(node, command.isAcquire ? answer(node) : execute(command, on: node))
             }
         }
     }
 
     /// The last acquire that node 0 was sent.
-    var lastAcquire: Command? { sent(0).last(where: \.isTake) }
+    var lastAcquire: Command? { sent(0).last(where: \.isAcquire) }
 
     /// How often each node was asked for a lock.
     var asked: [Int] {

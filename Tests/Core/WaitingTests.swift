@@ -6,7 +6,7 @@ import Testing
 
 /// When a waiter tries again: after a notification, after the holder's keys expire, and after the fallback delay.
 @Suite struct WaitingTests {
-    private let contend = Command.Operation.verb(.take(milliseconds: 10_000, .contended))
+    private let contend = Command.Operation.verb(.acquire(milliseconds: 10_000, .contended))
 
     private func attempts(_ script: Script) -> Int { script.asked[0] }
 
@@ -108,7 +108,7 @@ import Testing
             script.tell(0)
             script.refuseAll { $0 == 2 ? .refused(.waiter, milliseconds: 9, ahead: 1) : .granted }
             #expect(script.isGranted(lock) && script.sent(2).last?.entry?.milliseconds == 0)
-            #expect(script.sent(2).last?.ownerID != script.lastAcquire?.ownerID && script.sent(0).last?.isTake == true)
+            #expect(script.sent(2).last?.ownerID != script.lastAcquire?.ownerID && script.sent(0).last?.isAcquire == true)
         }
     }
 

@@ -46,7 +46,7 @@ struct EtcdTests {
             let script = EtcdScript(Command(.verb(verb), key: [UInt8]("r".utf8), token: OwnerID(number: 1)))
             return script.request!(EtcdScript.Context(lease: id, revision: try server.transactionCount() ?? 0))
         }
-        try server.ask("/v3/kv/txn", try request(.take(milliseconds: 30_000), leaseOf: 100))
+        try server.ask("/v3/kv/txn", try request(.acquire(milliseconds: 30_000), leaseOf: 100))
         let late = try request(.extend(milliseconds: 30_000), leaseOf: 200)
         try server.ask("/v3/kv/txn", try request(.extend(milliseconds: 30_000), leaseOf: 900))
         try server.ask("/v3/kv/txn", late)

@@ -118,7 +118,7 @@ struct FencingTests {
             let token = try #require(lease.fencingTokenIfAny)
             #expect(token > last && token < 4_102_444_800_000_000)
             last = token
-            // Before the release, because a slow etcd is not sent a take whose release is waiting.
+            // Before the release, because a slow etcd is not sent an acquire whose release is waiting.
             try await eventually("the number on every other node") {
                 nodes[1...].allSatisfy { $0.fencingNumber(of: "r") == token }
             }

@@ -86,7 +86,7 @@ struct CheckerTests {
             pair { story, isBroken in
                 let attempt = story.hold(0, at: 100, until: 2_080)
                 if isBroken { story.giveBack(0, attempt, at: 150) }
-                story.add(.sent(.verb(.take(milliseconds: 2_000)), attempt: attempt, client: 0, node: 2), at: 200)
+                story.add(.sent(.verb(.acquire(milliseconds: 2_000)), attempt: attempt, client: 0, node: 2), at: 200)
             }
         case .resurrection:
             pair { story, isBroken in
@@ -193,7 +193,7 @@ struct CheckerTests {
                 story.schedule.options.uses = [.several]
                 let attempt = story.hold(0, at: 100, until: 2_080)
                 if isBroken {
-                    story.command(.verb(.take(milliseconds: 2_000, .contended)), .partlySet, attempt, 0, 1, at: 110)
+                    story.command(.verb(.acquire(milliseconds: 2_000, .contended)), .partlySet, attempt, 0, 1, at: 110)
                 }
             }
         case .overtaking:

@@ -109,7 +109,7 @@ struct MemoryTests {
         var generator: any RandomNumberGenerator = Randomness(seed: 1, .engine)
         for (resource, milliseconds) in [(0, 9_000), (1, 3_000)] as [(Int, Int64)] {
             var command = Command(
-                .verb(.take(milliseconds: milliseconds, .numbered(5))), key: SimulatedNode.key(of: resource),
+                .verb(.acquire(milliseconds: milliseconds, .numbered(5))), key: SimulatedNode.key(of: resource),
                 token: OwnerID(using: &generator))
             command.spelling = .source
             _ = node.execute(command, attempt: 0, connection: 0, at: 0)

@@ -97,7 +97,7 @@ struct HistoryStory {
         for node in 0..<3 {
             if nodes.contains(node) { keys[node] = .init(attempt: attempt, expiresAt: milliseconds + 2_000) }
             command(
-                .verb(.take(milliseconds: 2_000)), nodes.contains(node) ? .set(over: nil) : .none, attempt, client,
+                .verb(.acquire(milliseconds: 2_000)), nodes.contains(node) ? .set(over: nil) : .none, attempt, client,
                 node,
                 at: milliseconds)
         }

@@ -55,7 +55,7 @@ extension Checker {
     mutating func recordPromise(_ operation: Command.Operation, of attempt: Int, on node: Int) {
         let ttl: Nanoseconds
         switch operation {
-        case .verb(.take(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): ttl = .milliseconds(time)
+        case .verb(.acquire(let time, _)), .verb(.extend(let time)), .verb(.repair(let time)): ttl = .milliseconds(time)
         case .verb(.raise), .verb(.release), .requestHandOver, .note, .ask, .replaceRecord: return
         }
         let (client, index) = (attempts[attempt].client, attempt * options.nodes + node)

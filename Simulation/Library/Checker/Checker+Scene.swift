@@ -339,7 +339,7 @@ extension Checker {
         links[linkIndex(client, node)].underWay += 1
         guard attempt >= 0 else { return }
         switch operation {
-        case .verb(.take):
+        case .verb(.acquire):
             checkToken(attempt, client, node)
             checkQuarantine(of: node, in: Int(attempt))
         case .verb(.release):
@@ -357,7 +357,7 @@ extension Checker {
         _ resource: Int, _ connection: UInt32, _ key: HistoryRecord.Key?
     ) {
         let link = linkIndex(client, node)
-        if case .verb(.take) = operation, links[link].connection == connection { nodes[node].askedAt = now }
+        if case .verb(.acquire) = operation, links[link].connection == connection { nodes[node].askedAt = now }
         if case .replaceRecord = operation { nodes[node].recordedAt = now }
         recordClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }

@@ -137,7 +137,7 @@ extension Clients {
 extension Clients {
     /// The number of a command's token; -1 for a command without one.
     private mutating func attempt(of command: Command, _ client: Int, _ timeline: inout Timeline) -> Int32 {
-        guard case .take(let milliseconds, _) = command.verb else {
+        guard case .acquire(let milliseconds, _) = command.verb else {
             return command.key.isEmpty ? -1 : attempts.number(of: command.ownerID) ?? -1
         }
         if let number = attempts.number(of: command.ownerID) { return number }

@@ -105,7 +105,7 @@ extension Cluster {
 
     /// Whether the node has set some of several names, and not all.
     private func isPartlySet(_ command: Command, on node: Int) -> Bool {
-        guard command.mode == .several, command.isTake else { return false }
+        guard command.mode == .several, command.isAcquire else { return false }
         let resources = SimulatedNode.resources(of: command)
         let count = resources.count { nodes[node].key($0)?.ownerID == command.ownerID }
         return count > 0 && count < resources.count
@@ -181,9 +181,9 @@ extension Answer {
 extension Command {
     var words: String {
         switch verb {
-        case .take(let milliseconds, .plain): "SET NX PX \(milliseconds)"
-        case .take(let milliseconds, .numbered(let number)): "SET NX PX \(milliseconds), number \(number)"
-        case .take(let milliseconds, .contended): "contend \(milliseconds)"
+        case .acquire(let milliseconds, .plain): "SET NX PX \(milliseconds)"
+        case .acquire(let milliseconds, .numbered(let number)): "SET NX PX \(milliseconds), number \(number)"
+        case .acquire(let milliseconds, .contended): "contend \(milliseconds)"
         case .raise(let number): "raise the number to \(number)"
         case .extend(let milliseconds): "extend \(milliseconds)"
         case .repair(let milliseconds): "repair \(milliseconds)"

@@ -32,7 +32,7 @@ extension Cluster {
         let overtime = nodes[node].memoryRandom.within(0...WorldOptions.overtimeInEtcd / 1_000_000)
         var command = command
         switch command.verb {
-        case .take(let time, let take): command.operation = .verb(.take(milliseconds: time + overtime, take))
+        case .acquire(let time, let take): command.operation = .verb(.acquire(milliseconds: time + overtime, take))
         case .extend(let time): command.operation = .verb(.extend(milliseconds: time + overtime))
         case .repair(let time): command.operation = .verb(.repair(milliseconds: time + overtime))
         case .release(let remains):

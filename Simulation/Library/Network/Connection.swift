@@ -24,7 +24,7 @@ struct Connection: Sendable {
         /// Whether it says that an attempt has the key.
         var isGrant: Bool {
             switch (verb, answer) {
-            case (.take, .granted), (.raise, .granted), (_, .tooLow): true
+            case (.acquire, .granted), (.raise, .granted), (_, .tooLow): true
             default: false
             }
         }

@@ -57,7 +57,7 @@ package struct Command: Hashable, Sendable {
     /// Nil for a command that changes no lock.
     package var verb: Verb? { if case .verb(let verb) = operation { verb } else { nil } }
 
-    package var isTake: Bool { if case .verb(.take) = operation { true } else { false } }
+    package var isAcquire: Bool { if case .verb(.acquire) = operation { true } else { false } }
     package var isExtension: Bool { if case .verb(.extend) = operation { true } else { false } }
     var isRepair: Bool { if case .verb(.repair) = operation { true } else { false } }
     package var isRelease: Bool { if case .verb(.release) = operation { true } else { false } }
@@ -69,7 +69,7 @@ package struct Command: Hashable, Sendable {
     var isVote: Bool { !isRelease && !isRepair }
 
     /// Whether it leaves a key behind that must be released.
-    package var setsKey: Bool { isTake || isRepair }
+    package var setsKey: Bool { isAcquire || isRepair }
 }
 
 // MARK: - Keys and markers

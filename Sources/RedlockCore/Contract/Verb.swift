@@ -1,7 +1,7 @@
 /// The five things that a lock asks of a node. Each is atomic on the node, and each may be answered with `failed`.
 package enum Verb: Hashable, Sendable {
     /// Set the key if it is free. Answers: `granted`, `refused`, and with a number `tooLow`.
-    case take(milliseconds: Int64, Take = .plain)
+    case acquire(milliseconds: Int64, Acquisition = .plain)
     /// If the key holds our owner ID, raise its expiry to the ttl. Never lower it, and never set the key. Answers: `granted`,
     /// `refused`, `missing`.
     case extend(milliseconds: Int64)
@@ -15,7 +15,7 @@ package enum Verb: Hashable, Sendable {
     case release(leaving: Remains = .nothing)
 
     /// What a node does beside setting the key.
-    package enum Take: Hashable, Sendable {
+    package enum Acquisition: Hashable, Sendable {
         /// Nothing: `SET key owner ID NX PX ttl`. Only for exclusive locks.
         case plain
         /// It heeds the ``WaitQueue``, and a refusal says who has the key and for how long.

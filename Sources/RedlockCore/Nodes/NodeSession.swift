@@ -472,7 +472,7 @@ extension NodeSession {
     ///
     /// - Parameters:
     ///   - isWanted: Whether its purpose is still wanted. If not, it is not sent again, because it may come after its own
-    ///     release. A take would then leave a key, and the answer to an extension would look like a lost key.
+    ///     release. An acquire would then leave a key, and the answer to an extension would look like a lost key.
     ///   - isLate: Whether it had timed out. Its part in the broadcast ended then, but its vote may still come.
     mutating func resend(_ entry: Entry, isWanted: Bool, isLate: Bool, at context: borrowing Context) -> Command? {
         precondition(connection != nil, "a command is repeated on its own connection")

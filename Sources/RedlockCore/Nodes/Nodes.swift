@@ -268,9 +268,9 @@ extension Nodes {
             forgetScripts(of: node)
         }
         if !isLate { batch.endPart(of: entry.broadcast, node) }
-        if error == .denied, entry.command.isTake {
+        if error == .denied, entry.command.isAcquire {
             denied.insert(node)
-        } else if entry.command.isTake {
+        } else if entry.command.isAcquire {
             denied.remove(node)
         }
         switch entry.command.operation {

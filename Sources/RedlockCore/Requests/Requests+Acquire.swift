@@ -59,7 +59,7 @@ extension Requests {
         // A plain SET until there is contention, because it costs a node least.
         let isContended =
             locks[index].attemptNumber > 0 || locks[index].request.mode != .exclusive || waiting.isListening(for: index)
-        let take: Verb.Take = number.map { .numbered($0) } ?? (isContended ? .contended : .plain)
+        let take: Verb.Acquisition = number.map { .numbered($0) } ?? (isContended ? .contended : .plain)
         let queue = isContended && policy.parameters.hasQueues ? queueState(forAttemptOf: index, &nodes, &batch) : nil
         let permit = releasedPermit == nil ? nil : takeReleasedPermit(for: locks[index].request)
         let ownerID = OwnerID(using: &batch.context.generator)
@@ -67,7 +67,7 @@ extension Requests {
             at: &batch.context, fresh: ownerID, proposing: number, asksWhy: take != .plain, releasedPermit: permit)
         if let queue { locks[index].changeAttempt { $0.remarks.queue = queue } }
         batch.report(.attempt(locks.lock(in: index), number: Int(locks[index].attemptNumber)))
-        var command = locks[index].command(.take(milliseconds: locks[index].request.ttl.millisecondsRoundedUp, take))
+        var command = locks[index].command(.acquire(milliseconds: locks[index].request.ttl.millisecondsRoundedUp, take))
         command.entry = queue?.entry
         // A first attempt that nobody seems to contend must not overtake a release that has to be sent again.
         if queue?.entry.milliseconds ?? 0 > 0, locks[index].attemptNumber > 1 || waiting.isListening {

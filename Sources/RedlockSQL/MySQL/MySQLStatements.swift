@@ -65,7 +65,7 @@ enum MySQLStatements {
     /// The texts for a statement. Its result has the columns of all rows, and the number of all rows that were changed.
     static func texts(for statement: SQLStatement, _ dialect: Dialect) -> [String] {
         switch statement {
-        case .take(let key, let ownerID, let milliseconds, let label, let isContended):
+        case .acquire(let key, let ownerID, let milliseconds, let label, let isContended):
             take(literal(key), values(ownerID, milliseconds, label), isContended: isContended)
                 + ["SELECT 1 FROM redlock WHERE resource = \(literal(key)) AND token = '\(ownerID)'"]
         case .together(let changes):
@@ -152,7 +152,7 @@ enum MySQLStatements {
         holder = IF(redlock.token = VALUES(token), VALUES(holder), redlock.holder)
         """
 
-    /// A release is a take that ended in 1970. It succeeds if its owner ID holds the key before, and a take if it does after.
+    /// A release is an acquire that ended in 1970. It succeeds if its owner ID holds the key before, and an acquire if it does after.
     private static func together(_ changes: [SQLChange]) -> [String] {
         func holders(of changes: [SQLChange]) -> [String] {
             let keys = changes.map { literal($0.key) }.joined(separator: ",")
@@ -162,11 +162,11 @@ enum MySQLStatements {
             return changes.isEmpty ? [] : [text]
         }
         let rows = changes.map {
-            let rest = $0.isTake ? values($0.ownerID, $0.milliseconds, $0.label) : "'\($0.ownerID)', '1970-01-01', ''"
+            let rest = $0.isAcquire ? values($0.ownerID, $0.milliseconds, $0.label) : "'\($0.ownerID)', '1970-01-01', ''"
             return "(\(literal($0.key)), \(rest))"
         }
         let change = "\(insert) VALUES \(rows.joined(separator: ",")) \(update)"
-        return holders(of: changes.filter { !$0.isTake }) + [change] + holders(of: changes.filter(\.isTake))
+        return holders(of: changes.filter { !$0.isAcquire }) + [change] + holders(of: changes.filter(\.isAcquire))
     }
 
     /// Without contention it is one statement, which locks the row also if it refuses. With contention, a row that another client

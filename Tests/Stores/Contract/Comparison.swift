@@ -70,7 +70,7 @@ final class Comparison {
         try require(left == 0, "the machine is too busy to compare anything")
     }
 
-    /// One to three commands. Their tokens differ, because a link may skip a take whose release is in the same batch.
+    /// One to three commands. Their tokens differ, because a link may skip an acquire whose release is in the same batch.
     private func nextBatch() -> [Command] {
         guard random.next() % 30 > 0 else { return [Command(asking: .clock)] }
         var ownerIDs: Set<OwnerID> = []
@@ -181,7 +181,7 @@ extension Comparison {
         try beginStory()
         let takes = zip(story.names, [Int64(600_000), 5_000]).map { name, ttl in
             var command = Command(
-                .verb(.take(milliseconds: ttl, .numbered(5))), key: name, ownerID: OwnerID(number: random.next()))
+                .verb(.acquire(milliseconds: ttl, .numbered(5))), key: name, ownerID: OwnerID(number: random.next()))
             command.spelling = .source
             return command
         }

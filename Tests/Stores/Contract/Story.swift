@@ -67,14 +67,14 @@ extension Story {
         guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
         var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
         if Bool.random(using: &random) { command.spelling = .source }
-        if command.isTake || command.verb == .release() { command.entry = entry(&random) }
+        if command.isAcquire || command.verb == .release() { command.entry = entry(&random) }
         return command
     }
 
     /// A command for most names, with long rows of one kind. Most tokens are those of the holders.
     mutating func nextCrowd(_ random: inout SplitMix64) -> [Command] {
         let verbs: [Verb] = [
-            .take(milliseconds: 600_000), .take(milliseconds: 600_000), .extend(milliseconds: 900_000), .release(),
+            .acquire(milliseconds: 600_000), .acquire(milliseconds: 600_000), .extend(milliseconds: 900_000), .release(),
             .release(),
         ]
         var (verb, entry) = (verbs[0], WaitQueue.Entry?.none)
@@ -89,9 +89,9 @@ extension Story {
             case 0...3: return nil
             case 4...5: return Command(asking: .key, key: names[index])
             case 6 where store.hasAllModes && model.keys[index]?.form == .lock:
-                command = Command(.verb(.take(milliseconds: 600_000, .contended)), key: names[index], ownerID: fresh)
+                command = Command(.verb(.acquire(milliseconds: 600_000, .contended)), key: names[index], ownerID: fresh)
                 command.entry = WaitQueue.Entry(order: WaitQueue.Order(arrival: .seconds(1)), milliseconds: 600_000)
-            case 15... where !command.isTake && model.keys[index]?.form == .lock:
+            case 15... where !command.isAcquire && model.keys[index]?.form == .lock:
                 command.ownerID = model.keys[index]?.ownerID ?? fresh
             default: break
             }
@@ -107,18 +107,18 @@ extension Story {
             order: WaitQueue.Order(arrival: .seconds(number)), milliseconds: random.choose([0, 6_500, 30_500, 30_500]))
     }
 
-    /// A take has a fresh token, as each attempt has.
+    /// An acquire has a fresh token, as each attempt has.
     private mutating func take(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
         let others: [Mode] = [
             .once, .once, .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .several, .several,
         ]
         let mode = random.choose(others + Array(repeating: .exclusive, count: store.hasAllModes ? 5 : 60))
-        let ways: [Verb.Take] = [.contended, .numbered(number), .plain]
+        let ways: [Verb.Acquisition] = [.contended, .numbered(number), .plain]
         let take = random.choose(ways.prefix(mode == .exclusive ? 3 : mode == .several ? 2 : 1))
         let key =
             mode == .several
             ? NameList.joined(Array(random.choose([names[...1], names[1...], names[...]]))) : random.choose(names)
-        let verb = Verb.take(milliseconds: number == 1 ? 4_999 : ttl, take)
+        let verb = Verb.acquire(milliseconds: number == 1 ? 4_999 : ttl, take)
         takes.append(
             Command(
                 .verb(verb), key: key, ownerID: OwnerID(number: random.next()),

@@ -68,8 +68,8 @@ struct EtcdAnswerTests {
     private static let ownerID = OwnerID(number: 7)
 
     private static let operations: [Command.Operation] = [
-        .verb(.take(milliseconds: 9_000)), .verb(.take(milliseconds: 9_000, .contended)),
-        .verb(.take(milliseconds: 9_000, .numbered(5))),
+        .verb(.acquire(milliseconds: 9_000)), .verb(.acquire(milliseconds: 9_000, .contended)),
+        .verb(.acquire(milliseconds: 9_000, .numbered(5))),
         .verb(.raise(to: 5)), .verb(.extend(milliseconds: 9_000)), .verb(.repair(milliseconds: 9_000)),
         .verb(.release()),
         .verb(.release(leaving: .lock(milliseconds: 9_000))), .ask(.clock), .ask(.identity),

@@ -89,7 +89,7 @@ private struct Wire {
 
 @Suite("The commands of a link to etcd")
 struct EtcdQueueTests {
-    private let acquire = Command.Operation.verb(.take(milliseconds: 10_000))
+    private let acquire = Command.Operation.verb(.acquire(milliseconds: 10_000))
     private let extend = Command.Operation.verb(.extend(milliseconds: 10_000))
     private let release = Command.Operation.verb(.release())
 
@@ -111,8 +111,8 @@ struct EtcdQueueTests {
             for key in 0..<40 as Range<UInt8> {
                 switch burden {
                 case .contendedExtensions, .releasesBehindThem: wire.give(extend, key)
-                case .manyLifetimes: wire.give(.verb(.take(milliseconds: (20 + 40 * round + Int64(key)) * 1_000)), key)
-                case .manyHolders: wire.give(.verb(.take(milliseconds: 10_000, .contended)), key)
+                case .manyLifetimes: wire.give(.verb(.acquire(milliseconds: (20 + 40 * round + Int64(key)) * 1_000)), key)
+                case .manyHolders: wire.give(.verb(.acquire(milliseconds: 10_000, .contended)), key)
                 case .readsOfOneKey: wire.give(.ask(.key), 0)
                 }
                 if burden == .releasesBehindThem { wire.give(release, key) }
@@ -133,7 +133,7 @@ struct EtcdQueueTests {
     func question(isAnswered: Bool) throws {
         var wire = Wire(roundTrip: 10)
         (wire.taken, wire.answersQuestions) = ([1], isAnswered)
-        wire.give(.verb(.take(milliseconds: 10_000, .contended)), 1)
+        wire.give(.verb(.acquire(milliseconds: 10_000, .contended)), 1)
         wire.pass(Wire.voteTime)
         guard case .refused(_, let remaining, _, _)? = wire.answers.first?.answer else { throw CancellationError() }
         #expect(remaining == .seconds(isAnswered ? 3 : 11))

@@ -45,7 +45,7 @@ import Testing
             (.list([.text("held")]), .failed(.invalid, "an array")),
             (.list([.integer(5), .text("0x")]), .failed(.invalid, "an array")),
         ]
-        for (reply, answer) in table { #expect(Answer(reply, to: .take(milliseconds: 1, .contended)) == answer) }
+        for (reply, answer) in table { #expect(Answer(reply, to: .acquire(milliseconds: 1, .contended)) == answer) }
     }
 
     private func held(_ time: Int64, _ ahead: Int64) -> Reply {
@@ -56,7 +56,7 @@ import Testing
 
     @Test("Each reply to each command maps to its vote")
     func votes() {
-        let acquire = Command.Operation.verb(.take(milliseconds: 1))
+        let acquire = Command.Operation.verb(.acquire(milliseconds: 1))
         let extend = Command.Operation.verb(.extend(milliseconds: 1))
         func violation(_ what: String) -> Vote { .failed(.protocolViolation(what)) }
         let table: [Row] = [
@@ -68,12 +68,12 @@ import Testing
             (.verb(.release()), .integer(1), .granted), (.verb(.release()), .integer(0), .missing),
             (.requestHandOver, .integer(1), .granted), (.requestHandOver, .integer(0), .granted),
             (.requestHandOver, .null, violation("a null")),
-            (.verb(.take(milliseconds: 1, .contended)), .ok, .granted),
-            (.verb(.take(milliseconds: 1, .contended)), held(7, 0), .heldByAnother),
-            (.verb(.take(milliseconds: 1, .numbered(5))), .list([.text("low"), .integer(8)]), .fencingTokenTooLow(8)),
+            (.verb(.acquire(milliseconds: 1, .contended)), .ok, .granted),
+            (.verb(.acquire(milliseconds: 1, .contended)), held(7, 0), .heldByAnother),
+            (.verb(.acquire(milliseconds: 1, .numbered(5))), .list([.text("low"), .integer(8)]), .fencingTokenTooLow(8)),
             (.verb(.raise(to: 5)), .list([.text("low"), .integer(1 << 53)]), .failed(.implausibleNumber(1 << 53))),
             (.verb(.raise(to: 5)), .ok, .granted), (.verb(.raise(to: 5)), .integer(0), .missing),
-            (.verb(.take(milliseconds: 1, .contended)), .null, violation("a null")),
+            (.verb(.acquire(milliseconds: 1, .contended)), .null, violation("a null")),
             (acquire, .push(.refused("")), violation("a message of a channel")),
             (.verb(.release()), .integer(-2), violation("the number -2")),
             (.verb(.release()), .ok, violation("a status")),

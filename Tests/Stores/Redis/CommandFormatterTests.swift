@@ -20,7 +20,7 @@ import Testing
 
     @Test("An acquire is a SET with NX and an expiry")
     func acquire() {
-        let command = Command(.verb(.take(milliseconds: 10_000)), key: [UInt8]("invoice:42".utf8), ownerID: ownerID)
+        let command = Command(.verb(.acquire(milliseconds: 10_000)), key: [UInt8]("invoice:42".utf8), ownerID: ownerID)
         #expect(
             bytes(command)
                 == "*6\r\n$3\r\nSET\r\n$10\r\ninvoice:42\r\n$40\r\n\(digits)\r\n$2\r\nNX\r\n$2\r\nPX\r\n$5\r\n10000\r\n"
@@ -39,7 +39,7 @@ import Testing
     func anyBytes() {
         let key: [UInt8] = [0, 0x0d, 0x0a, 0xff, 0x24]
         var formatter = CommandFormatter()
-        let command = formatter.format(Command(.verb(.take(milliseconds: 1)), key: key, ownerID: ownerID))
+        let command = formatter.format(Command(.verb(.acquire(milliseconds: 1)), key: key, ownerID: ownerID))
         var bytes: [UInt8] = []
         command.append(to: &bytes)
         let head = [UInt8]("*6\r\n$3\r\nSET\r\n$5\r\n".utf8)
@@ -57,9 +57,9 @@ import Testing
     }
 
     private static let forms: [Command.Operation] = [
-        .verb(.take(milliseconds: 10_000)), .verb(.take(milliseconds: 10_000, .contended)),
+        .verb(.acquire(milliseconds: 10_000)), .verb(.acquire(milliseconds: 10_000, .contended)),
         .verb(.extend(milliseconds: 10_000)),
-        .verb(.take(milliseconds: 10_000, .numbered(7))), .verb(.raise(to: 8)), .verb(.repair(milliseconds: 10_000)),
+        .verb(.acquire(milliseconds: 10_000, .numbered(7))), .verb(.raise(to: 8)), .verb(.repair(milliseconds: 10_000)),
         .requestHandOver,
     ]
 
@@ -86,7 +86,7 @@ import Testing
     func layouts() {
         var formatter = CommandFormatter()
         let forms =
-            Self.forms + [.verb(.take(milliseconds: 1_000)), .verb(.extend(milliseconds: 1_000))]
+            Self.forms + [.verb(.acquire(milliseconds: 1_000)), .verb(.extend(milliseconds: 1_000))]
         for operation in forms + forms.reversed() {
             let command = Command(operation, key: [UInt8]("k".utf8), ownerID: ownerID)
             #expect(text(formatter.format(command)) == bytes(command), "\(operation)")
@@ -115,7 +115,7 @@ import Testing
     func layoutLimit() {
         var formatter = CommandFormatter()
         for milliseconds in Int64(1)...100 {
-            let command = Command(.verb(.take(milliseconds: milliseconds)), key: [UInt8]("k".utf8), ownerID: ownerID)
+            let command = Command(.verb(.acquire(milliseconds: milliseconds)), key: [UInt8]("k".utf8), ownerID: ownerID)
             #expect(text(formatter.format(command)) == bytes(command))
         }
         #expect(formatter.layouts.count == CommandFormatter.maximumLayouts)
@@ -126,7 +126,7 @@ import Testing
         var formatter = CommandFormatter()
         for number in Int64(1)...3 {
             _ = formatter.format(
-                Command(.verb(.take(milliseconds: 1, .numbered(number))), key: [UInt8]("k".utf8), ownerID: ownerID))
+                Command(.verb(.acquire(milliseconds: 1, .numbered(number))), key: [UInt8]("k".utf8), ownerID: ownerID))
         }
         #expect(formatter.layouts.isEmpty)
     }

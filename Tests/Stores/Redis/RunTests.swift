@@ -33,7 +33,7 @@ import Testing
         var again = commands(.release(), 3)
         for index in again.indices { again[index].spelling = .source }
         let all = [
-            commands(.take(milliseconds: 9), 1), commands(.release(), 4), commands(.take(milliseconds: 9), 1),
+            commands(.acquire(milliseconds: 9), 1), commands(.release(), 4), commands(.acquire(milliseconds: 9), 1),
             commands(.release(), 4), commands(.extend(milliseconds: 8), 6),
             commands(.extend(milliseconds: 9), 7), again,
         ]

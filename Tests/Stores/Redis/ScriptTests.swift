@@ -9,7 +9,7 @@ import Testing
     private func acquirePermit(_ cluster: LocalCluster, _ permit: UInt16, owner: UInt64) -> Answer {
         cluster.answer(
             to: Command(
-                .verb(.take(milliseconds: 60_000, .contended)), key: [0x6b], ownerID: OwnerID(number: owner),
+                .verb(.acquire(milliseconds: 60_000, .contended)), key: [0x6b], ownerID: OwnerID(number: owner),
                 mode: .permit(permit, of: 2)))
     }
 

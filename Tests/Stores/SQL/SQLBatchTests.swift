@@ -23,7 +23,7 @@ struct SQLBatchTests {
     private static func keys(_ batch: SQLBatch) -> [String] {
         batch.statements.compactMap {
             switch $0 {
-            case .take(let key, _, _, _, _), .free(let key, _): String(decoding: key, as: UTF8.self)
+            case .acquire(let key, _, _, _, _), .free(let key, _): String(decoding: key, as: UTF8.self)
             case .together(let changes): String(decoding: changes.flatMap(\.key), as: UTF8.self)
             default: nil
             }
@@ -32,7 +32,7 @@ struct SQLBatchTests {
 
     /// Takes whose common statement has failed.
     private static func apart(_ keys: [String]) -> SQLBatch {
-        var batch = SQLBatch(keys.map { Self.script(.verb(.take(milliseconds: 9)), $0) })
+        var batch = SQLBatch(keys.map { Self.script(.verb(.acquire(milliseconds: 9)), $0) })
         #expect(Self.keys(batch) == [keys.joined()])
         batch.failed(SQLFailure(scope: .statement, statement: 0, reason: "one of them"))
         #expect(Self.keys(batch) == keys)
@@ -42,8 +42,8 @@ struct SQLBatchTests {
     @Test("Statements are sorted by key, neighbours are joined, and a release still follows its SET")
     func order() {
         var batch = SQLBatch([
-            Self.script(.verb(.take(milliseconds: 9)), "b"), Self.script(.verb(.release()), "b"),
-            Self.script(.verb(.take(milliseconds: 9)), "a"),
+            Self.script(.verb(.acquire(milliseconds: 9)), "b"), Self.script(.verb(.release()), "b"),
+            Self.script(.verb(.acquire(milliseconds: 9)), "a"),
         ])
         #expect(Self.keys(batch) == ["ab", "b"])
         let holders = ["62", "\(Self.ownerID)", "0", "61", "\(OwnerID(number: 8))", "0"]
@@ -55,7 +55,7 @@ struct SQLBatchTests {
 
     @Test("No statement is joined across another one")
     func neighbours() {
-        let verbs: [Verb] = [.release(), .take(milliseconds: 9), .take(milliseconds: 9, .contended), .release()]
+        let verbs: [Verb] = [.release(), .acquire(milliseconds: 9), .acquire(milliseconds: 9, .contended), .release()]
         let batch = SQLBatch(zip(verbs, ["a", "b", "c", "d"]).map { Self.script(.verb($0), $1) })
         #expect(Self.keys(batch) == ["ab", "c", "d"])
     }
@@ -128,7 +128,7 @@ struct SQLBatchTests {
 
     @Test("A key that another client is taking is asked for again, and then counts as held for 5 ms")
     func undecided() {
-        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.take(milliseconds: 9, .contended)), $0) })
+        var batch = SQLBatch(["a", "b"].map { Self.script(.verb(.acquire(milliseconds: 9, .contended)), $0) })
         batch.succeeded([Self.none, Self.none, Self.changed, Self.none])
         for _ in 1...2 {
             #expect(Self.keys(batch) == ["a"])
@@ -142,7 +142,7 @@ struct SQLBatchTests {
     @Test("A key whose release is in the same batch is not asked for again, because nobody would release it")
     func undecidedAndReleased() {
         var batch = SQLBatch([
-            Self.script(.verb(.take(milliseconds: 9, .contended)), "a"), Self.script(.verb(.release()), "a"),
+            Self.script(.verb(.acquire(milliseconds: 9, .contended)), "a"), Self.script(.verb(.release()), "a"),
         ])
         batch.succeeded([Self.none, Self.none, Self.none])
         #expect(batch.result == [.refused(milliseconds: 5), .missing])
