@@ -134,7 +134,7 @@ extension LockKind {
         switch (form, mode) {
         case (.permit(let count), .permit(_, let held)): count == held
         case (.shared, .shared): true
-        case (.exclusive, _), (.shared, _): !mode.hasRows
+        case (.exclusive, _), (.shared, _): !mode.hasSharedHolders
         default: false
         }
     }

@@ -21,7 +21,7 @@ package struct Break: Sendable {
         let found = held.isEmpty ? ownerIDs(values.flatMap(\.holders)) : held
         guard found.count <= 1 else { throw AmbiguousToken() }
         // Of very many readers, the nodes list only some. A whole owner ID needs no list.
-        let isListCut = keys.contains { $0?.rowCount ?? 0 > Limits.reportedRows }
+        let isListCut = keys.contains { $0?.holderCount ?? 0 > Limits.reportedHolders }
         guard let ownerID = found.first ?? (isListCut ? OwnerID(digits.utf8) : nil) else { return nil }
 
         let entries = values.compactMap { value in value.holders.first { $0.owner?.ownerID == ownerID } }
@@ -35,7 +35,7 @@ package struct Break: Sendable {
                 add(.marker(marker, key: key, milliseconds: 0))
             case .lock(ownerID, _):
                 add(Command(.verb(.release()), key: key, ownerID: ownerID))
-            case .rows(let want, _):
+            case .sharedHolders(let want, _):
                 add(Command(.verb(.release()), key: key, ownerID: ownerID, mode: want.mode))
             case .done, .lock, .reserved, .other: break
             }

@@ -59,7 +59,7 @@ extension KeyReport {
         switch value {
         case .done: remaining > .zero
         case .lock: remaining > maximumTTL && remaining < .forever
-        case .rows, .reserved, .other, nil: false
+        case .sharedHolders, .reserved, .other, nil: false
         }
     }
 }

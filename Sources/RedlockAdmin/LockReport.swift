@@ -71,7 +71,7 @@ package struct LockReport: Hashable, Sendable {
         self.holders = holders.compactMap(\.value)
         state = .free
         name(holders.isEmpty ? owners : holders, keys)
-        let counts = keys.compactMap { $0?.rowCount }.filter { $0 > Limits.reportedRows }
+        let counts = keys.compactMap { $0?.holderCount }.filter { $0 > Limits.reportedHolders }
         holderCount = holders.isEmpty ? 0 : counts.max() ?? holders.count
         for waiter in keys.flatMap({ $0?.waiters ?? [] }).sorted(by: { $0.order < $1.order })
         where waiter.order != waiters.last?.order && waiters.count < Limits.reportedWaiters { waiters.append(waiter) }
@@ -83,7 +83,7 @@ package struct LockReport: Hashable, Sendable {
         }
         func leavesQuorum(_ nodes: NodeSet) -> Bool { quorum.isMet(by: answering.subtracting(nodes)) }
 
-        if case .rows(.share, _) = key {
+        if case .sharedHolders(.share, _) = key {
             let writers = all.filter { keys[$0]?.waiters.contains { $0.want != .share } == true }
             hasWaitingWriter = !writers.isEmpty && !leavesQuorum(writers)
         }
@@ -106,7 +106,7 @@ package struct LockReport: Hashable, Sendable {
     private mutating func name(_ owners: [Owner], _ keys: [KeyReport?]) {
         guard let most = owners.max(by: { $0.nodes.count < $1.nodes.count }) else { return }
         (value, nodes) = (most.value, most.nodes)
-        key = nodes.compactMap { keys[$0]?.value }.mostCommon(by: \.withoutRows)
+        key = nodes.compactMap { keys[$0]?.value }.mostCommon(by: \.withoutSharedHolders)
     }
 
     private static func owners(_ keys: [KeyReport?]) -> [Owner] {
@@ -128,8 +128,8 @@ package struct LockReport: Hashable, Sendable {
 }
 
 extension StoredValue {
-    fileprivate var withoutRows: StoredValue {
-        if case .rows(let want, _) = self { .rows(want, []) } else { self }
+    fileprivate var withoutSharedHolders: StoredValue {
+        if case .sharedHolders(let want, _) = self { .sharedHolders(want, []) } else { self }
     }
 
     /// The same for all keys of one holder, whatever their labels. All markers of a slot count as one, because a client that
@@ -138,7 +138,7 @@ extension StoredValue {
         switch self {
         case .lock(let ownerID, _): .lock(ownerID, label: "")
         case .done: .done(OwnerID(number: 0), label: "")
-        case .rows, .reserved, .other: self
+        case .sharedHolders, .reserved, .other: self
         }
     }
 }

@@ -168,7 +168,7 @@ extension LockStatus {
         waiters = report.waiters.map { Waiter($0) }
         (kind, permits) =
             switch report.key {
-            case .rows(let want, _): (Kind(want), want.permits)
+            case .sharedHolders(let want, _): (Kind(want), want.permits)
             case .done: (.done, nil)
             case .lock, .reserved, .other, nil: (.exclusive, nil)
             }
@@ -200,7 +200,7 @@ extension LockStatus.Owner {
         case .lock(let ownerID, let label), .done(let ownerID, let label):
             self.init(id: ownerID.description, name: label, isForeign: false)
         case .other(let bytes): self.init(id: StoredValue.cut(bytes), name: "", isForeign: true)
-        case .rows, .reserved: preconditionFailure("it has not one owner")
+        case .sharedHolders, .reserved: preconditionFailure("it has not one owner")
         }
     }
 }

@@ -60,7 +60,7 @@ extension Engine {
             guard standing == waiting.standing(of: index) else { return .standing }
             if standing != nil { contenders += 1 }
             if machine.isHeld { held += 1 }
-            guard machine.lossReason != nil, !machine.request.mode.hasRows else { continue }
+            guard machine.lossReason != nil, !machine.request.mode.hasSharedHolders else { continue }
             guard requests.lostLeases.overlapping(machine.request).contains(index) else { return .lostList }
             lost += 1
         }
@@ -76,7 +76,7 @@ extension LockMachine {
         switch state {
         case .queued: .queued
         case .waiting, .acquiring: .asking
-        case .held: request.mode.hasRows ? nil : .held
+        case .held: request.mode.hasSharedHolders ? nil : .held
         case .lost, .releasing, .ended: nil
         }
     }

@@ -27,7 +27,7 @@ package enum Limits {
     package static let passedWaiters = 64
 
     /// Readers or holders of permits, and waiters, that a node lists when it is asked about a key.
-    package static let reportedRows = 256
+    package static let reportedHolders = 256
     package static let reportedWaiters = 64
 
     /// The longest time of a marker or a minimum hold that is copied from another node: a leap year and a day.

@@ -112,7 +112,7 @@ extension StoredKeys {
     private mutating func refusal(of command: Command, _ resources: [Int], _ wall: Int64) -> Answer? {
         let taken = resources.prefix(defects.checksFirstName ? 1 : .max).firstIndex {
             guard let entry = held($0), !defects.setsOverOthers else { return false }
-            return !(defects.writersIgnoreReaders && entry.form == .rows(.share))
+            return !(defects.writersIgnoreReaders && entry.form == .sharedHolders(.share))
         }
         if resources.count == 1, let marker = held(resources[0]), marker.form == .marker {
             return .refused(.done, milliseconds: marker.expiresAt - wall)
@@ -122,7 +122,7 @@ extension StoredKeys {
                 ?? resources.firstIndex(where: { entry(at: 0, of: $0, before: command.order, wall) != nil })
         else { return nil }
         let blocksWaiter = resources.contains { resource in
-            let isOpen = if case .rows = held(resource)?.form { true } else { held(resource) == nil }
+            let isOpen = if case .sharedHolders = held(resource)?.form { true } else { held(resource) == nil }
             return isOpen && queues[resource].entries.contains { $0.waiter.order > command.order }
         }
         let obstacle: Obstacle =

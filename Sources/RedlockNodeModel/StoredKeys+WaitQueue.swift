@@ -80,7 +80,7 @@ extension StoredKeys {
                 ownerID: .anonymous, expiresAt: max(head.expiresAt, wall + 1), origin: Origin(attempt: -1))
             keys[resource]?.form = .reserved(order)
         }
-        let isNews = isFree ? form != .reserved(order) : mayShare && form == .rows(head.waiter.want)
+        let isNews = isFree ? form != .reserved(order) : mayShare && form == .sharedHolders(head.waiter.want)
         if isNews, order != command.order { published.append((resource, .turn(order))) }
     }
 

@@ -30,16 +30,16 @@ package struct StoredKeys: Sendable {
         case lock
         /// A marker that the owner ID's client has done the work.
         case marker
-        /// Rows for holders that share the resource. The owner ID is nobody's.
-        case rows(Want)
+        /// Shared holders for holders that share the resource. The owner ID is nobody's.
+        case sharedHolders(Want)
         /// The key is kept for the head of the wait queue. The owner ID is nobody's.
         case reserved(WaitQueue.Order)
     }
 
     /// A holder of a resource that others can hold too.
-    package struct Row: Hashable, Sendable {
+    package struct SharedHolder: Hashable, Sendable {
         package var ownerID: OwnerID
-        /// In milliseconds of the node's wall clock. The row counts until the clock reads more.
+        /// In milliseconds of the node's wall clock. The entry counts until the clock reads more.
         package var expiresAt: Int64
         /// Nil for a reader.
         package var permit: UInt16?
@@ -70,7 +70,7 @@ package struct StoredKeys: Sendable {
         case raised(Entry)
         case created
         case deleted(Entry)
-        /// A release deleted the row of a holder.
+        /// A release deleted the entry of a holder.
         case freed
         /// A release left the lock or a marker in the key.
         case left
@@ -110,8 +110,8 @@ package struct StoredKeys: Sendable {
         package var countsPermits = false
         /// Every random key is free, so each permit is.
         package var permitsAreUnlimited = false
-        /// The rows of a key have one expiry, which every extension raises.
-        package var rowsShareExpiry = false
+        /// The shared holders of a key have one expiry, which every extension raises.
+        package var sharedHoldersShareExpiry = false
         /// Of several names, a node looks only at the first, sets, extends, or numbers only the first.
         package var checksFirstName = false
         package var setsFirstName = false
@@ -132,14 +132,14 @@ package struct StoredKeys: Sendable {
     package struct Change: Sendable {
         package let resource: Int
         package let before: Entry?
-        package let rows: [Row]
+        package let sharedHolders: [SharedHolder]
         package var number: Int64
         package let floor: Int64
     }
 
     package internal(set) var keys: [Entry?]
-    /// The rows of each key that has them, in the order of the value.
-    package internal(set) var rows: [[Row]]
+    /// The shared holders of each key that has them, in the order of the value.
+    package internal(set) var sharedHolders: [[SharedHolder]]
     /// The wait queue of each resource. Its changes are not recorded: a node that loses any write loses its queues.
     package internal(set) var queues: [Queue]
     /// The fencing number that was accepted last for each resource; zero for none.
@@ -171,7 +171,7 @@ package struct StoredKeys: Sendable {
 
     package init(resources: Int = 0) {
         keys = Array(repeating: nil, count: resources)
-        rows = Array(repeating: [], count: resources)
+        sharedHolders = Array(repeating: [], count: resources)
         queues = Array(repeating: Queue(), count: resources)
         numbers = Array(repeating: 0, count: resources)
         numberedAt = Array(repeating: 0, count: resources)
@@ -201,7 +201,7 @@ package struct StoredKeys: Sendable {
     /// Adds a resource without key and number. Returns its number.
     package mutating func addResource() -> Int {
         keys.append(nil)
-        rows.append([])
+        sharedHolders.append([])
         queues.append(Queue())
         numbers.append(0)
         numberedAt.append(0)
@@ -220,7 +220,7 @@ extension StoredKeys {
     mutating func recordChange(_ resource: Int) {
         changes.append(
             Change(
-                resource: resource, before: keys[resource], rows: rows[resource], number: numbers[resource],
+                resource: resource, before: keys[resource], sharedHolders: sharedHolders[resource], number: numbers[resource],
                 floor: floor))
     }
 
@@ -228,7 +228,7 @@ extension StoredKeys {
     /// replica.
     package mutating func undo(_ change: Change) {
         keys[change.resource] = change.before
-        rows[change.resource] = change.rows
+        sharedHolders[change.resource] = change.sharedHolders
         queues[change.resource] = Queue()
         numbers[change.resource] = change.number
         floor = change.floor
@@ -321,14 +321,14 @@ extension StoredKeys {
             record = text
             return (.granted, .nothing)
         }
-        if command.verb != nil, !command.mode.hasRows {
+        if command.verb != nil, !command.mode.hasSharedHolders {
             return execute(command, on: [resource], origin: origin, at: reading)
         }
         dropExpired(resource, at: reading)
         switch command.operation {
         case .verb:
             guard knows(command) else { return (Self.unknownScript, .nothing) }
-            return executeOnRows(command, origin, resource, Self.wall(reading))
+            return executeOnSharedHolders(command, origin, resource, Self.wall(reading))
         case .note: return (.granted, .nothing)
         case .requestHandOver:
             published.append((resource, .stepDown(command.ownerID)))
@@ -340,7 +340,7 @@ extension StoredKeys {
 
     /// Whether the server knows the command's script. A script is known after its text was sent.
     mutating func knows(_ command: Command) -> Bool {
-        let isShared = command.mode.hasRows
+        let isShared = command.mode.hasSharedHolders
         let script: Script
         switch command.verb {
         case .acquire(_, let take) where take != .plain: script = isShared ? .acquireShared : .acquire
@@ -358,11 +358,11 @@ extension StoredKeys {
     private func report(_ resource: Int, _ wall: Int64, _ subscribers: Int) -> KeyReport {
         var report = KeyReport()
         if let entry = keys[resource] {
-            let live = rows[resource].filter { $0.expiresAt >= wall }
-            let listed = live.suffix(Limits.reportedRows).map { StoredValue.Row(ownerID: $0.ownerID) }
+            let live = sharedHolders[resource].filter { $0.expiresAt >= wall }
+            let listed = live.suffix(Limits.reportedHolders).map { StoredValue.SharedHolder(ownerID: $0.ownerID) }
             report = KeyReport(
-                stored: value(of: entry).utf8, rows: listed, remaining: .milliseconds(entry.expiresAt - wall))
-            if case .rows = report.value { report.rowCount = live.count }
+                stored: value(of: entry).utf8, sharedHolders: listed, remaining: .milliseconds(entry.expiresAt - wall))
+            if case .sharedHolders = report.value { report.holderCount = live.count }
         }
         report.waiters = queues[resource].entries.prefix(Limits.reportedWaiters).filter { $0.counts(at: wall) }.map(
             \.waiter)

@@ -81,9 +81,9 @@ extension Answer {
         let beside = beside(replies[4])
         if let value, time != -2 {
             report = KeyReport(
-                stored: value.utf8, rows: beside.rows,
+                stored: value.utf8, sharedHolders: beside.sharedHolders,
                 remaining: time == -1 ? .forever : Nanoseconds(clampingMilliseconds: time))
-            if case .rows = report.value { report.rowCount = beside.count }
+            if case .sharedHolders = report.value { report.holderCount = beside.count }
         }
         report.waiters = beside.waiters
         if case .text(let text) = replies[2] { report.fencingNumber = Int64(text) }
@@ -94,17 +94,17 @@ extension Answer {
     }
 
     /// Reads the reply of ``Script/report``, and skips what is malformed.
-    private static func beside(_ reply: Reply) -> (count: Int, rows: [StoredValue.Row], waiters: [WaitQueue.Waiter]) {
+    private static func beside(_ reply: Reply) -> (count: Int, sharedHolders: [StoredValue.SharedHolder], waiters: [WaitQueue.Waiter]) {
         guard case .list(let parts) = reply, parts.count == 3, case .integer(let count) = parts[0],
-            case .text(let rows) = parts[1], case .text(let waiters) = parts[2]
+            case .text(let sharedHolders) = parts[1], case .text(let waiters) = parts[2]
         else { return (0, [], []) }
-        let holders = rows.utf8.split(separator: 0x0a).compactMap { StoredValue([UInt8]($0)).owner }
+        let holders = sharedHolders.utf8.split(separator: 0x0a).compactMap { StoredValue([UInt8]($0)).owner }
         let entries = waiters.utf8.split(separator: 0x0a).compactMap { text -> WaitQueue.Waiter? in
             let words = text.split(separator: 0x20, maxSplits: 2).map { StoredValue.cut($0) }
             guard words.count >= 2, let order = WaitQueue.Order(words[0]) else { return nil }
             return WaitQueue.Waiter(order: order, want: Want(words[1]), label: words.count > 2 ? words[2] : "")
         }
-        return (Int(clamping: count), holders.map { StoredValue.Row(ownerID: $0.ownerID, label: $0.label) }, entries)
+        return (Int(clamping: count), holders.map { StoredValue.SharedHolder(ownerID: $0.ownerID, label: $0.label) }, entries)
     }
 }
 

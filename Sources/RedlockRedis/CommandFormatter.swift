@@ -58,7 +58,7 @@ package struct CommandFormatter {
         switch command.operation {
         case .verb(let verb):
             begin()
-            if command.mode.hasRows { addShared(verb, of: command) } else { addExclusive(verb, of: command) }
+            if command.mode.hasSharedHolders { addShared(verb, of: command) } else { addExclusive(verb, of: command) }
             return end()
         case .ask: return WireCommand(bytes: parts(of: command).flatMap(\.bytes))
         case .replaceRecord(let text, let old):

@@ -272,10 +272,10 @@ extension InMemoryNodes.State {
         switch report.value {
         case .lock(let ownerID, _): report.value = .lock(ownerID, label: label)
         case .done(let ownerID, _): report.value = .done(ownerID, label: label)
-        case .rows(let want, var rows) where !rows.isEmpty:
-            rows[rows.count - 1].label = label
-            report.value = .rows(want, rows)
-        case .rows, .reserved, .other, nil: break
+        case .sharedHolders(let want, var sharedHolders) where !sharedHolders.isEmpty:
+            sharedHolders[sharedHolders.count - 1].label = label
+            report.value = .sharedHolders(want, sharedHolders)
+        case .sharedHolders, .reserved, .other, nil: break
         }
         return .key(report)
     }

@@ -52,11 +52,11 @@ import Testing
     }
 
     private func readers(_ labels: [String] = ["r"], waiting: [Want] = [], count: Int = 0) -> KeyReport {
-        var key = KeyReport(value: .rows(.share, labels.map { .init(ownerID: OwnerID(number: 1), label: $0) }))
+        var key = KeyReport(value: .sharedHolders(.share, labels.map { .init(ownerID: OwnerID(number: 1), label: $0) }))
         key.waiters = waiting.enumerated().map {
             WaitQueue.Waiter(order: WaitQueue.Order(arrival: .seconds(Int64($0))), want: $1)
         }
-        key.rowCount = count
+        key.holderCount = count
         return key
     }
 
@@ -73,8 +73,8 @@ import Testing
 
     @Test("the count of a node stands for the holders only if its list is cut, and the line is cut at its limit")
     func cutLists() {
-        let counts = [0, 1].map { LockReport([readers(count: Limits.reportedRows + $0)]).holderCount }
-        #expect(counts == [1, Limits.reportedRows + 1])
+        let counts = [0, 1].map { LockReport([readers(count: Limits.reportedHolders + $0)]).holderCount }
+        #expect(counts == [1, Limits.reportedHolders + 1])
         let long = readers(waiting: Array(repeating: .share, count: Limits.reportedWaiters + 1))
         #expect(LockReport([long]).waiters.count == Limits.reportedWaiters)
     }
@@ -94,7 +94,7 @@ import Testing
         let two = [1, 2].map { KeyReport(value: .lock(OwnerID(number: $0), label: "holder \($0)")) }
         #expect(throws: Break.AmbiguousToken.self) { try made(two, "0") }
         #expect(try made(two, "\(OwnerID(number: 2))")?.label == "holder 2")
-        let unlisted = try [0, 1].map { try made([readers(count: Limits.reportedRows + $0)], "\(OwnerID(number: 9))") }
+        let unlisted = try [0, 1].map { try made([readers(count: Limits.reportedHolders + $0)], "\(OwnerID(number: 9))") }
         #expect(unlisted.map { $0 != nil } == [false, true])
     }
 

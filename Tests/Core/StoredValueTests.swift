@@ -32,13 +32,13 @@ import Testing
     }
 
     @Test("A key for several holders has its rows beside it, and is foreign without them")
-    func rows() {
-        let row = StoredValue.Row(ownerID: OwnerID(number: 1), label: "web-1")
-        func stored(_ text: String, _ rows: [StoredValue.Row]) -> StoredValue? {
-            KeyReport(stored: text.utf8, rows: rows, remaining: .seconds(1)).value
+    func sharedHolders() {
+        let row = StoredValue.SharedHolder(ownerID: OwnerID(number: 1), label: "web-1")
+        func stored(_ text: String, _ sharedHolders: [StoredValue.SharedHolder]) -> StoredValue? {
+            KeyReport(stored: text.utf8, sharedHolders: sharedHolders, remaining: .seconds(1)).value
         }
         #expect(stored("redlock:readers", [row])?.holders == [.lock(row.ownerID, label: "web-1")])
-        #expect(stored("redlock:permits 3", [row]) == .rows(.permit(of: 3), [row]))
+        #expect(stored("redlock:permits 3", [row]) == .sharedHolders(.permit(of: 3), [row]))
         #expect(stored("redlock:readers", []) == .other([UInt8]("redlock:readers".utf8)))
         #expect(stored("redlock:reserved \(WaitQueue.Order.last)", [row])?.holders == [])
     }

@@ -106,7 +106,7 @@ struct WaitQueueTests {
             let status = try await redlock.status(of: "r")
             #expect(
                 status.state == .held && status.holderCount == count
-                    && status.holders.count == min(count, Limits.reportedRows))
+                    && status.holders.count == min(count, Limits.reportedHolders))
             #expect(try await redlock.breakLock("r", ownerID: String(repeating: "0", count: 39) + "1") == 1)
             await redlock.shutdown()
         }

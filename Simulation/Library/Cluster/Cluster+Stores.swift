@@ -6,22 +6,22 @@ import RedlockCore
 extension Cluster {
     /// When the next command of a connection is carried out.
     ///
-    /// What gathers while a transaction is under way is the next one. A transaction that changes a row waits for those that change
+    /// What gathers while a transaction is under way is the next one. A transaction that changes an entry waits for those that change
     /// it already. So a client that gave up may still get the lock.
     mutating func commitTime(over index: Int, _ network: inout Network, at now: Int64) -> Int64 {
         if let transaction = network.connections[index].transaction { return transaction.commitsAt }
         let node = network.connections[index].node
         var begins = now
         var count = 0
-        var rows: [Int] = []
+        var sharedHolders: [Int] = []
         for next in network.connections[index].toNode.messages.waiting {
             guard next.arrival <= now, case .command(let command, _) = next.message else { break }
             count += 1
-            if command.verb != nil { rows.append(SimulatedNode.resource(of: command)) }
+            if command.verb != nil { sharedHolders.append(SimulatedNode.resource(of: command)) }
         }
-        for row in rows { begins = max(begins, nodes[node].rowsLockedUntil[row]) }
+        for row in sharedHolders { begins = max(begins, nodes[node].sharedHoldersLockedUntil[row]) }
         let end = begins + WorldOptions.transactionTime + nodes[node].serviceTime + nodes[node].fsyncTime
-        for row in rows { nodes[node].rowsLockedUntil[row] = end }
+        for row in sharedHolders { nodes[node].sharedHoldersLockedUntil[row] = end }
         network.connections[index].transaction = (end, count)
         return end
     }

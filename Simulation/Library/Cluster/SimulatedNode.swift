@@ -13,8 +13,8 @@ package struct SimulatedNode: Sendable {
 
     package var clock: Clock
     var store = NodeStore.redis
-    /// Until when a transaction changes the row of each resource, on a SQL server.
-    var rowsLockedUntil: [Int64]
+    /// Until when a transaction changes the entry of each resource, on a SQL server.
+    var sharedHoldersLockedUntil: [Int64]
     /// Its keys, its numbers, and what commands do to them.
     package internal(set) var stored: StoredKeys
     var power = Power.up
@@ -66,7 +66,7 @@ package struct SimulatedNode: Sendable {
         startReading = clock.reading(at: 0) - Self.longAgo
         stored = StoredKeys(resources: resources)
         freedAt = Array(repeating: 0, count: resources)
-        rowsLockedUntil = Array(repeating: 0, count: resources)
+        sharedHoldersLockedUntil = Array(repeating: 0, count: resources)
     }
 
     fileprivate static let longAgo = WorldOptions.milliseconds(10 * 86_400_000)

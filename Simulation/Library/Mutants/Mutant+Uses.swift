@@ -79,7 +79,7 @@ extension Mutant {
                 hunt: { $0.use(as: .permits) }, { $0.permitsAreUnlimited = true }),
             onNode(
                 "rows-share-one-expiry", "an extension keeps the rows of dead holders alive",
-                killedBy: [.liveness, .livelock], hunt: { $0.abandonPermits() }, { $0.rowsShareExpiry = true }),
+                killedBy: [.liveness, .livelock], hunt: { $0.abandonPermits() }, { $0.sharedHoldersShareExpiry = true }),
             onNode(
                 "first-name-is-checked", "a node that is asked for several names looks only whether the first is free",
                 killedBy: [.overlap], hunt: { $0.lockTogether() }, { $0.checksFirstName = true }),

@@ -60,7 +60,7 @@ extension SetFindings {
     private static func holder(_ value: StoredValue, _ report: LockReport) -> String {
         guard let (ownerID, label) = value.owner else { return "a client of another kind" }
         let name = label.isEmpty ? "a client without a name (token \(ownerID.description.prefix(12)))" : label.printable
-        guard case .rows(let want, _) = report.key, report.holderCount > 1 else { return name }
+        guard case .sharedHolders(let want, _) = report.key, report.holderCount > 1 else { return name }
         return "\(want.holders(report.holderCount)), among them \(name)"
     }
 

@@ -10,8 +10,8 @@ package struct KeyReport: Hashable, Sendable {
     package var subscribers: Int?
     /// The store's revision at which the key was last changed; nil if the store counts none.
     package var revision: Int64?
-    /// The number of readers or holders of permits. The value has at most ``Limits/reportedRows`` of them.
-    package var rowCount = 0
+    /// The number of readers or holders of permits. The value has at most ``Limits/reportedHolders`` of them.
+    package var holderCount = 0
     /// The first ``Limits/reportedWaiters`` requests that wait, in their order.
     package var waiters: [WaitQueue.Waiter] = []
 
@@ -26,11 +26,11 @@ package struct KeyReport: Hashable, Sendable {
         self.revision = revision
     }
 
-    /// The report on a key with this value. Without its rows, a key for several holders counts as a value of another client.
-    package init(stored bytes: some Sequence<UInt8>, rows: [StoredValue.Row] = [], remaining: Nanoseconds) {
+    /// The report on a key with this value. Without its shared holders, a key for several holders counts as a value of another client.
+    package init(stored bytes: some Sequence<UInt8>, sharedHolders: [StoredValue.SharedHolder] = [], remaining: Nanoseconds) {
         var value = StoredValue(Array(bytes))
-        if case .rows(let want, _) = value {
-            value = rows.isEmpty ? .other(Array(bytes)) : .rows(want, rows)
+        if case .sharedHolders(let want, _) = value {
+            value = sharedHolders.isEmpty ? .other(Array(bytes)) : .sharedHolders(want, sharedHolders)
         }
         self.init(value: value, remaining: remaining)
     }

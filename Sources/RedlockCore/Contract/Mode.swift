@@ -11,8 +11,8 @@ package enum Mode: Hashable, Sendable {
     /// One holder at a time of several resources, of all of them or of none. The key is a ``NameList``.
     case several
 
-    /// Whether others can hold the resource beside a holder in this mode. A node then has a row for each holder, beside the key.
-    package var hasRows: Bool {
+    /// Whether others can hold the resource beside a holder in this mode. A node then has an entry for each holder, beside the key.
+    package var hasSharedHolders: Bool {
         switch self {
         case .exclusive, .once, .several: false
         case .shared, .permit: true
@@ -31,7 +31,7 @@ package enum Mode: Hashable, Sendable {
     }
 }
 
-/// A mode as a node keeps it: what a request in a wait queue waits for, and what the holders of rows have.
+/// A mode as a node keeps it: what a request in a wait queue waits for, and what the holders of shared holders have.
 ///
 /// Readers pass readers, and requests for permits pass each other while there are enough.
 package enum Want: Hashable, Sendable, CustomStringConvertible {

@@ -8,15 +8,15 @@ package enum StoredValue: Hashable, Sendable {
     case lock(OwnerID, label: String)
     /// The marker of a client that has done the work.
     case done(OwnerID, label: String)
-    /// Holders beside each other: readers, or holders of permits. The key only names the kind; the rows are beside it.
-    case rows(Want, [Row])
+    /// Holders beside each other: readers, or holders of permits. The key only names the kind; the shared holders are beside it.
+    case sharedHolders(Want, [SharedHolder])
     /// Nobody holds the lock. The node keeps it for the head of its wait queue.
     case reserved
     /// The value of another client.
     case other([UInt8])
 
     /// One of the holders beside each other.
-    package struct Row: Hashable, Sendable {
+    package struct SharedHolder: Hashable, Sendable {
         package var ownerID: OwnerID
         package var label: String
 
@@ -42,9 +42,9 @@ package enum StoredValue: Hashable, Sendable {
         {
             self = .done(ownerID, label: label)
         } else if text == Self.readers {
-            self = .rows(.share, [])
+            self = .sharedHolders(.share, [])
         } else if let count = Self.permits(in: text) {
-            self = .rows(.permit(of: UInt16(count)), [])
+            self = .sharedHolders(.permit(of: UInt16(count)), [])
         } else if text.utf8.starts(with: Self.reservedPrefix.utf8) {
             self = .reserved
         } else {
@@ -73,7 +73,7 @@ package enum StoredValue: Hashable, Sendable {
     /// Whose key it is, one value for each holder.
     package var holders: [StoredValue] {
         switch self {
-        case .rows(_, let rows): rows.map { .lock($0.ownerID, label: $0.label) }
+        case .sharedHolders(_, let sharedHolders): sharedHolders.map { .lock($0.ownerID, label: $0.label) }
         case .reserved: []
         case .lock, .done, .other: [self]
         }
@@ -81,11 +81,11 @@ package enum StoredValue: Hashable, Sendable {
 
     package var isMarker: Bool { if case .done = self { true } else { false } }
 
-    /// The owner ID and the label of one holder; nil for rows, a reservation, and the value of another client.
+    /// The owner ID and the label of one holder; nil for shared holders, a reservation, and the value of another client.
     package var owner: (ownerID: OwnerID, label: String)? {
         switch self {
         case .lock(let ownerID, let label), .done(let ownerID, let label): (ownerID, label)
-        case .rows, .reserved, .other: nil
+        case .sharedHolders, .reserved, .other: nil
         }
     }
 }

@@ -33,7 +33,7 @@ struct Nodes: Sendable {
     /// Nodes that were reported because they deny notifications.
     private var denying = NodeSet()
     /// The nodes that got the source of a script that acquires, on their present connection: for shared holders, and for other locks.
-    private var haveSource = (rows: NodeSet(), locks: NodeSet())
+    private var haveSource = (sharedHolders: NodeSet(), locks: NodeSet())
     /// The nodes that have last refused the user, the password or an acquire for lack of a permission.
     private(set) var denied = NodeSet()
     private var connections: UInt64 = 0
@@ -231,14 +231,14 @@ extension Nodes {
     /// How to send an acquire that joins a wait queue: as source the first time on a connection. If a node does not know the script,
     /// the others may refuse the attempt before it is sent again. Then the request would have no entry there.
     mutating func spelling(ofAcquireFor mode: Mode, on targets: NodeSet, at now: Instant) -> Command.Spelling {
-        let known = mode.hasRows ? haveSource.rows : haveSource.locks
+        let known = mode.hasSharedHolders ? haveSource.sharedHolders : haveSource.locks
         let new = targets.subtracting(known).filter { isUsable($0, at: now) }
-        if mode.hasRows { haveSource.rows = known.union(new) } else { haveSource.locks = known.union(new) }
+        if mode.hasSharedHolders { haveSource.sharedHolders = known.union(new) } else { haveSource.locks = known.union(new) }
         return new.isEmpty ? .digest : .source
     }
 
     private mutating func forgetScripts(of node: Int) {
-        haveSource.rows.remove(node)
+        haveSource.sharedHolders.remove(node)
         haveSource.locks.remove(node)
     }
 

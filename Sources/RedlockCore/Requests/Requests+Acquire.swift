@@ -127,8 +127,8 @@ extension Requests {
                 batch.report(.granted(lock, grant, ownerID, waited: waited))
             }
             batch.answer(.granted(lock, grant))
-            if grant.mode.hasRows { leaveQueuesAsSharedHolder(index, on: grant.tally.declined, &nodes, &batch) }
-            waiting.granted(index, isShared: grant.mode.hasRows, at: batch.context)
+            if grant.mode.hasSharedHolders { leaveQueuesAsSharedHolder(index, on: grant.tally.declined, &nodes, &batch) }
+            waiting.granted(index, isShared: grant.mode.hasSharedHolders, at: batch.context)
             if locks[index].request.stepsDown { waiting.listen(for: index, &nodes, &batch) }
         case .raise(let raise):
             offer(raise, index, &nodes, &waiting, &batch)

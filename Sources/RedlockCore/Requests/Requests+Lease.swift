@@ -149,7 +149,7 @@ extension Requests {
         let lock = locks.lock(in: index)
         var loss = loss
         explain(&loss, index)
-        if !locks[index].request.mode.hasRows { lostLeases.insert(index, locks[index].request) }
+        if !locks[index].request.mode.hasSharedHolders { lostLeases.insert(index, locks[index].request) }
         let held = batch.now - (locks[index].readHold(\.wonAt) ?? batch.now)
         batch.report(.lost(lock, loss, held: held))
         batch.answer(.lost(lock, loss))

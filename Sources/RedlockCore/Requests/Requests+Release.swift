@@ -45,7 +45,7 @@ extension Requests {
         } else {
             awaited = deleteKeys(on: targets, index, &nodes, &batch)
         }
-        if wasLost, !locks[index].request.mode.hasRows { lostLeases.remove(index, locks[index].request) }
+        if wasLost, !locks[index].request.mode.hasSharedHolders { lostLeases.remove(index, locks[index].request) }
         for node in nodes.all.subtracting(awaited) {
             countRelease(.failed(.unreachable("not asked")), of: node, lock, &nodes, &waiting, &batch)
         }

@@ -141,12 +141,12 @@ extension Requests {
     mutating func timer(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         var calls = Limits.callsPerTimer * (locks.count + 1)
         var latest = -1
-        var callsInARow = 0
+        var callsInASharedHolder = 0
         var setAside: [Int] = []
         while calls > 0, let due = deadlines.first, due.deadline <= batch.now {
-            callsInARow = due.index == latest ? callsInARow + 1 : 1
+            callsInASharedHolder = due.index == latest ? callsInASharedHolder + 1 : 1
             latest = due.index
-            guard callsInARow <= Limits.callsPerTimer else {
+            guard callsInASharedHolder <= Limits.callsPerTimer else {
                 deadlines.set(due.index, to: .distantFuture)
                 setAside.append(due.index)
                 continue

@@ -7,6 +7,6 @@ extension Requests {
     /// Takes a reader, or the holder of a permit, out of the queues of nodes that have refused its winning attempt. It may hold
     /// for long, and its entries would keep others out meanwhile.
     func leaveQueuesAsSharedHolder(_ index: Int, on refusing: NodeSet, _ nodes: inout Nodes, _ batch: inout Batch) {
-        if locks[index].isHeld, locks[index].request.mode.hasRows { leaveQueues(index, on: refusing, &nodes, &batch) }
+        if locks[index].isHeld, locks[index].request.mode.hasSharedHolders { leaveQueues(index, on: refusing, &nodes, &batch) }
     }
 }

@@ -69,7 +69,7 @@ extension Script {
         end
 
         local holders = {}
-        for _, member in ipairs(read('ZREVRANGEBYSCORE', KEYS[3], '+inf', now, 'LIMIT', 0, \(Limits.reportedRows)) or {}) do
+        for _, member in ipairs(read('ZREVRANGEBYSCORE', KEYS[3], '+inf', now, 'LIMIT', 0, \(Limits.reportedHolders)) or {}) do
             holders[#holders + 1] = asLine(string.match(member, ' (.*)') or '')
         end
         local waiters = {}

@@ -20,7 +20,7 @@ extension SQLStatement {
             [.prepared(statement, [.bytes(key), .text(ownerID.description), .text(String(number))])]
         }
         switch self {
-        case .take(let key, let ownerID, let milliseconds, let label, _):
+        case .acquire(let key, let ownerID, let milliseconds, let label, _):
             let parameters: [PostgreSQLCall.Parameter] = [
                 .bytes(key), .text(ownerID.description), .text(String(milliseconds)), .text(label),
             ]

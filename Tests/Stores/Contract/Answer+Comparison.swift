@@ -20,13 +20,13 @@ extension Answer {
         case .clock: return "clock"
         case .key(let report):
             let form =
-                if case .rows(let want, _) = report.value { "rows of \(want)" } else {
+                if case .sharedHolders(let want, _) = report.value { "rows of \(want)" } else {
                     report.value?.isMarker == true ? "marker" : report.value == .reserved ? "reserved" : "lock"
                 }
             let ownerIDs = (report.value?.holders ?? []).map { $0.owner?.ownerID.description ?? "" }.sorted()
             let waiters = report.waiters.map { "\($0.order) \($0.want)" }
             return
-                "key(\(form), \(ownerIDs) of \(report.rowCount), waiters \(waiters), number \(report.fencingNumber ?? -1), subscribers \(report.subscribers ?? -1))"
+                "key(\(form), \(ownerIDs) of \(report.holderCount), waiters \(waiters), number \(report.fencingNumber ?? -1), subscribers \(report.subscribers ?? -1))"
         default: return "\(self)"
         }
     }

@@ -24,7 +24,7 @@ struct Story {
     /// When keys, shared holders and entries of queues end, in milliseconds of the server's clock.
     var expiries: [Int64] {
         let queued: [Int64] = model.queues.flatMap { $0.entries.map(\.expiresAt) + [$0.expiresAt] }
-        return model.keys.compactMap { $0?.expiresAt } + model.rows.joined().map(\.expiresAt) + queued.filter { $0 > 0 }
+        return model.keys.compactMap { $0?.expiresAt } + model.sharedHolders.joined().map(\.expiresAt) + queued.filter { $0 > 0 }
     }
 
     /// Returns the command as this client sends it.
@@ -71,7 +71,7 @@ extension Story {
         return command
     }
 
-    /// A command for most names, with long rows of one kind. Most tokens are those of the holders.
+    /// A command for most names, with long shared holders of one kind. Most tokens are those of the holders.
     mutating func nextCrowd(_ random: inout SplitMix64) -> [Command] {
         let verbs: [Verb] = [
             .acquire(milliseconds: 600_000), .acquire(milliseconds: 600_000), .extend(milliseconds: 900_000), .release(),
@@ -128,7 +128,7 @@ extension Story {
 
     /// A command with the token of an earlier take, most often of one that has its key.
     private func followUp(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
-        let ownerIDs = model.keys.compactMap { $0?.ownerID } + model.rows.joined().map(\.ownerID)
+        let ownerIDs = model.keys.compactMap { $0?.ownerID } + model.sharedHolders.joined().map(\.ownerID)
         let holders = takes.filter { ownerIDs.contains($0.ownerID) }
         let take = random.choose(holders + holders + takes.suffix(3))
         var verbs: [Verb] = [.extend(milliseconds: ttl), .extend(milliseconds: ttl), .repair(milliseconds: ttl)]
@@ -139,7 +139,7 @@ extension Story {
             verbs += remains.map { .release(leaving: $0) }
         }
         let operation = random.choose(
-            verbs.map { .verb($0) } + (take.mode.hasRows ? [] : [Command.Operation.requestHandOver]))
+            verbs.map { .verb($0) } + (take.mode.hasSharedHolders ? [] : [Command.Operation.requestHandOver]))
         return Command(
             operation, key: take.key, ownerID: take.ownerID,
             mode: take.mode)

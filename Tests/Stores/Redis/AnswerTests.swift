@@ -52,14 +52,14 @@ import Testing
         .list([.text("held"), .integer(time), .text(""), .integer(ahead)])
     }
 
-    private typealias Row = (Command.Operation, Reply, Vote)
+    private typealias SharedHolder = (Command.Operation, Reply, Vote)
 
     @Test("Each reply to each command maps to its vote")
     func votes() {
         let acquire = Command.Operation.verb(.acquire(milliseconds: 1))
         let extend = Command.Operation.verb(.extend(milliseconds: 1))
         func violation(_ what: String) -> Vote { .failed(.protocolViolation(what)) }
-        let table: [Row] = [
+        let table: [SharedHolder] = [
             (acquire, .ok, .granted), (acquire, .null, .heldByAnother),
             (acquire, .integer(1), violation("the number 1")),
             (extend, .integer(1), .granted), (extend, .integer(0), .missing), (extend, .integer(-1), .heldByAnother),

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Keys that have a row for each holder: readers, and permits. The functions do what the library's scripts do on Redis.
+// Keys that have an entry for each holder: readers, and permits. The functions do what the library's scripts do on Redis.
 
 extension StoredKeys {
     /// What the server has in the key.
@@ -9,19 +9,19 @@ extension StoredKeys {
         case .lock: entry.ownerID.description
         case .marker: Command.markerPrefix + entry.ownerID.reversed.description
         case .reserved(let order): "\(StoredValue.reservedPrefix)\(order)"
-        case .rows(let want): want.permits.map { "\(StoredValue.permitsPrefix)\($0)" } ?? StoredValue.readers
+        case .sharedHolders(let want): want.permits.map { "\(StoredValue.permitsPrefix)\($0)" } ?? StoredValue.readers
         }
     }
 
     /// Executes a command of a lock that others can hold too.
-    mutating func executeOnRows(
+    mutating func executeOnSharedHolders(
         _ command: Command, _ origin: Origin, _ resource: Int, _ wall: Int64
     ) -> (answer: Answer, effect: Effect) {
         let want = Want(command.mode)
         let permit: UInt16? = if case .permit(let number, _) = command.mode { number } else { nil }
-        let isRows = keys[resource]?.form == .rows(want)
-        let isOther = !isRows && held(resource).map { !(defects.readersIgnoreWriters && $0.form == .lock) } == true
-        var others = isRows ? rows[resource].filter { $0.expiresAt >= wall } : []
+        let isSharedHolders = keys[resource]?.form == .sharedHolders(want)
+        let isOther = !isSharedHolders && held(resource).map { !(defects.readersIgnoreWriters && $0.form == .lock) } == true
+        var others = isSharedHolders ? sharedHolders[resource].filter { $0.expiresAt >= wall } : []
         // A holder is known by its permit too, but not to an operator.
         let own = others.firstIndex { $0.ownerID == command.ownerID && ($0.permit == permit || command.isForeign) }
         if command.isAcquire || command.setsKey && own == nil, let error = memoryError { return (.error(error), .nothing) }
@@ -51,7 +51,7 @@ extension StoredKeys {
         }
         let earlier = own.map { others.remove(at: $0).expiresAt } ?? 0
         others.append(
-            Row(ownerID: command.ownerID, expiresAt: max(command.isAcquire ? 0 : earlier, wall + ttl), permit: permit))
+            SharedHolder(ownerID: command.ownerID, expiresAt: max(command.isAcquire ? 0 : earlier, wall + ttl), permit: permit))
         store(others, want, origin, resource, wall)
         guard command.isAcquire else { return (.granted, .nothing) }
         leave(command, resource)
@@ -60,17 +60,17 @@ extension StoredKeys {
         return (.granted, .nothing)
     }
 
-    private func isTaken(_ permit: UInt16?, _ want: Want, _ others: [Row]) -> Bool {
+    private func isTaken(_ permit: UInt16?, _ want: Want, _ others: [SharedHolder]) -> Bool {
         guard case .permit(let count) = want, !defects.permitsAreUnlimited else { return false }
         return defects.countsPermits ? others.count >= Int(count) : others.contains { $0.permit == permit }
     }
 
     /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue.
     private mutating func refusal(
-        of command: Command, _ resource: Int, _ holders: [Row], permit: UInt16?, isOther: Bool, _ wall: Int64
+        of command: Command, _ resource: Int, _ holders: [SharedHolder], permit: UInt16?, isOther: Bool, _ wall: Int64
     ) -> Answer? {
         let want = Want(command.mode)
-        if isOther, permit != nil, case .rows(.permit(let count)) = keys[resource]?.form {
+        if isOther, permit != nil, case .sharedHolders(.permit(let count)) = keys[resource]?.form {
             return .refused(.otherPermits(Int(count)))
         }
         let room = want.permits.map { $0 - holders.count } ?? .max
@@ -109,17 +109,17 @@ extension StoredKeys {
     }
 
     private mutating func store(
-        _ rows: [Row], _ want: Want, _ origin: Origin, _ resource: Int, _ wall: Int64
+        _ sharedHolders: [SharedHolder], _ want: Want, _ origin: Origin, _ resource: Int, _ wall: Int64
     ) {
         recordChange(resource)
-        let last = rows.map(\.expiresAt).max()
-        self.rows[resource] = rows
-        if defects.rowsShareExpiry, let last {
-            for index in rows.indices { self.rows[resource][index].expiresAt = last }
+        let last = sharedHolders.map(\.expiresAt).max()
+        self.sharedHolders[resource] = sharedHolders
+        if defects.sharedHoldersShareExpiry, let last {
+            for index in sharedHolders.indices { self.sharedHolders[resource][index].expiresAt = last }
         }
         keys[resource] = last.map {
             var entry = Entry(ownerID: OwnerID(number: 0), expiresAt: max($0, wall + 1), origin: origin)
-            entry.form = .rows(want)
+            entry.form = .sharedHolders(want)
             return entry
         }
     }
