@@ -13,7 +13,7 @@ struct ClientConfiguration: Hashable, Sendable {
     var lossMargin: Int64
     /// Whether leases get fencing tokens.
     var fencing: Bool
-    /// The longest ttl that is requested, and therefore the upper limit of ttls.
+    /// The longest TTL that is requested, and therefore the upper limit of TTLs.
     var longestTTL: Int64
     var quarantines: Bool
     var guardsClocks: Bool
@@ -31,7 +31,7 @@ struct ClientConfiguration: Hashable, Sendable {
         retryJitter = options.retryJitter
         driftPartsPerMillion = options.drift(of: client)
         lossMargin = options.lossMargin
-        longestTTL = options.longestTTL(of: client)
+        longestTTL = options.maximumTTL(of: client)
         fencing = client < options.fencedClients
         quarantines = options.quarantineLength > 0
         guardsClocks = options.guardsClocks
@@ -88,7 +88,7 @@ struct ClientConfiguration: Hashable, Sendable {
         self.retryJitter = retryJitter * 1_000
         driftPartsPerMillion = drift
         self.lossMargin = lossMargin * 1_000
-        self.longestTTL = longestTTL * 1_000
+        self.maximumTTL = longestTTL * 1_000
         self.fencing = fencing
         self.quarantines = quarantines
         self.guardsClocks = guardsClocks

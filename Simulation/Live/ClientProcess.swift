@@ -52,7 +52,7 @@ package enum ClientProcess {
                 return
             }
         }
-        // Nobody reads the reports any more. The keys expire by their ttl, like those of any process that dies.
+        // Nobody reads the reports any more. The keys expire by their TTL, like those of any process that dies.
         exit(1)
     }
 

@@ -251,7 +251,7 @@ final class Contender: Sendable {
         }
     }
 
-    /// The usual ttl, or sometimes a random one.
+    /// The usual TTL, or sometimes a random one.
     private func extensionTTL(_ random: inout Randomness) -> Int64 {
         guard options.otherExtensions > 0, random.chance(perMille: options.otherExtensions) else { return options.ttl }
         let least = min(max(options.ttl / 4, WorldOptions.milliseconds(10)), options.ttl)

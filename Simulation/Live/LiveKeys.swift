@@ -24,7 +24,7 @@ enum LiveKeys {
         isReservation(value) ? longestReservation(options) : options.ttl
     }
 
-    /// A reservation lasts as long as a place in the line, whatever the ttl is: docs/algorithm.md, "The line". Nodes round it
+    /// A reservation lasts as long as a place in the line, whatever the TTL is: docs/algorithm.md, "The line". Nodes round it
     /// up to milliseconds.
     static func longestReservation(_ options: WorldOptions) -> Int64 {
         2 * options.fallbackDelay + 4 * options.nodeTimeout + WorldOptions.milliseconds(1)

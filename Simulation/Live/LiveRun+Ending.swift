@@ -15,7 +15,7 @@ extension LiveRun {
     }
 
     /// Waits until all keys are gone, and records keys that are left. At this point every lock is released or waits for
-    /// its ttl.
+    /// its TTL.
     func drainKeys() {
         let setBack = schedule.faults.reduce(Int64(0)) {
             $1.kind == .nodeClockJump ? $0 + max(0, -$1.amount) : $0

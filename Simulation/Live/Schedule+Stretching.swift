@@ -101,7 +101,7 @@ extension WorldOptions {
             clientSettings[index].ttl = clientSettings[index].ttl.map { $0 * factor }
             clientSettings[index].nodeTimeout = clientSettings[index].nodeTimeout.map { $0 * factor }
             clientSettings[index].fallbackDelay = clientSettings[index].fallbackDelay.map { $0 * factor }
-            clientSettings[index].longestTTL = clientSettings[index].longestTTL.map { $0 * factor }
+            clientSettings[index].maximumTTL = clientSettings[index].maximumTTL.map { $0 * factor }
         }
         if lossMargin > 0 { lossMargin *= factor }
         if quarantine > 0 { quarantine *= factor }

@@ -161,7 +161,7 @@ mtype = { SET, RAISE, EXTEND, REPAIR, RECLAIM, RELEASE, IDLE, ASKING, HOLDING, E
 typedef Command {
     mtype kind;
     byte token;
-    byte value /* the fencing number of SET and RAISE; the ttl of REPAIR */
+    byte value /* the fencing number of SET and RAISE; the TTL of REPAIR */
 };
 
 typedef Client {
@@ -322,7 +322,7 @@ inline raise() {
 
 /* Extend. A client that begins the next extension has given up the last one. */
 #define may_extend ((me.phase == HOLDING || me.phase == EXTENDING) && MAY_EXTEND)
-inline extend(ttl) { begin_round(EXTENDING); me.round = me.round - (TTL - ttl); send(EXTEND, ttl) }
+inline extend(TTL) { begin_round(EXTENDING); me.round = me.round - (TTL - TTL); send(EXTEND, TTL) }
 
 #define may_hold_longer (me.phase == EXTENDING && count(granted) >= EXTENSION_QUORUM && MAY_EXTEND)
 inline hold_longer() {
@@ -333,17 +333,17 @@ inline hold_longer() {
     end_round(HOLDING)
 }
 
-/* Repair, with what is left of the ttl of the last round that was won. */
+/* Repair, with what is left of the TTL of the last round that was won. */
 #define repair_ttl (me.valid + DRIFT)
 
 /*
- * Reclaim: the holder sets its key again for the ttl of its extension, and that is a vote. It may do so on a node that has confirmed a key which
+ * Reclaim: the holder sets its key again for the TTL of its extension, and that is a vote. It may do so on a node that has confirmed a key which
  * would still be there. The model allows it wherever that is true; a client knows it of fewer nodes.
  */
 #define may_reclaim (me.valid > 0 && (MAY_RECLAIM(0) || MAY_RECLAIM(1) || MAY_RECLAIM(2)))
-inline reclaim(ttl) {
+inline reclaim(TTL) {
     for (i : 0 .. 2) { if :: MAY_RECLAIM(i) -> nodes[i].claim[c] = me.token :: else fi }
-    send(RECLAIM, ttl)
+    send(RECLAIM, TTL)
 }
 
 /* Release a lease, or give up an attempt: at any time, so also for every timeout and refusal. */
@@ -368,8 +368,8 @@ inline release() { send(RELEASE, 0); end_round(IDLE); me.token = 0; me.valid = 0
 #define can_run(s) (s < FIRST + SECOND && (here.barred == 0 || IS_SENT_IN_QUARANTINE(s)) && obeys(s) \
     && s >= first_slot(sender(s)) + here.passed[sender(s)])
 
-inline set_key(ttl) {
-    here.left = (is_ours(slot) -> max(here.left, ttl) : ttl);
+inline set_key(TTL) {
+    here.left = (is_ours(slot) -> max(here.left, TTL) : TTL);
     here.key = command.token
 }
 

@@ -36,7 +36,7 @@ extension Redlock {
         ///
         /// If a node's clock gained on the client's by more than the drift, the node's grants do not count any more. A
         /// lease that needs them is lost. The node is quarantined from voting until all locks that the jump can concern have
-        /// expired, at most for the longest ttl. The same happens if a lock of this process is gone from a node before
+        /// expired, at most for the maximum TTL. The same happens if a lock of this process is gone from a node before
         /// its time while another node has it.
         ///
         /// If the wall clock of this machine gains on its boot clock, held leases are extended at once. A lease that
@@ -48,7 +48,7 @@ extension Redlock {
         /// How long a node may take to answer before its vote counts as failed. Default 500 ms; 1 ms to 1 minute.
         ///
         /// It limits how long an attempt takes if a majority of nodes is silent. A silent minority costs no time. Keep
-        /// it small compared with the ttl. The default suits a node in another region, and a busy machine.
+        /// it small compared with the TTL. The default suits a node in another region, and a busy machine.
         ///
         /// The time is for one round trip. If the list has a SQL server, a command may take three times as long, because it waits
         /// for the transaction under way. With etcd it may take four times as long.
@@ -63,8 +63,8 @@ extension Redlock {
         /// node has only the node timeout.
         public var connectTimeout: Duration = .seconds(2)
 
-        /// How much the clocks of this machine and the nodes may differ in rate, as a share of the ttl. Default 0.01;
-        /// 0 to 0.5. The validity is shorter than the ttl by this share and 2 ms.
+        /// How much the clocks of this machine and the nodes may differ in rate, as a share of the TTL. Default 0.01;
+        /// 0 to 0.5. The validity is shorter than the TTL by this share and 2 ms.
         public var driftFactor: Double = 0.01
 
         /// The pause after an attempt that too few nodes answered. Default 100 ms; 1 ms to 1 minute. Up to 100 ms are added at random.
@@ -87,8 +87,8 @@ extension Redlock {
         /// The largest number of attempts in one wait; at least 1. Default nil: no limit until the wait is over.
         package var maximumAttempts: Int?
 
-        /// How long before the end of validity a holder learns that its lease is lost. Default nil: a tenth of the ttl.
-        /// 0 to half of the ttl; a longer margin counts as half.
+        /// How long before the end of validity a holder learns that its lease is lost. Default nil: a tenth of the TTL.
+        /// 0 to half of the TTL; a longer margin counts as half.
         public var lossMargin: Duration?
 
         /// The longest time that a lease may be held, renewals included; at least 10 ms. Default nil: no limit, so a body that hangs
@@ -187,7 +187,7 @@ extension Redlock.Configuration {
 
 extension Redlock.Configuration {
     static let shortestTTL = Duration.milliseconds(3)
-    package static let longestTTL = Duration(Limits.maximumTTL)
+    package static let maximumTTLLimit = Duration(Limits.maximumTTL)
     package static let nodeTimeoutLimits: ClosedRange<Duration> = .milliseconds(1) ... .seconds(60)
     package static let shortestMaximumHold = Duration.milliseconds(10)
 
@@ -233,9 +233,9 @@ extension Redlock.Configuration {
             throw RedlockError(.invalidArgument, "driftFactor is \(driftFactor); it must be from 0 to 0.5")
         }
 
-        try check("maximumTTL", ttlLimits.upperBound, Self.shortestTTL...Self.longestTTL)
-        try check("ttlLimits.lowerBound", ttlLimits.lowerBound, Self.shortestTTL...Self.longestTTL)
-        if let lossMargin { try check("lossMargin", lossMargin, .zero...Self.longestTTL) }
+        try check("maximumTTL", ttlLimits.upperBound, Self.shortestTTL...Self.maximumTTLLimit)
+        try check("ttlLimits.lowerBound", ttlLimits.lowerBound, Self.shortestTTL...Self.maximumTTLLimit)
+        if let lossMargin { try check("lossMargin", lossMargin, .zero...Self.maximumTTLLimit) }
         if let maximumAttempts, maximumAttempts < 1 {
             throw RedlockError(
                 .invalidArgument, "maximumAttempts is \(maximumAttempts); it must be at least 1, or nil")

@@ -42,7 +42,7 @@ extension Redlock {
             ///
             /// - Extensions fail.
             /// - Exactly a quorum of nodes has the key, though there are more nodes, and repair has not changed that
-            ///   in a fifth of the ttl (in up to two fifths if the node timeout is more than a tenth of the ttl).
+            ///   in a fifth of the TTL (in up to two fifths if the node timeout is more than a tenth of the TTL).
             public static let atRisk = Kind(rawValue: "atRisk")
             /// The lease is no longer at risk: it was extended, and more than a quorum of nodes has its key.
             public static let recovered = Kind(rawValue: "recovered")
@@ -83,7 +83,7 @@ extension Redlock {
             /// Other clients of a node have a larger ``Configuration/maximumTTL``. This client uses it for the
             /// quarantine too. Reported once for each node.
             public static let maximumTTLDiffers = Kind(rawValue: "maximumTTLDiffers")
-            /// A release that a node had not confirmed was given up. The key on that node expires after its ttl.
+            /// A release that a node had not confirmed was given up. The key on that node expires after its TTL.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
             /// This process asks for more than the nodes answer in time: a request was refused, or a lease was lost, while
             /// it waited to be sent. Reported once, until nothing waits any more.

@@ -86,9 +86,9 @@ extension Lease {
     /// Whether the lease is valid, but its loss has become likely. It is at risk in three cases:
     ///
     /// - An extension failed.
-    /// - Half of the ttl has passed without the extension that was due.
+    /// - Half of the TTL has passed without the extension that was due.
     /// - No spare node is left: exactly a quorum of nodes has the key, and repair has not changed that in a fifth of
-    ///   the ttl (in up to two fifths if the node timeout is more than a tenth of the ttl).
+    ///   the TTL (in up to two fifths if the node timeout is more than a tenth of the TTL).
     ///
     /// This is a good moment to save work. The risk ends when the lease was extended and more nodes have the key; the
     /// library works on both. The value is false after the lease is lost or released. ``Redlock/Event/Kind/atRisk``
@@ -175,14 +175,14 @@ extension Lease: CustomStringConvertible {
 // MARK: - Extend and release
 
 extension Lease {
-    /// Makes the lease valid for a whole ttl from now, minus the drift. The validity never becomes shorter, and the
+    /// Makes the lease valid for a whole TTL from now, minus the drift. The validity never becomes shorter, and the
     /// lease is never held for longer than ``Redlock/Configuration/maximumHold``.
     ///
-    /// - Parameter ttl: At most ``Redlock/Configuration/maximumTTL``; nil for the ttl that the lease was acquired with.
+    /// - Parameter ttl: At most ``Redlock/Configuration/maximumTTL``; nil for the TTL that the lease was acquired with.
     /// - Returns: The new end of validity.
     /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease (it stays valid until
     ///   its previous end), `expired` if that end had passed, `lost` or `released` if the lease is over, or
-    ///   `invalidArgument` for the ttl.
+    ///   `invalidArgument` for the TTL.
     @discardableResult
     public func extend(ttl: Duration? = nil) async throws(RedlockError) -> ContinuousClock.Instant {
         if let ttl { try redlock.configuration.checkTTL(ttl, resource) }
@@ -200,7 +200,7 @@ extension Lease {
     /// Releases the lock on all nodes. Returns when a quorum confirmed the release, or when the node timeout has
     /// passed. It never fails, even if the lease is over or was released before. Cancellation does not stop it.
     ///
-    /// If the release has to leave the rest of a minimum hold, it is repeated until a quorum has that, for one ttl at most.
+    /// If the release has to leave the rest of a minimum hold, it is repeated until a quorum has that, for one TTL at most.
     ///
     /// - Returns: Whether the lock was held until now. If not, another client may have had it meanwhile, and ``loss`` says why.
     @discardableResult

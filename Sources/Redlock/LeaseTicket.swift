@@ -3,7 +3,7 @@ internal import RedlockPlatform
 
 /// A lease on its way from one process to another; see ``Lease/detach()`` and ``Redlock/adopt(_:autoRenew:)``.
 ///
-/// It is one word of text: `redlock1.TOKEN.TTL.FENCING.RESOURCE.PREFIX.NODES`. The ttl is in milliseconds; the resource, the key
+/// It is one word of text: `redlock1.TOKEN.TTL.FENCING.RESOURCE.PREFIX.NODES`. The TTL is in milliseconds; the resource, the key
 /// prefix and a digest of each node's address are in hexadecimal digits.
 ///
 /// **Whoever has it, and may write to the nodes, can end the lease.** Give it to one process only: two that adopt it both hold the
@@ -49,7 +49,7 @@ extension LeaseTicket: LosslessStringConvertible {
         let parts = description.split(separator: ".", omittingEmptySubsequences: false)
         guard [5, 7].contains(parts.count), parts[0] == Self.mark, let ownerID = OwnerID([UInt8](parts[1].utf8)),
             let milliseconds = Int64(parts[2]), milliseconds > 0,
-            .milliseconds(milliseconds) <= Redlock.Configuration.longestTTL,
+            .milliseconds(milliseconds) <= Redlock.Configuration.maximumTTLLimit,
             let name = Self.bytes(parts[4]), !name.isEmpty
         else { return nil }
         if parts[3] == "-" {
@@ -107,8 +107,8 @@ extension LeaseTicket: Codable {
 extension Lease {
     /// Ends the lease here and leaves the lock held, for another process to adopt.
     ///
-    /// It extends the lease first, so that a whole ttl is left. Nobody extends it after that: if no process adopts the ticket within
-    /// the ttl, the lock is free. This lease is then like a released one.
+    /// It extends the lease first, so that a whole TTL is left. Nobody extends it after that: if no process adopts the ticket within
+    /// the TTL, the lock is free. This lease is then like a released one.
     ///
     /// - Throws: ``RedlockError`` with the code `notExtended`, `expired`, `lost` or `released` if the lease could not be extended, or
     ///   with `invalidArgument` if it is not an exclusive lock of one resource, or has a minimum hold.
@@ -137,7 +137,7 @@ extension Redlock {
     ///
     /// It waits for nothing but the nodes, at most for two commands (see ``Configuration/nodeTimeout``). If it fails, it releases
     /// nothing: nodes that answered have extended their keys, and the ticket may be
-    /// tried again until its ttl is over. The ticket's keys are on the nodes of the ``Redlock`` that made it, with its key prefix: use
+    /// tried again until its TTL is over. The ticket's keys are on the nodes of the ``Redlock`` that made it, with its key prefix: use
     /// the same here.
     ///
     /// - Parameters:

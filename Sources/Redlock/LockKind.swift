@@ -58,7 +58,7 @@ extension LockKind where Held == Lease {
     /// start at about the same time runs once, even if it takes a second and a clock is minutes late:
     ///
     /// ```swift
-    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), ttl: .seconds(10)) { _ in
+    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), TTL: .seconds(10)) { _ in
     ///     try await report()
     /// }
     /// ```
@@ -66,7 +66,7 @@ extension LockKind where Held == Lease {
     /// The minimum applies once the caller has the lease, even if its work fails. Choose it shorter than the job's period: with
     /// the same length, the next run finds the lock still held.
     ///
-    /// If this process dies, the lock expires with its ttl. Nodes that are restarted without their data forget the rest of
+    /// If this process dies, the lock expires with its TTL. Nodes that are restarted without their data forget the rest of
     /// the time.
     ///
     /// - Parameter minimum: For how long nobody else gets the lock, from its acquisition: zero to 366 days.

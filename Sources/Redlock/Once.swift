@@ -4,16 +4,16 @@ extension Redlock {
     /// Runs `body` once for a run, in one of the processes that call this.
     ///
     /// When `body` has returned, the nodes remember for a time that the run is done, and every other call for the run
-    /// returns nil. If too few nodes answer at that moment, the function keeps trying for one ttl, even if it is cancelled.
+    /// returns nil. If too few nodes answer at that moment, the function keeps trying for one TTL, even if it is cancelled.
     ///
     /// The run is not done if `body` throws, if its process dies, or if `body` returns after it was cancelled: by a loss, a
     /// shutdown or the caller. Nor is it done if the lease is not valid when `body` returns, because `body` may have stopped for
-    /// that reason. Then the next process that asks runs it; one that waits does so within the ttl.
+    /// that reason. Then the next process that asks runs it; one that waits does so within the TTL.
     ///
     /// ```swift
     /// // Twenty machines start this at three o'clock.
     /// let run = try Schedule.cron("0 3 * * *").dueRun()
-    /// try await redlock.once("nightly", run: run, ttl: .seconds(15), waitingUpTo: .seconds(3_600)) { lease in
+    /// try await redlock.once("nightly", run: run, TTL: .seconds(15), waitingUpTo: .seconds(3_600)) { lease in
     ///     try await report()
     /// }
     /// ```

@@ -11,7 +11,7 @@ internal import RedlockRedis
 /// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
 ///
 /// // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
-/// try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(30)) { lease in
+/// try await redlock.withLock("invoice:42", TTL: .seconds(10), waitingUpTo: .seconds(30)) { lease in
 ///     // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
 ///     try await charge()
 /// }
@@ -332,7 +332,7 @@ extension Redlock {
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` are cancelled, and finish under the lock. The function returns when all
     /// leases have ended, and the nodes have confirmed the releases or the node timeout has passed. So release the
     /// leases that you got from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``; otherwise the function waits until
-    /// they expire. A marker or a minimum hold that the nodes do not confirm can add one ttl.
+    /// they expire. A marker or a minimum hold that the nodes do not confirm can add one TTL.
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.
     public func shutdown() async {

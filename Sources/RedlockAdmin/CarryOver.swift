@@ -2,7 +2,7 @@ package import RedlockCore
 
 /// Whether the marker or the minimum hold of one key must be copied to a new list of nodes.
 package enum CarryOver: Hashable, Sendable {
-    /// The key has nothing that outlives the longest ttl.
+    /// The key has nothing that outlives the maximum TTL.
     case nothing
     /// A quorum of the new list has it, for all of its time.
     case complete(Command)

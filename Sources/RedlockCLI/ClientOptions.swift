@@ -36,7 +36,7 @@ enum ClientOptions {
 
     static func ttlLimits(_ arguments: Arguments) throws(UsageError) -> ClosedRange<Duration> {
         let usual = Redlock.Configuration().ttlLimits
-        let longest = try arguments.time("max-ttl", usual.lowerBound...Redlock.Configuration.longestTTL)
+        let longest = try arguments.time("max-ttl", usual.lowerBound...Redlock.Configuration.maximumTTLLimit)
         return usual.lowerBound...(longest ?? usual.upperBound)
     }
 
@@ -50,9 +50,9 @@ enum ClientOptions {
         return quarantine
     }
 
-    /// The ttl of a new lock.
+    /// The TTL of a new lock.
     ///
-    /// - Parameter hint: The end of the message if the ttl is out of its range.
+    /// - Parameter hint: The end of the message if the TTL is out of its range.
     static func ttl(
         _ arguments: Arguments, _ configuration: Redlock.Configuration, hint: String = ""
     ) throws(UsageError) -> Duration {

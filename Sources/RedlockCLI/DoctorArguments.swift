@@ -30,7 +30,7 @@ struct DoctorArguments: Sendable {
         let defaults = Redlock.Configuration()
         var expected = Expectations()
         expected.maximumTTL = Nanoseconds(
-            try arguments.time("max-ttl", defaults.ttlLimits.lowerBound...Redlock.Configuration.longestTTL)
+            try arguments.time("max-ttl", defaults.ttlLimits.lowerBound...Redlock.Configuration.maximumTTLLimit)
                 ?? defaults.ttlLimits.upperBound)
         expected.nodeTimeout = Nanoseconds(
             try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) ?? defaults.nodeTimeout)

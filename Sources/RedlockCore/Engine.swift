@@ -209,7 +209,7 @@ extension Engine {
 
     /// Ends the shutdown when no request and no release is left. That moment comes: a lease lasts until its holder
     /// releases it or its validity is over, and no release is awaited on more than two connections, or for longer than a
-    /// ttl if it leaves something.
+    /// TTL if it leaves something.
     private mutating func finishShutdownWhenDrained(_ batch: inout Batch) {
         guard requests.locks.count == 0, !nodes.awaitsReleases(policy) else { return }
         for node in nodes.all { nodes.close(node, &batch) }

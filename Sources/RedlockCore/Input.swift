@@ -3,7 +3,7 @@ package enum Input: Sendable {
     /// Dial the nodes.
     case start
     case acquire(LockID, AcquireRequest)
-    /// Make the lease valid for this ttl from now.
+    /// Make the lease valid for this TTL from now.
     case extend(LockID, ExtensionID, ttl: Nanoseconds)
     /// Make a lease of keys that are on the nodes already, by extending them. Like the other large cases it is on the heap,
     /// because each answer of a node is an input too, and is copied.
@@ -134,7 +134,7 @@ package enum Report: Sendable {
     case evicts(node: Int, policy: String)
     /// The node's record has a larger maximum TTL than this client. Once for each node.
     case largerMaximumTTL(node: Int, Nanoseconds)
-    /// ``Limits/owedReleasesPerNode`` was reached, so a key is left to its ttl.
+    /// ``Limits/owedReleasesPerNode`` was reached, so a key is left to its TTL.
     case releaseDropped(node: Int)
     /// A request was refused, or a lease was lost, while it waited for room at the nodes. Once, until nothing waits.
     case overloaded

@@ -51,14 +51,14 @@ package enum Limits {
     /// How long an attempt may wait for room at the nodes although its request has less time to wait, in node timeouts.
     package static let timeoutsInBacklog: Int64 = 4
 
-    /// Instants in a third of the ttl over which first extensions are spread. Leases that share an instant share a write.
+    /// Instants in a third of the TTL over which first extensions are spread. Leases that share an instant share a write.
     package static let extensionInstants: Int64 = 64
 
     /// How long after its batch a command may be written before its node gets that time back.
     package static let lateWrite = Nanoseconds.milliseconds(1)
 
     /// Releases kept for one node that cannot be reached. Beyond this the oldest release is dropped, and its key is
-    /// left to its ttl.
+    /// left to its TTL.
     package static let owedReleasesPerNode = 65_536
 
     /// Repairs of a lease between one round that was won and the next.
@@ -101,7 +101,7 @@ package enum Limits {
     /// The same in bytes, for the commands that one turn of the driver has gathered to send.
     package static let keptBytes = 65_536
 
-    /// Servers that are remembered for one node's address within the longest ttl. Beyond this the oldest is forgotten:
+    /// Servers that are remembered for one node's address within the maximum TTL. Beyond this the oldest is forgotten:
     /// a server that is started so often does not come back under its old run ID.
     package static let recentServers = 8
 

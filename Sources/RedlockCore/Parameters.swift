@@ -17,13 +17,13 @@ package struct Parameters: Sendable {
     package var silenceTimeout: Nanoseconds = .seconds(2)
     /// The least and the greatest ``Window`` of a node, in commands. Only tests and the simulator change it.
     package var window = Limits.window
-    /// By how much the rates of clocks may differ, in parts per million of the ttl.
+    /// By how much the rates of clocks may differ, in parts per million of the TTL.
     package var driftPartsPerMillion: Int64 = 10_000
     package var retryDelay: Nanoseconds = .milliseconds(100)
     package var retryJitter: Nanoseconds = .milliseconds(100)
     /// The shortest time after which a waiter that hears nothing asks again; the longest is half as much again.
     package var fallbackDelay: Nanoseconds = .seconds(1)
-    /// How long before the end of validity a loss is reported; nil for a tenth of the ttl.
+    /// How long before the end of validity a loss is reported; nil for a tenth of the TTL.
     package var lossMargin: Nanoseconds?
     /// Whether a node that may have lost locks grants no new ones for a time; see ``NodeMemory``.
     package var quarantines = false

@@ -14,7 +14,7 @@ package struct AcquireRequest: Hashable, Sendable {
     package var deadline: Instant
     private var options: OnHeap<Options>
     package var mode: Mode
-    /// Whether the lease extends itself, every third of its ttl, until it is released.
+    /// Whether the lease extends itself, every third of its TTL, until it is released.
     package var extendsItself: Bool
     /// Whether its holder listens for a request to step down.
     package var stepsDown = false
@@ -241,7 +241,7 @@ package enum Risk: Int, Hashable, Comparable, Sendable {
     /// Exactly a quorum of nodes guards the lease, though there are more nodes. If one guard fails, the lease cannot be
     /// extended. The time for repairs is over: ``Rules/repairTime(ttl:nodeTimeout:)``.
     case noSpareNode
-    /// An extension failed, or half of the ttl has passed without one.
+    /// An extension failed, or half of the TTL has passed without one.
     case notExtended
     /// The client's wall clock gained on its boot clock. The lease may be over, until a quorum has confirmed it.
     case clockGained

@@ -42,11 +42,11 @@ package struct Rules: Sendable {
 
     // MARK: Validity
 
-    /// How much of a ttl may be lost because clocks run at different rates: a share of the ttl, and 2 ms for the
+    /// How much of a TTL may be lost because clocks run at different rates: a share of the TTL, and 2 ms for the
     /// granularity of Redis' expiry, as in the reference implementation in Ruby.
     package func drift(of ttl: Nanoseconds, partsPerMillion: Int64) -> Nanoseconds {
         if defect == .noDrift { return .zero }
-        // Divided in two steps, so that no allowed ttl overflows. This loses less than 1 µs.
+        // Divided in two steps, so that no allowed TTL overflows. This loses less than 1 µs.
         return ttl / 1_000 * partsPerMillion / 1_000 + .milliseconds(2)
     }
 
@@ -192,17 +192,17 @@ package struct Rules: Sendable {
     /// Whether a repaired key counts for the extension that is under way. Never: the node had no key to extend.
     package var repairsCountAsExtensions: Bool { defect == .repairWinsExtension }
 
-    /// The ttl of a repair in milliseconds: what is left of the other keys' ttl, counted from the start of the round
+    /// The TTL of a repair in milliseconds: what is left of the other keys' TTL, counted from the start of the round
     /// and rounded down.
     ///
-    /// The repaired key lasts no longer than the others, because their nodes counted the whole ttl from a moment after
-    /// that start. Still it lasts as long as the validity. Validity is shorter than the ttl by 2 ms and the drift of
-    /// the whole ttl. The key is shorter by at most 1 ms and the drift of what is left.
+    /// The repaired key lasts no longer than the others, because their nodes counted the whole TTL from a moment after
+    /// that start. Still it lasts as long as the validity. Validity is shorter than the TTL by 2 ms and the drift of
+    /// the whole TTL. The key is shorter by at most 1 ms and the drift of what is left.
     package func repairMilliseconds(left: Nanoseconds, ttl: Nanoseconds) -> Int64 {
         (defect == .repairWithWholeTTL ? ttl : left).count / Nanoseconds.milliseconds(1).count
     }
 
-    /// How long to wait before the next repair, after `repairs` earlier ones: a twentieth of the ttl, doubled with each
+    /// How long to wait before the next repair, after `repairs` earlier ones: a twentieth of the TTL, doubled with each
     /// repair, up to a fifth. Because of this pause, a lock that is held for a moment costs no repair. The pause is
     /// random in its upper half, so that the leases that one node lost do not come back to it at once.
     package func repairDelay(ttl: Nanoseconds, repairs: Int, random: UInt64) -> Nanoseconds {
@@ -210,12 +210,12 @@ package struct Rules: Sendable {
         return half + Nanoseconds(Int64(random % UInt64(half.count + 1)))
     }
 
-    /// How long a lease may lack a spare node before this is reported: a fifth of the ttl, or, if that is more, a tenth
-    /// of the ttl and the node timeout; at most two fifths.
+    /// How long a lease may lack a spare node before this is reported: a fifth of the TTL, or, if that is more, a tenth
+    /// of the TTL and the node timeout; at most two fifths.
     ///
-    /// That is enough for two repairs: the pauses before them are a twentieth of the ttl, and a tenth of the ttl or the
+    /// That is enough for two repairs: the pauses before them are a twentieth of the TTL, and a tenth of the TTL or the
     /// node timeout. A second repair is needed, because a contender may hold a node for a moment at any time. It is
-    /// also early enough for the holder, because by default the loss comes after nine tenths of the ttl.
+    /// also early enough for the holder, because by default the loss comes after nine tenths of the TTL.
     package func repairTime(ttl: Nanoseconds, nodeTimeout: Nanoseconds) -> Nanoseconds {
         max(ttl / 5, min(ttl / 10 + nodeTimeout, ttl / 5 * 2))
     }
@@ -350,7 +350,7 @@ package struct Rules: Sendable {
     package var takesBackVotes: Bool { defect != .jumpSparesVotes }
 
     /// How much a node's clock may gain on ours, in parts per million, rounded up. This is more than the drift: a lease
-    /// that is valid for 99 % of the ttl tolerates a clock that does 100 % in that time.
+    /// that is valid for 99 % of the TTL tolerates a clock that does 100 % in that time.
     package func clockGain(partsPerMillion: Int64) -> Int64 {
         (partsPerMillion * 1_000_000 + 999_999 - partsPerMillion) / (1_000_000 - partsPerMillion)
     }
@@ -362,7 +362,7 @@ package struct Rules: Sendable {
     /// only keys with little time left can end too early. A small step bars the node for a short time, and longer locks
     /// are in no danger.
     ///
-    /// With the ttl L, the time left R, the drift f, the allowed gain g = f / (1 − f), and the gain beyond that, E: the
+    /// With the TTL L, the time left R, the drift f, the allowed gain g = f / (1 − f), and the gain beyond that, E: the
     /// lease is in danger if f·L + 2 ms < E + g·(L − R), which is R < (E − 2 ms) / g + f·L.
     package func clockQuarantine(
         gainedAtLeast least: Nanoseconds, atMost most: Nanoseconds, partsPerMillion: Int64, maximumTTL: Nanoseconds

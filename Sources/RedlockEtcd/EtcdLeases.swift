@@ -1,4 +1,4 @@
-/// The leases of one link, by the ttl of their keys in seconds. Times are in nanoseconds.
+/// The leases of one link, by the TTL of their keys in seconds. Times are in nanoseconds.
 struct EtcdLeases {
     private struct Lease {
         var context: EtcdScript.Context
@@ -22,7 +22,7 @@ struct EtcdLeases {
 
     /// The lease for a command that was given at this time; nil if there is none.
     ///
-    /// A key only has to last its ttl from then. So a lease does not become too old for a command that waits, however long its grant takes.
+    /// A key only has to last its TTL from then. So a lease does not become too old for a command that waits, however long its grant takes.
     func context(for seconds: Int64, givenAt time: Int64) -> EtcdScript.Context? {
         granted[seconds].flatMap { time < $0.end ? $0.context : nil }
     }

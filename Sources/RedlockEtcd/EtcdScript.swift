@@ -16,13 +16,13 @@ struct EtcdScript: Sendable {
     struct Context {
         /// The lease for ``seconds``.
         var lease: Int64
-        /// The keys that were last changed up to this revision need not outlast the lease, unless their ttl is longer.
+        /// The keys that were last changed up to this revision need not outlast the lease, unless their TTL is longer.
         var revision: Int64
     }
 
     /// The resource. etcd refuses a transaction that may change a key twice.
     var key: [UInt8] = []
-    /// The ttl in seconds of the lease that the transaction needs; nil if it needs none.
+    /// The TTL in seconds of the lease that the transaction needs; nil if it needs none.
     var seconds: Int64?
     /// Makes the transaction; nil if there is nothing to ask.
     var request: (@Sendable (Context) -> JSON)?
@@ -189,7 +189,7 @@ extension EtcdScript {
         }
     }
 
-    /// Whether the present lease of a key has this ttl or a shorter one. Then a new lease ends later.
+    /// Whether the present lease of a key has this TTL or a shorter one. Then a new lease ends later.
     private static func isNotLonger(_ place: [UInt8], than seconds: Int64) -> JSON {
         EtcdRequest.lease(of: place, is: .less, EtcdLease.firstID(seconds: seconds + 1))
     }

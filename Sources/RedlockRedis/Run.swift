@@ -8,7 +8,7 @@ package struct Run {
 
     /// What the commands of a run have in common.
     package struct Form: Equatable {
-        /// The ttl of extensions; nil for releases.
+        /// The TTL of extensions; nil for releases.
         fileprivate let milliseconds: Int64?
 
         /// Nil if the command is never part of a run. A command that is sent again is not, because its run may have failed.

@@ -4,7 +4,7 @@ internal import RedlockCore
 struct SQLChange: Hashable, Sendable {
     var key: [UInt8]
     var ownerID: OwnerID
-    /// The ttl of an acquire; zero for a release.
+    /// The TTL of an acquire; zero for a release.
     var milliseconds: Int64 = 0
     var label = ""
 

@@ -2,7 +2,7 @@ internal import Redlock
 internal import RedlockCore
 
 extension Duration {
-    /// 50 years. The wall clock, the time that has passed, a node's lead and a key's ttl are added up as nanoseconds, and
+    /// 50 years. The wall clock, the time that has passed, a node's lead and a key's TTL are added up as nanoseconds, and
     /// their sum must fit into 64 bits.
     static let longestInMemory = Duration.seconds(50 * 365 * 86_400)
 

@@ -10,7 +10,7 @@ package import RedlockIO
 /// let redlock = try Redlock(nodes: nodes)
 /// let lease = try await redlock.acquire("invoice:42", autoRenew: false)
 /// await clock.advance(by: .seconds(9))
-/// print(lease.isValid)  // false: the loss was reported a tenth of the ttl ahead
+/// print(lease.isValid)  // false: the loss was reported a tenth of the TTL ahead
 /// ```
 ///
 /// The times in leases and events count on this clock; `Lease.remaining` and `Lease.isValid` go by it. `Task.sleep` does not.

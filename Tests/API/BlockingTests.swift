@@ -150,7 +150,7 @@ struct BlockingTests {
         await redlock.shutdown()
     }
 
-    /// It takes a ttl of real time, because a manual clock waits for the coordinator.
+    /// It takes a TTL of real time, because a manual clock waits for the coordinator.
     @Test("while an observer blocks, a lease ends with its validity, and only the coordinator reports a loss")
     func observer() async throws {
         let redlock = try Redlock(nodes: nodes, configuration: .minute)

@@ -39,7 +39,7 @@ import Testing
             Case("maximumHold") { $0.maximumHold = .milliseconds(9) },
             Case("maximumHold") { $0.maximumHold = .zero },
             Case("keyPrefix has 1024 bytes") { $0.keyPrefix = String(repeating: "x", count: 1_024) },
-            // The drift must not use up the whole of the shortest ttl.
+            // The drift must not use up the whole of the shortest TTL.
             Case("the clock drift") {
                 $0.ttlLimits = .milliseconds(3) ... .seconds(1)
                 $0.driftFactor = 0.5

@@ -40,7 +40,7 @@ struct ObserverTests {
         #expect(journal.events(.released).map(\.request) == [1])
         #expect(journal.events(.acquired).map(\.request) == [1, 2])
 
-        // A tenth of the ttl before the end of validity, which the drift shortens by 602 ms.
+        // A tenth of the TTL before the end of validity, which the drift shortens by 602 ms.
         await clock.advance(by: .seconds(60))
         #expect(journal.events(.lost).map(\.held) == [.milliseconds(60_000 - 602 - 6_000)])
         await lease.release()

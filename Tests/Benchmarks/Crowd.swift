@@ -7,7 +7,7 @@ struct Crowd: Sendable {
     let count: Int
 
     static let ttl = Duration.seconds(10)
-    /// Leases are held for this many times the length of a measurement: by default for two ttls.
+    /// Leases are held for this many times the length of a measurement: by default for two TTLs.
     static let holdFactor = 20
     private static let wait = Duration.seconds(60)
     /// How many leases are acquired or released together.

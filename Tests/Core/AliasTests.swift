@@ -4,12 +4,12 @@ import Testing
 
 /// Nodes that are different names of one server.
 @Suite("Aliases") struct AliasTests {
-    private static let longestTTL = Nanoseconds.seconds(60)
+    private static let maximumTTL = Nanoseconds.seconds(60)
 
     /// Nodes 0 and 1 are one server, node 2 is another.
     private static func play(nodes: Int = 3, aliases: Bool = true, script: (Script) throws -> Void) rethrows {
         try RedlockCoreTests.play(nodes: nodes, connected: false) {
-            $0.maximumTTL = longestTTL
+            $0.maximumTTL = maximumTTL
         } script: { stage in
             if aliases { for node in 0..<nodes { stage.connected(node, server(node < 2 ? "a" : "\(node)")) } }
             try script(stage)
@@ -154,11 +154,11 @@ import Testing
         }
     }
 
-    @Test("the vote moves to a second name after the first has been away for the longest ttl")
+    @Test("the vote moves to a second name after the first has been away for the maximum TTL")
     func firstAway() {
         Self.play { script in
             script.disconnect(0, "no such host")
-            script.advance(by: Self.longestTTL - Nanoseconds(1))
+            script.advance(by: Self.maximumTTLLimit - Nanoseconds(1))
             script.acquire("early")
             #expect(script.sent(1).isEmpty)
             script.advance(by: Nanoseconds(1))
@@ -173,11 +173,11 @@ import Testing
         }
     }
 
-    @Test("a first name that comes back within the longest ttl keeps the vote after that time")
+    @Test("a first name that comes back within the maximum TTL keeps the vote after that time")
     func firstBack() {
         Self.play { script in
             Self.reconnect(script, 0, Self.server("a"))
-            script.advance(by: Self.longestTTL * 2)
+            script.advance(by: Self.maximumTTLLimit * 2)
             script.acquire()
             #expect(script.asked == [1, 0, 1])
             #expect(Self.pairs(script) == [[1, 0]])
@@ -189,7 +189,7 @@ import Testing
         Self.play(nodes: 5, aliases: false) { script in
             for node in 0..<5 { script.connected(node, Self.server(node < 3 ? "a" : "\(node)")) }
             script.disconnect(0, "no such host")
-            script.advance(by: Self.longestTTL)
+            script.advance(by: Self.maximumTTLLimit)
             script.acquire()
             #expect(script.sent(1).count == 1)
             #expect(script.sent(2).isEmpty)
@@ -197,13 +197,13 @@ import Testing
         }
     }
 
-    @Test("a second name that now leads to another server votes after the longest ttl")
+    @Test("a second name that now leads to another server votes after the maximum TTL")
     func ownServer() {
         Self.play { script in
             Self.reconnect(script, 1, Self.server("b", up: .seconds(9_000)))
             script.acquire()
             #expect(script.sent(1).isEmpty)
-            script.advance(by: Self.longestTTL)
+            script.advance(by: Self.maximumTTLLimit)
             script.acquire("later")
             #expect(script.sent(1).count == 1)
         }
@@ -214,29 +214,29 @@ import Testing
         var names = ServerNames()
         var other = ServerNames()
         let now = Instant(nanoseconds: 1_000_000_000)
-        for number in 0...Limits.recentServers { names.met("\(number)", at: now, remembering: Self.longestTTL) }
-        other.met("0", at: now, remembering: Self.longestTTL)
+        for number in 0...Limits.recentServers { names.met("\(number)", at: now, remembering: Self.maximumTTLLimit) }
+        other.met("0", at: now, remembering: Self.maximumTTLLimit)
         #expect(names.shared(with: other, at: now) == nil)
-        other.met("1", at: now, remembering: Self.longestTTL)
-        #expect(names.shared(with: other, at: now) == now + Self.longestTTL)
-        #expect(names.shared(with: other, at: now + Self.longestTTL) == nil)
+        other.met("1", at: now, remembering: Self.maximumTTLLimit)
+        #expect(names.shared(with: other, at: now) == now + Self.maximumTTLLimit)
+        #expect(names.shared(with: other, at: now + Self.maximumTTLLimit) == nil)
     }
 
     @Test("two nodes that shared several servers are names of one until the last of these is forgotten")
     func severalShared() {
         var names = ServerNames()
         let start = Instant(nanoseconds: 0)
-        names.met("a", at: start, remembering: Self.longestTTL)
-        names.met("b", at: start + .seconds(1), remembering: Self.longestTTL)
-        names.left(at: start + .seconds(2), remembering: Self.longestTTL)
-        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.longestTTL)
+        names.met("a", at: start, remembering: Self.maximumTTLLimit)
+        names.met("b", at: start + .seconds(1), remembering: Self.maximumTTLLimit)
+        names.left(at: start + .seconds(2), remembering: Self.maximumTTLLimit)
+        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.maximumTTLLimit)
     }
 
     @Test("nodes that do not identify their server keep their votes")
     func unknown() {
         Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, .server(NodeFacts())) }
-            script.advance(by: Self.longestTTL)
+            script.advance(by: Self.maximumTTLLimit)
             script.acquire()
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
         }
@@ -249,7 +249,7 @@ import Testing
             Self.reconnect(script, 0, Self.server("b"))
             script.advance(by: .seconds(10))
             Self.reconnect(script, 1, Self.server("c"))
-            script.advance(by: Self.longestTTL - .seconds(1))
+            script.advance(by: Self.maximumTTLLimit - .seconds(1))
             #expect(!script.engine.nodes.isUsable(2, at: script.now))
             script.advance(by: .seconds(2))
             #expect(script.engine.nodes.isUsable(2, at: script.now))
@@ -267,13 +267,13 @@ import Testing
         }
     }
 
-    @Test("A name that leads to another server now keeps the vote of the first for the longest ttl")
-    func remembersForLongestTTL() {
+    @Test("A name that leads to another server now keeps the vote of the first for the maximum TTL")
+    func remembersForMaximumTTL() {
         let parameters = Parameters(nodes: 2)
         var batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
         var sessions = [NodeSession(), NodeSession()]
         for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, &batch) }
-        #expect(sessions[1].alias == Alias(first: 0, until: batch.now + Self.longestTTL))
+        #expect(sessions[1].alias == Alias(first: 0, until: batch.now + Self.maximumTTLLimit))
     }
 
     @Test("Names that have swapped their servers are aliases until both servers are forgotten")
@@ -281,8 +281,8 @@ import Testing
         let start = Instant(nanoseconds: 0)
         func names(_ first: String, _ second: String, after seconds: Int64) -> ServerNames {
             var names = ServerNames()
-            names.met(first, at: start, remembering: Self.longestTTL)
-            names.met(second, at: start + .seconds(seconds), remembering: Self.longestTTL)
+            names.met(first, at: start, remembering: Self.maximumTTLLimit)
+            names.met(second, at: start + .seconds(seconds), remembering: Self.maximumTTLLimit)
             return names
         }
         let (one, other) = (names("a", "b", after: 10), names("b", "a", after: 5))

@@ -227,7 +227,7 @@ struct ClockWatchTests {
             script.advance(by: .seconds(1))
             Self.settle(script)
             // 52 ms, minus the 10 ms that a clock may gain in one second, minus the grain of 2 ms, at 1 %: 4 s. Add the
-            // drift of the longest ttl, 602 ms.
+            // drift of the maximum TTL, 602 ms.
             let quarantine = try #require(script.engine.quarantine(of: 0, at: script.now))
             #expect(quarantine.until - script.now > .milliseconds(4_500))
             #expect(quarantine.until - script.now < .milliseconds(4_602))
@@ -411,7 +411,7 @@ struct ClockWatchTests {
     }
 
     @Test(
-        "The quarantine after a jump is never longer than the longest ttl",
+        "The quarantine after a jump is never longer than the maximum TTL",
         arguments: [0, 1, 10_000, 500_000] as [Int64])
     func quarantineLength(partsPerMillion: Int64) {
         for gain in [Nanoseconds.milliseconds(3), .seconds(1), .seconds(86_400), Nanoseconds(Int64.max / 4)] {
@@ -466,7 +466,7 @@ struct ClockWatchTests {
         #expect(Rules().clockGain(partsPerMillion: drift) == gain)
     }
 
-    @Test("A jump is forgotten after the longest ttl, and the same sample can show the next", arguments: [false, true])
+    @Test("A jump is forgotten after the maximum TTL, and the same sample can show the next", arguments: [false, true])
     func oldJump(jumpsAgain: Bool) {
         var watch = ClockWatch()
         let policy = Policy(Parameters(nodes: 1))

@@ -71,7 +71,7 @@ import Testing
         #expect(rules.highestPlausible(among: [Limits.fencingNumber, Limits.fencingNumber, 1], spare: 1) == 1)
     }
 
-    @Test("A small gain bars a node in proportion, and one of the whole drift for the longest ttl")
+    @Test("A small gain bars a node in proportion, and one of the whole drift for the maximum TTL")
     func clockQuarantine() {
         let lengths = [12, 602].map {
             rules.clockQuarantine(

@@ -40,7 +40,7 @@ import Testing
                 script.news() == [
                     .notExtended(lock, ExtensionRefusal(reason: .notExtended, votes: decided), [caller])
                 ])
-            // The old end still holds. The loss is reported a tenth of the ttl before it, with all answers up to then.
+            // The old end still holds. The loss is reported a tenth of the TTL before it, with all answers up to then.
             script.advance(to: end - .seconds(1) - Nanoseconds(1))
             #expect(script.news() == [])
             script.advance(by: Nanoseconds(1))
@@ -401,7 +401,7 @@ extension ExtensionTests {
             script.reply(0, .error("OOM"))
             let failed = script.now
             #expect(script.unanswered(0) == [])
-            // A twentieth of the ttl, plus a random part of at most the same length.
+            // A twentieth of the TTL, plus a random part of at most the same length.
             let again = script.nextDeadline
             #expect(again - failed >= .milliseconds(400))
             #expect(again - failed <= .milliseconds(800))

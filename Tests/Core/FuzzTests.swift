@@ -168,7 +168,7 @@ private struct Fuzzer {
         script.adminRequest(chance(50) ? .look([key]) : .release(key: key, ownerID))
     }
 
-    /// Short ttls that expire during the run, and ttls that outlast it.
+    /// Short TTLs that expire during the run, and TTLs that outlast it.
     private mutating func ttl() -> Nanoseconds {
         .milliseconds(Int64.random(in: chance(60) ? 5..<1_500 : 20_000..<60_000, using: &random))
     }
@@ -300,7 +300,7 @@ private struct Fuzzer {
         }
     }
 
-    /// The network recovers and all holders release. Then no key is left, not even one whose ttl is far from over.
+    /// The network recovers and all holders release. Then no key is left, not even one whose TTL is far from over.
     private mutating func calmDown() {
         for lock in waiting { script.cancel(lock) }
         for lock in held { release(lock) }

@@ -272,7 +272,7 @@ import Testing
         }
     }
 
-    @Test("A check extends by the longest ttl that was asked for, and a lapsed lease gets none")
+    @Test("A check extends by the maximum TTL that was asked for, and a lapsed lease gets none")
     func checkedTTL() throws {
         var hold = try hold()
         let lapsed = hold.doubt(gain: .seconds(1), at: at(10_000))

@@ -9,7 +9,7 @@ import Testing
             (nil as Nanoseconds?, Nanoseconds.seconds(1)),
             (.milliseconds(300), .milliseconds(300)),
             (.zero, .zero),
-            // At most half of the ttl, which leaves room for extensions.
+            // At most half of the TTL, which leaves room for extensions.
             (.seconds(60), .seconds(5)),
         ])
     func lossMargin(configured: Nanoseconds?, margin: Nanoseconds) {
@@ -34,7 +34,7 @@ import Testing
             script.pause(for: .seconds(3_600))
             script.timer()
             var loss = Loss(reason: .expired, validUntil: end, votes: [.pending])
-            // The first extension was due after a third of the ttl.
+            // The first extension was due after a third of the TTL.
             loss.pause = .seconds(3_600) - .seconds(10) / 3
             #expect(script.news() == [.lost(lock, loss)])
             #expect(script.operations(0) == [.verb(.acquire(milliseconds: 10_000))], "it does not extend what is over")
@@ -168,7 +168,7 @@ import Testing
     func shortMaximumHold() {
         play(nodes: 1) { script in
             let start = script.now
-            // A tenth of this ttl would be more than the whole hold.
+            // A tenth of this TTL would be more than the whole hold.
             let lock = script.hold(ttl: .seconds(100), maximumHold: .seconds(2))
             script.advance(by: .milliseconds(999))
             #expect(script.news() == [])

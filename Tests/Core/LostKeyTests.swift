@@ -157,7 +157,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("If another node still has the key, the node that lost it is quarantined for the longest ttl")
+    @Test("If another node still has the key, the node that lost it is quarantined for the maximum TTL")
     func inQuarantine() throws {
         try Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
@@ -415,7 +415,7 @@ struct LostKeyTests {
         Self.play(lossMargin: .seconds(5)) { script in
             _ = Self.hold(script, [0, 1, 2, 3, 4])
             Self.serve(script, tenths: 50)
-            // The keys end within a ttl and a node timeout after the grant.
+            // The keys end within a TTL and a node timeout after the grant.
             script.acquire(names: names)
             Self.reply(script, 0, .granted)
             Self.reply(script, 1, .refused(milliseconds: remaining))

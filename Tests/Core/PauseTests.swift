@@ -139,7 +139,7 @@ import Testing
     @Test(
         "A loss names a pause of the process that is at least as long as the loss margin",
         arguments: [
-            // The margin exists for such delays: a tenth of the ttl, or the configured margin if that is less.
+            // The margin exists for such delays: a tenth of the TTL, or the configured margin if that is less.
             (nil as Nanoseconds?, Nanoseconds.seconds(1)), (.milliseconds(300), .milliseconds(300)),
             (.seconds(5), .seconds(1)), (.zero, Limits.shortestPause),
         ])

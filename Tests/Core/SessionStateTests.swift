@@ -94,7 +94,7 @@ import Testing
         #expect(quarantine?.since == instant(80))
     }
 
-    @Test("No jump bars a node for more than the longest ttl")
+    @Test("No jump bars a node for more than the maximum TTL")
     func longestBar() {
         let gain = Nanoseconds.milliseconds(3) - Nanoseconds(1)
         let length = Rules().clockQuarantine(

@@ -128,7 +128,7 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    /// Takes and releases locks with different ttls. Their leases take a connection each.
+    /// Takes and releases locks with different TTLs. Their leases take a connection each.
     private static func overlapRequests(of redlock: Redlock) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for index in 1...8 {

@@ -228,7 +228,7 @@ struct HealthyTests {
             for node in nodes { #expect(node.keyCount == 0) }
             return
         }
-        // A SQL server or an etcd that is busy at the shutdown keeps the last keys until their ttl is over.
+        // A SQL server or an etcd that is busy at the shutdown keeps the last keys until their TTL is over.
         try await eventually("no key is left") { nodes.allSatisfy { $0.keyCount == 0 } }
     }
 }

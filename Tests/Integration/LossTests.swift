@@ -18,7 +18,7 @@ struct LossTests {
                 do {
                     try await nodes.whileTimePasses { try await Task.sleep(for: .seconds(600)) }
                 } catch {
-                    // The task is cancelled a tenth of the ttl before the end. How much of that is left here depends on
+                    // The task is cancelled a tenth of the TTL before the end. How much of that is left here depends on
                     // the machine.
                     #expect(lease.validUntil == end)
                     #expect(!lease.isValid)

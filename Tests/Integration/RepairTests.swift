@@ -30,7 +30,7 @@ struct RepairTests {
 
         try await fourth.start()
         await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == fourth.name }
-        // The first repair starts a fortieth of the ttl after the grant, or later.
+        // The first repair starts a fortieth of the TTL after the grant, or later.
         let left = fourth.lifetime(of: "resource")
         #expect(left <= .milliseconds(58_500))
         #expect(left >= lease.remaining)

@@ -278,7 +278,7 @@ struct CheckerTests {
         #expect(overlap(breachAt: 18_000)?.violatedAssumption?.assumption == .clockSteps)
         #expect(overlap(breachAt: 20_001) != nil)
         #expect(overlap(breachAt: 20_001)?.violatedAssumption == nil, "it was broken later")
-        // One hold, three ttls and a second.
+        // One hold, three TTLs and a second.
         #expect(overlap(breachAt: 10_999)?.violatedAssumption == nil, "its consequences are over")
         #expect(overlap(breachAt: 11_000)?.violatedAssumption != nil)
     }
@@ -291,7 +291,7 @@ struct CheckerTests {
         #expect(story.findings().verdict == .violated)
     }
 
-    @Test("in a script, the longest ttl that a step asks for makes a violated assumption last longer")
+    @Test("in a script, the maximum TTL that a step asks for makes a violated assumption last longer")
     func violatedAssumptionOfLongLease() {
         var story = HistoryStory()
         story.schedule.options.scripted = true
@@ -471,7 +471,7 @@ struct CheckerTests {
 }
 
 extension HistoryStory {
-    /// Client 0 holds for 1,978 ms, the ttl less the drift, and client 1 holds from `second` on.
+    /// Client 0 holds for 1,978 ms, the TTL less the drift, and client 1 holds from `second` on.
     fileprivate mutating func twoHolders(second: Int64, first: Int64 = 100) {
         let end = first + 1_978
         let attempt = hold(0, at: first, until: end)

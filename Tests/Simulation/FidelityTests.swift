@@ -44,7 +44,7 @@ struct FidelityTests {
         }
     }
 
-    @Test("client settings are drawn, and only forgetful profiles draw a longest ttl that is too short")
+    @Test("client settings are drawn, and only forgetful profiles draw a maximum TTL that is too short")
     func settings() {
         var drawn = 0
         var shortSighted = 0
@@ -77,7 +77,7 @@ struct FidelityTests {
     @Test("an explanation names the settings of a client and the limits of requests")
     func explanation() throws {
         let settings = try #require(Scenario.named("settings-short-quarantine")).schedule
-        #expect(Explanation.lines(settings).contains("Client 1 has a ttl of 200 ms, a longest ttl of 200 ms."))
+        #expect(Explanation.lines(settings).contains("Client 1 has a ttl of 200 ms, a maximum TTL of 200 ms."))
         var schedule = try #require(Scenario.named("maximum-hold")).schedule
         schedule.options.otherExtensions = 300
         let lines = Explanation.lines(schedule)

@@ -111,7 +111,7 @@ struct MetamorphicTests {
             scenario.schedule.options.rollout == nil
         else { return }
         // An idle client that sees a restart writes the record, which protects those that would have been misled.
-        if case .inconclusive(_, let assumption) = scenario.expected, [.uptime, .longestTTL].contains(assumption) {
+        if case .inconclusive(_, let assumption) = scenario.expected, [.uptime, .maximumTTL].contains(assumption) {
             return
         }
         var crowded = scenario.schedule

@@ -101,8 +101,8 @@ struct ScheduleTests {
             ),
             (
                 text().replacing(
-                    "\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"longest_ttl_us\": 1000}]"),
-                "longest_ttl_us"
+                    "\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"maximum_ttl_us\": 1000}]"),
+                "maximum_ttl_us"
             ),
             (
                 text().replacing("\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"colour\": 1}]"),
@@ -236,7 +236,7 @@ struct ScheduleTests {
         #expect(Explanation.verdict(Outcome(), of: Schedule(seed: 1)).first?.contains("0 grants") == true)
     }
 
-    @Test("an operator corrects a bad number only if it has been the same for the longest ttl")
+    @Test("an operator corrects a bad number only if it has been the same for the maximum TTL")
     func correction() {
         let (options, bad) = (WorldOptions(), Schedule.badNumbers[0])
         var fault = Fault(.nodeBadNumber, at: 0, nodes: [0]).with(amount: bad)

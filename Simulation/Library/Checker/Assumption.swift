@@ -9,7 +9,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case promptWrites = "no pause between the holder's check and its write (or the resource checks a fencing token)"
     case numbers = "nodes keep their fencing numbers, or no client's wall clock is behind those lost"
     case oneNodeList = "all clients use the same nodes"
-    case longestTTL = "no client asks for a longer ttl than the longest that another reckons with"
+    case maximumTTL = "no client asks for a longer ttl than the longest that another reckons with"
     case bootClocks = "a client's boot clock goes on while its machine is stopped"
 
     /// Whether a breach of the assumption can cause a failure of this oracle.

@@ -44,7 +44,7 @@ extension Checker {
             clients[client].unseenStop = (before.stoppedAt, length)
             clients[client].wallIsBehind += length
             if options.guardsClocks {
-                clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.longestTTL.count
+                clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.maximumTTL.count
             }
         } else if clients[client].wallIsBehind > 0, wall.reading(at: now) > before.wall.reading(at: now) {
             breach(.bootClocks, "client \(client)")
@@ -101,7 +101,7 @@ extension Checker {
     }
 
     /// Records a breach if lost numbers can do harm: if a client may propose a lower number by its clock. An attempt
-    /// under way may have read the clock up to a ttl ago.
+    /// under way may have read the clock up to a TTL ago.
     mutating func checkLostNumbers(_ subject: @autoclosure () -> String) {
         guard options.fencedClients > 0, let lost = fencing.highestLostToken else { return }
         var lowest = Int64.max

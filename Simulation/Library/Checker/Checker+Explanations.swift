@@ -2,7 +2,7 @@ import RedlockCore
 
 // The failures that a broken assumption explains.
 //
-// A node that sets or extends a key promises to keep it for the ttl less the drift, on the holder's clock. A key that is gone
+// A node that sets or extends a key promises to keep it for the TTL less the drift, on the holder's clock. A key that is gone
 // before that is *short*. A lease rests on a quorum of such promises, so a lost key or a wrong clock can harm it only by a short key.
 
 extension Checker {
@@ -25,7 +25,7 @@ extension Checker {
             case .numbers: return isNumberLost
             case .oneNodeList: return true
             case .promptWrites: return writes.delays[one] != nil
-            case .memory, .uptime, .clockSteps, .clockRates, .longestTTL, .bootClocks:
+            case .memory, .uptime, .clockSteps, .clockRates, .maximumTTL, .bootClocks:
                 return [one, other].contains {
                     holders.all[$0].touchedBy == breach.assumption || !shortKeys(of: $0, by: breach, at: now).isEmpty
                 }
@@ -75,7 +75,7 @@ extension Checker {
         return switch breach.assumption {
         // The quarantine has to cover a restart, whatever else goes wrong.
         case .memory, .clockSteps: short.subtracting(attempt.forgottenOn)
-        case .uptime, .longestTTL, .clockRates, .bootClocks: short
+        case .uptime, .maximumTTL, .clockRates, .bootClocks: short
         case .promptWrites, .numbers, .oneNodeList: NodeSet()
         }
     }
@@ -101,8 +101,8 @@ extension Checker {
 
     // MARK: Time
 
-    /// How long the effects of a broken assumption can last: one hold, three ttls and a second.
-    private var violatedAssumptionLength: Int64 { options.hold + 3 * longestTTL + WorldOptions.milliseconds(1_000) }
+    /// How long the effects of a broken assumption can last: one hold, three TTLs and a second.
+    private var violatedAssumptionLength: Int64 { options.hold + 3 * maximumTTL + WorldOptions.milliseconds(1_000) }
 
     /// Whether the effects of a broken assumption can last until a moment, or were in force since then.
     private func isInForce(_ breach: Breach, since moment: Int64) -> Bool {
@@ -112,7 +112,7 @@ extension Checker {
         case .numbers: false
         case .clockRates where !clockRatesAgree: true
         case .bootClocks where clients.contains { $0.wall.isStopped }: true
-        case .memory, .uptime, .clockSteps, .clockRates, .promptWrites, .longestTTL, .bootClocks:
+        case .memory, .uptime, .clockSteps, .clockRates, .promptWrites, .maximumTTL, .bootClocks:
             moment - breach.latest <= violatedAssumptionLength
         }
     }

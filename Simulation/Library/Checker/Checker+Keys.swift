@@ -90,7 +90,7 @@ extension Checker {
     /// the node with nothing under way: the release was not sent, or not to this node.
     mutating func checkOrphans(of index: Int) {
         let attempt = attempts[index]
-        // After a ttl the keys expire without a release.
+        // After a TTL the keys expire without a release.
         guard attempt.endedAt >= 0, now < attempt.endedAt + attempt.ttl, attempt.life == clients[attempt.client].life,
             !clients[attempt.client].isDown
         else { return }

@@ -50,7 +50,7 @@ extension Checker {
             "client \(callers[caller].client) made \(count) attempts for a request that may make \(most)")
     }
 
-    /// Checks an extension: a ttl that is shorter than the rest of the lease must not shorten it.
+    /// Checks an extension: a TTL that is shorter than the rest of the lease must not shorten it.
     mutating func checkExtension(_ caller: Int, to validUntil: Instant) {
         let hold = callers[caller].hold
         guard evidence == .everything, hold >= 0 else { return }

@@ -54,7 +54,7 @@ extension Checker {
         let recorded = facts.record.flatMap { NodeRecord($0) }?.maximumTTL.count ?? 0
         if recorded < options.ttl, nodes[node].recordedAt < nodes[node].forgotAt, options.shortSighted.contains(client)
         {
-            breach(.longestTTL, "client \(client)")
+            breach(.maximumTTL, "client \(client)")
         }
     }
 

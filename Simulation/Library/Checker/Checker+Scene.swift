@@ -92,11 +92,11 @@ struct FaultScene: Sendable {
 
 /// The part of a client's configuration that the oracles need.
 struct ClientRules: Sendable {
-    let longestTTL: Nanoseconds
+    let maximumTTL: Nanoseconds
     let driftPartsPerMillion: Int64
 
     init(_ options: WorldOptions, client: Int) {
-        longestTTL = Nanoseconds(options.longestTTL(of: client))
+        maximumTTL = Nanoseconds(options.maximumTTL(of: client))
         driftPartsPerMillion = options.drift(of: client)
     }
 
@@ -448,9 +448,9 @@ extension Checker {
         }
     }
 
-    /// Notes that clients may quarantine the node for this time, because of what they notice now or a ttl later.
+    /// Notes that clients may quarantine the node for this time, because of what they notice now or a TTL later.
     mutating func doubt(_ node: Int) {
-        let longest = clients.reduce(options.ttl) { max($0, $1.rules.longestTTL.count) }
+        let longest = clients.reduce(options.ttl) { max($0, $1.rules.maximumTTL.count) }
         nodes[node].doubtfulUntil = max(
             nodes[node].doubtfulUntil, now + 4 * longest + WorldOptions.milliseconds(2_000))
     }

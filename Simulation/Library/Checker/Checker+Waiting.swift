@@ -52,7 +52,7 @@ extension Checker {
     mutating func restartWaits() {
         guard evidence == .everything else { return }
         // Faults can hide a jump of a clock until now. A client quarantines the node from when it first reads the clock.
-        let longest = clients.reduce(options.ttl) { max($0, $1.rules.longestTTL.count) }
+        let longest = clients.reduce(options.ttl) { max($0, $1.rules.maximumTTL.count) }
         for node in nodes.indices where nodes[node].jumpedAt > -Clock.never {
             nodes[node].doubtfulUntil = max(nodes[node].doubtfulUntil, now + options.reconnectBound + longest)
         }

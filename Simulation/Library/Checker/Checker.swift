@@ -20,8 +20,8 @@ package struct Checker: Sendable {
 
     let options: WorldOptions
     let faults: [Fault]
-    /// The longest ttl that a client of this world asks for, in nanoseconds.
-    let longestTTL: Int64
+    /// The maximum TTL that a client of this world asks for, in nanoseconds.
+    let maximumTTL: Int64
     let evidence: Evidence
     /// Checks that are scheduled.
     var checks = EventQueue()
@@ -65,7 +65,7 @@ package struct Checker: Sendable {
     ) {
         options = schedule.options
         faults = schedule.faults
-        longestTTL = schedule.script.reduce(schedule.options.ttl) { max($0, $1.ttl) }
+        maximumTTL = schedule.script.reduce(schedule.options.ttl) { max($0, $1.ttl) }
         self.evidence = evidence
         isTracing = tracing
         let resources = schedule.options.resources

@@ -26,7 +26,7 @@ extension Clients {
             return askAgain(worker, until: deadline, &network, &timeline)
         }
         let resource = Int(workers[worker].random.below(Int64(options.resources)))
-        // Sometimes a shorter ttl than usual.
+        // Sometimes a shorter TTL than usual.
         let shorter = workers[worker].random.chance(perMille: 100)
         let client = workers[worker].client
         let usual = options.ttl(of: client)
@@ -168,7 +168,7 @@ extension Clients {
         return false
     }
 
-    /// The ttl of the acquire, or sometimes a random one, up to the longest ttl of this client.
+    /// The TTL of the acquire, or sometimes a random one, up to the maximum TTL of this client.
     private mutating func extensionTTL(of worker: Int) -> Int64 {
         let usual = workers[worker].request!.ttl.count
         guard options.otherExtensions > 0, workers[worker].random.chance(perMille: options.otherExtensions) else {

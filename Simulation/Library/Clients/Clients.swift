@@ -86,7 +86,7 @@ struct Clients {
         parameters.retryDelay = Nanoseconds(options.retryDelay)
         if options.lossMargin >= 0 { parameters.lossMargin = Nanoseconds(options.lossMargin) }
         parameters.maximumTTL = Nanoseconds(
-            parameters.quarantines ? options.quarantineLength(of: client) : options.longestTTL(of: client))
+            parameters.quarantines ? options.quarantineLength(of: client) : options.maximumTTL(of: client))
         if options.window > 0 {
             parameters.window = options.window...options.window * Limits.window.upperBound / Limits.window.lowerBound
         }

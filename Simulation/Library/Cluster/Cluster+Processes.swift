@@ -38,7 +38,7 @@ extension Cluster {
             case .asOf(let moment): state.restore(asOf: moment)
             case .whole: break
             }
-            // With another leader, every lease of etcd gets its whole ttl again.
+            // With another leader, every lease of etcd gets its whole TTL again.
             let reading = state.clock.reading(at: time)
             if state.store == .etcd { state.change(at: time) { $0.renew(for: options.ttl, at: reading) } }
         }

@@ -3,7 +3,7 @@ package struct SmallWorld: Sendable {
     package let name: String
     package let schedule: Schedule
 
-    /// TCP sends again after 200 ms and after 600 ms: later than the node timeout, and later than the ttl.
+    /// TCP sends again after 200 ms and after 600 ms: later than the node timeout, and later than the TTL.
     static let ttl: Int64 = 500
     static let nodeTimeout: Int64 = 20
 

@@ -134,7 +134,7 @@ package struct HistoryRecord: Sendable {
 
         /// A key has no expiry, or one that is too late, in milliseconds; negative for none.
         case strangeExpiry(node: Int, resource: Int, milliseconds: Int64)
-        /// A key still existed when every ttl was over.
+        /// A key still existed when every TTL was over.
         case keyLeft(node: Int, resource: Int, milliseconds: Int64)
         /// These resources were not granted after the faults.
         case starved(String)

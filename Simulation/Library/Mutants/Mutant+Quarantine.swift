@@ -129,7 +129,7 @@ extension Schedule {
     mutating func disagreeOnMaximumTTL() {
         script()
         var short = ClientSettings()
-        (short.ttl, short.longestTTL) = (WorldOptions.milliseconds(1_000), WorldOptions.milliseconds(1_000))
+        (short.ttl, short.maximumTTL) = (WorldOptions.milliseconds(1_000), WorldOptions.milliseconds(1_000))
         options.clientSettings = [ClientSettings(), short]
         fault(.clientCrash, at: 0, clients: [1], for: 1_500)
         acquire(0, at: 1_000)

@@ -110,7 +110,7 @@ extension Mutant {
 }
 
 extension Schedule {
-    /// Restarts all nodes at once for a part of a ttl, again and again.
+    /// Restarts all nodes at once for a part of a TTL, again and again.
     mutating func restartAllDuringJobs() {
         use(as: .kept)
         faults = stride(from: options.ttl / 4, to: healAt, by: Int(options.ttl * 3)).map { time in

@@ -11,7 +11,7 @@ extension Schedule {
         options.guardsClocks = true
     }
 
-    /// Lets holders extend, and reach only one node for one and a half ttls.
+    /// Lets holders extend, and reach only one node for one and a half TTLs.
     mutating func cutHoldersOff() {
         var random = Randomness(seed: seed, .test)
         options.nodes = max(options.nodes, 3)
@@ -91,7 +91,7 @@ extension Schedule {
     }
 
     /// Makes leases extend themselves for a long time, and restarts nodes one after the other. Each node is down for
-    /// longer than a ttl. The clients have no faults.
+    /// longer than a TTL. The clients have no faults.
     mutating func restartInTurn() {
         var random = Randomness(seed: seed, .test)
         options.selfExtending = 1_000
@@ -127,7 +127,7 @@ extension Schedule {
         faults.sort { $0.at < $1.at }
     }
 
-    /// Removes all faults, with short holds, long waits, and a ttl and a fallback that are too long to wait for.
+    /// Removes all faults, with short holds, long waits, and a TTL and a fallback that are too long to wait for.
     mutating func waitInPeace() {
         faults = []
         options.foreignClients = 0

@@ -32,7 +32,7 @@ package enum Explanation {
         options.clientSettings.enumerated().compactMap { client, settings in
             var parts: [String] = []
             if let ttl = settings.ttl { parts.append("a ttl of \(Format.length(ttl))") }
-            if let longest = settings.longestTTL { parts.append("a longest ttl of \(Format.length(longest))") }
+            if let longest = settings.maximumTTL { parts.append("a maximum TTL of \(Format.length(longest))") }
             if let timeout = settings.nodeTimeout { parts.append("a node timeout of \(Format.length(timeout))") }
             if let delay = settings.fallbackDelay { parts.append("a fallback delay of \(Format.length(delay))") }
             if let drift = settings.driftPartsPerMillion { parts.append("a drift of \(drift) ppm") }

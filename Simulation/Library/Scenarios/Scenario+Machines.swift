@@ -175,7 +175,7 @@ extension Scenario {
             Scenario(
                 "settings-short-quarantine",
                 "a new client with a lower maximum TTL is the first to see a node that lost a long lock and its record",
-                .inconclusive(doubleGrant, .longestTTL), grants: 2
+                .inconclusive(doubleGrant, .maximumTTL), grants: 2
             ) {
                 $0.crashAmnesia()
                 $0.options.ttl = WorldOptions.milliseconds(6_000)
@@ -183,7 +183,7 @@ extension Scenario {
                 $0.script.removeAll { $0.worker == 1 }
                 $0.clients {
                     $0.ttl = WorldOptions.milliseconds(200)
-                    $0.longestTTL = WorldOptions.milliseconds(200)
+                    $0.maximumTTL = WorldOptions.milliseconds(200)
                 }
                 $0.options.clientSettings.reverse()
                 $0.acquire(1, at: 3_000)
@@ -220,7 +220,7 @@ extension Scenario {
 }
 
 extension Schedule {
-    /// Stops the machine of client 0, which holds the lock, for longer than the ttl. Client 1 gets the lock. Client 0
+    /// Stops the machine of client 0, which holds the lock, for longer than the TTL. Client 1 gets the lock. Client 0
     /// tries to write after its engine has run again.
     fileprivate mutating func stopHolder(wallIsRightAfter delay: Int64 = 0) {
         acquire(0, at: 100)

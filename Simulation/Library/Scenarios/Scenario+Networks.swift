@@ -201,7 +201,7 @@ extension Schedule {
         options.rollout = Rollout(old: [0, 1, 2], new: [3, 4], bothAt: times([1, 3]), newAt: times([7, 10]))
         acquire(1, at: 1_500, extendsItself: true)
         acquire(0, at: 1_700, wait: 500)
-        // The process of client 1 was replaced, and its keys last for another ttl.
+        // The process of client 1 was replaced, and its keys last for another TTL.
         acquire(0, at: 3_100, wait: 2_500, extendsItself: true)
         acquire(1, at: 5_700, wait: 500)
         then(.release, 0, at: 6_500)

@@ -59,7 +59,7 @@ package struct Scenario: Sendable {
 // MARK: - Construction
 
 extension Scenario {
-    /// Makes a scenario of five nodes, two clients with one worker each, a ttl of 2 s, and round trips of 1 to 3 ms.
+    /// Makes a scenario of five nodes, two clients with one worker each, a TTL of 2 s, and round trips of 1 to 3 ms.
     /// Nothing happens except the script.
     init(
         _ name: String, _ summary: String, _ expected: Expectation = .held, grants: Int? = nil, losses: Int? = nil,
@@ -120,7 +120,7 @@ extension Schedule {
 
     private static func time(_ milliseconds: Double) -> Int64 { Int64(milliseconds * 1_000) * 1_000 }
 
-    /// Restarts each node without its keys, and keeps it down for longer than the ttl. At most one node is down at a
+    /// Restarts each node without its keys, and keeps it down for longer than the TTL. At most one node is down at a
     /// time.
     mutating func rollingRestart() {
         options.persistence = .none
@@ -145,7 +145,7 @@ extension Schedule {
         acquire(1, at: 1_700, maximumAttempts: 2)
     }
 
-    /// Lets client 1 look at all nodes for longer than the ttl. Then the logs of a bare majority are switched off,
+    /// Lets client 1 look at all nodes for longer than the TTL. Then the logs of a bare majority are switched off,
     /// client 0 gets the lock there, and the nodes restart with their logs.
     mutating func switchLogOff(for milliseconds: Int64) {
         fault(.partition, at: 10, nodes: [3, 4], clients: [0], for: 60_000)
@@ -159,7 +159,7 @@ extension Schedule {
         acquire(1, at: Double(3_500 + milliseconds + 500))
     }
 
-    /// Sets the clock of node 0 of the bare majority past the ttl, while the other client wants the lock.
+    /// Sets the clock of node 0 of the bare majority past the TTL, while the other client wants the lock.
     mutating func jumpOfBareMajority() {
         holdBareMajority()
         fault(.nodeClockJump, at: 900, nodes: [0], amount: 5_000)

@@ -2,18 +2,18 @@ internal import RedlockJSON
 
 /// The configuration of one client, as far as it differs from the world's.
 ///
-/// The world's ttl, node timeout and fallback delay are the longest of all clients, because bounds are computed from
+/// The world's TTL, node timeout and fallback delay are the longest of all clients, because bounds are computed from
 /// them.
 package struct ClientSettings: Hashable, Sendable {
-    /// The ttl of its acquires, in nanoseconds; at most the world's.
+    /// The TTL of its acquires, in nanoseconds; at most the world's.
     package var ttl: Int64?
     /// In nanoseconds; at most the world's.
     package var nodeTimeout: Int64?
     /// In nanoseconds; at most the world's.
     package var fallbackDelay: Int64?
-    /// The longest ttl that it expects, and its quarantine; in nanoseconds, at least its own ttl. If the world has no
+    /// The maximum TTL that it expects, and its quarantine; in nanoseconds, at least its own TTL. If the world has no
     /// quarantine, the client has none either.
-    package var longestTTL: Int64?
+    package var maximumTTL: Int64?
     package var driftPartsPerMillion: Int64?
 
     package init() {}
@@ -40,21 +40,21 @@ extension WorldOptions {
 
     /// The quarantine of a client, in nanoseconds; zero for none.
     package func quarantineLength(of client: Int) -> Int64 {
-        guard let longest = settings(of: client)?.longestTTL, quarantineLength > 0 else { return quarantineLength }
+        guard let longest = settings(of: client)?.maximumTTL, quarantineLength > 0 else { return quarantineLength }
         return longest
     }
 
-    package func longestTTL(of client: Int) -> Int64 {
-        settings(of: client)?.longestTTL ?? max(ttl, quarantineLength)
+    package func maximumTTL(of client: Int) -> Int64 {
+        settings(of: client)?.maximumTTL ?? max(ttl, quarantineLength)
     }
 
-    /// The clients whose longest ttl is shorter than a ttl that another client requests.
+    /// The clients whose maximum TTL is shorter than a TTL that another client requests.
     package var shortSighted: [Int] {
         let longest = (0..<clients).reduce(0) { max($0, ttl(of: $1)) }
-        return (0..<clients).filter { longestTTL(of: $0) < longest }
+        return (0..<clients).filter { maximumTTL(of: $0) < longest }
     }
 
-    /// The shortest ttl that any client uses by default, and the shortest fallback delay.
+    /// The shortest TTL that any client uses by default, and the shortest fallback delay.
     var shortestTTL: Int64 { clientSettings.reduce(ttl) { min($0, $1.ttl ?? ttl) } }
     var shortestFallback: Int64 { clientSettings.reduce(fallbackDelay) { min($0, $1.fallbackDelay ?? fallbackDelay) } }
 
@@ -77,7 +77,7 @@ extension ClientSettings {
         func time(_ nanoseconds: Int64?) -> JSON? { nanoseconds.map { .number($0 / 1_000) } }
         return .record([
             "ttl_us": time(ttl), "node_timeout_us": time(nodeTimeout), "fallback_delay_us": time(fallbackDelay),
-            "longest_ttl_us": time(longestTTL), "drift_ppm": driftPartsPerMillion.map { .number($0) },
+            "maximum_ttl_us": time(maximumTTL), "drift_ppm": driftPartsPerMillion.map { .number($0) },
         ])
     }
 
@@ -86,7 +86,7 @@ extension ClientSettings {
         let record = try JSONRecord(
             json, "a client's settings",
             keys: [
-                "ttl_us", "node_timeout_us", "fallback_delay_us", "longest_ttl_us", "drift_ppm",
+                "ttl_us", "node_timeout_us", "fallback_delay_us", "maximum_ttl_us", "drift_ppm",
             ])
         func time(_ key: String, _ least: Int64, atMost most: Int64) throws(ScheduleError) -> Int64? {
             guard let time = try record.optionalTime(key) else { return nil }
@@ -100,7 +100,7 @@ extension ClientSettings {
         ttl = try time("ttl_us", 3 * millisecond, atMost: world.ttl)
         nodeTimeout = try time("node_timeout_us", millisecond, atMost: world.nodeTimeout)
         fallbackDelay = try time("fallback_delay_us", millisecond, atMost: world.fallbackDelay)
-        longestTTL = try time("longest_ttl_us", ttl ?? world.ttl, atMost: ScheduleError.longest * 1_000)
+        maximumTTL = try time("maximum_ttl_us", ttl ?? world.ttl, atMost: ScheduleError.longest * 1_000)
         driftPartsPerMillion = try record.optionalNumber("drift_ppm", 0...500_000)
     }
 }

@@ -13,13 +13,13 @@ extension WorldOptions {
     /// Whether any node runs this.
     package func has(_ store: NodeStore) -> Bool { (0..<nodes).contains { self.store(ofNode: $0) == store } }
 
-    /// The shortest ttl that etcd grants, in nanoseconds.
+    /// The shortest TTL that etcd grants, in nanoseconds.
     package static var shortestInEtcd: Int64 { milliseconds(5_000) }
 
-    /// The shortest ttl that all nodes grant, in nanoseconds.
+    /// The shortest TTL that all nodes grant, in nanoseconds.
     var shortestRequest: Int64 { has(.etcd) ? Self.shortestInEtcd : Self.milliseconds(10) }
 
-    /// How much longer than its ttl an etcd may keep a key, in nanoseconds: a lease has keys of one second, lasts whole seconds, and
+    /// How much longer than its TTL an etcd may keep a key, in nanoseconds: a lease has keys of one second, lasts whole seconds, and
     /// is looked at twice a second.
     static var overtimeInEtcd: Int64 { milliseconds(2_500) }
 
@@ -45,7 +45,7 @@ extension WorldOptions {
         ttl = max(ttl, Self.shortestInEtcd)
         for index in clientSettings.indices {
             clientSettings[index].ttl = clientSettings[index].ttl.map { max($0, Self.shortestInEtcd) }
-            clientSettings[index].longestTTL = clientSettings[index].longestTTL.map { max($0, Self.shortestInEtcd) }
+            clientSettings[index].maximumTTL = clientSettings[index].maximumTTL.map { max($0, Self.shortestInEtcd) }
         }
     }
 }

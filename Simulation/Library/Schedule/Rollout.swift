@@ -4,7 +4,7 @@ internal import RedlockJSON
 /// A change of the list of nodes while the clients run: from the old list to both, and from both to the new one.
 ///
 /// Each client's process is replaced at its own times, and the new process has the next lists. The contract is that no
-/// client has the new list alone until a ttl after the last one has got both.
+/// client has the new list alone until a TTL after the last one has got both.
 package struct Rollout: Hashable, Sendable {
     /// A mistake of the people who roll the list out.
     enum Mistake: Sendable {
@@ -62,7 +62,7 @@ extension WorldOptions {
         keepRollout()
     }
 
-    /// Keeps the contract of a change of the list, whatever the ttl is now.
+    /// Keeps the contract of a change of the list, whatever the TTL is now.
     mutating func keepRollout() {
         guard let rollout else { return }
         let early = rollout.bothAt.max()! + ttl + ttl / 10 - rollout.newAt.min()!

@@ -73,7 +73,7 @@ extension Schedule {
         let bad = faults.first { $0.kind == .nodeBadNumber }?.nodes.first.map { [$0] }
         for index in faults.indices where faults[index].kind == .nodeBadNumber {
             faults[index].nodes = bad ?? [0]
-            // A bad number is corrected only after the longest ttl. After a shorter fault it would stay.
+            // A bad number is corrected only after the maximum TTL. After a shorter fault it would stay.
             faults[index].duration = max(faults[index].duration, options.ttl)
         }
         guard !profile.forgets else { return }
@@ -128,7 +128,7 @@ extension Schedule {
 
     static func microseconds(_ nanoseconds: Int64) -> Int64 { nanoseconds / 1_000 * 1_000 }
 
-    /// Draws a duration from 1 ms to twice the ttl. Every order of magnitude is equally likely.
+    /// Draws a duration from 1 ms to twice the TTL. Every order of magnitude is equally likely.
     func length(of kind: Fault.Kind, _ random: inout Randomness) -> Int64 {
         random.logarithmic(WorldOptions.milliseconds(1)...max(options.ttl * 2, WorldOptions.milliseconds(2)))
     }
@@ -138,7 +138,7 @@ extension Schedule {
         case .nodeSlow, .fsyncStall, .linkDelay:
             return random.logarithmic(WorldOptions.milliseconds(1) / 10...options.nodeTimeout * 4)
         case .nodeClockJump, .nodeClockStrobe:
-            // 1.5^6 to 1.5^31 ms is 11 ms to 80 hours. Only the ttl matters, so the size stays near it.
+            // 1.5^6 to 1.5^31 ms is 11 ms to 80 hours. Only the TTL matters, so the size stays near it.
             let size = random.logarithmic(
                 WorldOptions.milliseconds(11)...max(options.ttl * 4, WorldOptions.milliseconds(100)))
             // A jump back costs only availability; a jump forward breaks an assumption.
@@ -199,7 +199,7 @@ extension Schedule {
 }
 
 extension WorldOptions {
-    /// Draws every knob, because some bugs show only with two nodes, short ttls and long delays together.
+    /// Draws every knob, because some bugs show only with two nodes, short TTLs and long delays together.
     init(random: inout Randomness, _ profile: Profile) {
         self.init()
         nodes = random.choose([5, 5, 5, 5, 3, 3, 3, 4, 7, 2, 1, 6])
@@ -290,14 +290,14 @@ extension WorldOptions {
     /// Limits the settings to values that break no assumption which the profile keeps.
     mutating func keepContracts(_ profile: Profile) {
         for index in clientSettings.indices {
-            if !profile.forgets, let longest = clientSettings[index].longestTTL {
-                clientSettings[index].longestTTL = max(longest, ttl)
+            if !profile.forgets, let longest = clientSettings[index].maximumTTL {
+                clientSettings[index].maximumTTL = max(longest, ttl)
             }
             if !profile.breaksClocks, let drift = clientSettings[index].driftPartsPerMillion {
                 clientSettings[index].driftPartsPerMillion = max(drift, driftPartsPerMillion)
             }
-            // The longest ttl of a client is at least its own ttl.
-            if let longest = clientSettings[index].longestTTL {
+            // The maximum TTL of a client is at least its own TTL.
+            if let longest = clientSettings[index].maximumTTL {
                 clientSettings[index].ttl = min(clientSettings[index].ttl ?? ttl, longest)
             }
             clientSettings[index].ttl = clientSettings[index].ttl.map { min($0, ttl) }
@@ -335,8 +335,8 @@ extension ClientSettings {
             fallbackDelay = microseconds(random.within(world.fallbackDelay / 4...world.fallbackDelay))
         }
         if random.chance(perMille: 300) {
-            longestTTL = microseconds(random.choose([world.ttl / 2, world.ttl, world.ttl * 2]))
-            ttl = min(ttl ?? world.ttl, longestTTL!)
+            maximumTTL = microseconds(random.choose([world.ttl / 2, world.ttl, world.ttl * 2]))
+            ttl = min(ttl ?? world.ttl, maximumTTL!)
         }
         if random.chance(perMille: 200) { driftPartsPerMillion = random.choose([1_000, 20_000, 50_000, 100_000]) }
     }

@@ -31,7 +31,7 @@ package struct Schedule: Hashable, Sendable {
         package var worker: Int
         package var action: Action
         package var resource = 0
-        /// The ttl of an acquire or an extension; zero for the world's.
+        /// The TTL of an acquire or an extension; zero for the world's.
         package var ttl: Int64 = 0
         /// How long an acquire waits.
         package var wait: Int64 = 0

@@ -76,7 +76,7 @@ package struct WorldOptions: Hashable, Sendable {
     /// How many of 1000 acquires have a maximum hold, and how many a maximum number of attempts.
     package var maximumHolds: Int64 = 0
     package var maximumAttempts: Int64 = 0
-    /// How many of 1000 extensions by hand have another ttl than the acquire. If not zero, leases that extend
+    /// How many of 1000 extensions by hand have another TTL than the acquire. If not zero, leases that extend
     /// themselves are extended by hand too.
     package var otherExtensions: Int64 = 0
     /// How many of 1000 acquires with a lease that extends itself have a body, as in `withLock`: the holder checks the
@@ -135,7 +135,7 @@ package struct WorldOptions: Hashable, Sendable {
         quarantineLength == 0 ? 0 : (largestMaximumTTL + confirmationLifetime) / 5_000 * 6_000
     }
 
-    private var largestMaximumTTL: Int64 { clientSettings.reduce(quarantineLength) { max($0, $1.longestTTL ?? 0) } }
+    private var largestMaximumTTL: Int64 { clientSettings.reduce(quarantineLength) { max($0, $1.maximumTTL ?? 0) } }
 
     /// Whether nodes may restart without their keys at any time.
     package var toleratesAmnesia: Bool { quarantineLength >= ttl }
@@ -152,11 +152,11 @@ package struct WorldOptions: Hashable, Sendable {
     package var silenceTimeout: Int64 { max(nodeTimeout * 10, Self.milliseconds(1_000)) }
 
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
-    /// jumped, may be quarantined for the longest ttl plus one second, because its uptime is in whole seconds.
+    /// jumped, may be quarantined for the maximum TTL plus one second, because its uptime is in whole seconds.
     package var livenessBound: Int64 {
         2 * ttl + max(longestQuarantine, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay + 20
             * (retryDelay + retryJitter + nodeTimeout) + Self.milliseconds(2_000)
-            // After a restart, an etcd keeps the keys for a whole ttl more.
+            // After a restart, an etcd keeps the keys for a whole TTL more.
             + (has(.etcd) ? ttl + Self.overtimeInEtcd : 0)
     }
 

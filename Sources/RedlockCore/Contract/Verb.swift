@@ -2,10 +2,10 @@
 package enum Verb: Hashable, Sendable {
     /// Set the key if it is free. Answers: `granted`, `refused`, and with a number `tooLow`.
     case acquire(milliseconds: Int64, Acquisition = .plain)
-    /// If the key holds our owner ID, raise its expiry to the ttl. Never lower it, and never set the key. Answers: `granted`,
+    /// If the key holds our owner ID, raise its expiry to the TTL. Never lower it, and never set the key. Answers: `granted`,
     /// `refused`, `missing`.
     case extend(milliseconds: Int64)
-    /// If the key is missing, set it. If it holds our owner ID, raise its expiry to the ttl. Answers: `granted`, `refused`.
+    /// If the key is missing, set it. If it holds our owner ID, raise its expiry to the TTL. Answers: `granted`, `refused`.
     case repair(milliseconds: Int64)
     /// If the key holds our owner ID, accept the fencing number if it is higher than the node's. Answers: `granted`, `tooLow`,
     /// `refused`, `missing`.
@@ -16,7 +16,7 @@ package enum Verb: Hashable, Sendable {
 
     /// What a node does beside setting the key.
     package enum Acquisition: Hashable, Sendable {
-        /// Nothing: `SET key owner ID NX PX ttl`. Only for exclusive locks.
+        /// Nothing: `SET key owner ID NX PX TTL`. Only for exclusive locks.
         case plain
         /// It heeds the ``WaitQueue``, and a refusal says who has the key and for how long.
         case contended

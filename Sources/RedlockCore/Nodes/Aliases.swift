@@ -4,7 +4,7 @@
 // extensions, repairs and releases a second time, and in another database of the server it would grant everything a
 // second time. One crash would then cost several votes. So a second name is asked nothing.
 //
-// The vote moves to another name only when the longest ttl has passed since the first name was last seen to be this
+// The vote moves to another name only when the maximum TTL has passed since the first name was last seen to be this
 // server. By then no tally and no lease counts what the server granted under the first name.
 
 extension [NodeSession] {
@@ -55,7 +55,7 @@ extension [NodeSession] {
 /// The servers that answered at one node's address, now and recently, by ``NodeFacts/name``.
 ///
 /// Two nodes that share a server are two names of it, and get one vote between them. A server counts as recent for the
-/// longest ttl. Until then a key that it granted under this name may exist, and may be a vote in some tally.
+/// maximum TTL. Until then a key that it granted under this name may exist, and may be a vote in some tally.
 struct ServerNames: Sendable {
     private struct Server: Sendable {
         var name: String

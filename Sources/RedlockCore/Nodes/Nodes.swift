@@ -114,7 +114,7 @@ extension Nodes {
     }
 
     /// Quarantines a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
-    /// no key that was set before is certain, and the last of them ends after the longest ttl.
+    /// no key that was set before is certain, and the last of them ends after the maximum TTL.
     mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) -> Quarantine {
         let end = batch.now + batch.context.parameters.maximumTTL
         let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)

@@ -80,7 +80,7 @@ extension Hold {
         updateGuard(vote, of: node, round: round, at: &context)
     }
 
-    /// Makes the nodes that extended the guards, because a quorum of them did. But if an extension by a longer ttl had
+    /// Makes the nodes that extended the guards, because a quorum of them did. But if an extension by a longer TTL had
     /// made the keys last longer already, its nodes stay the guards: only they have such keys.
     mutating func guarded(by round: ExtensionRound, at context: inout Context) {
         precondition(context.policy.extensionQuorum.isMet(by: round.tally.granted), "guards come from a quorum")
@@ -228,7 +228,7 @@ extension Hold {
     /// It extends itself, and has not reached the maximum hold.
     private var wantsExtension: Bool { extendsItself && validUntil < end }
 
-    /// When only half of the ttl is left. A lease that extends itself begins to do so after a third of the ttl, so it
+    /// When only half of the TTL is left. A lease that extends itself begins to do so after a third of the TTL, so it
     /// is late by then.
     private var riskInstant: Instant { validUntil - ttl / 2 }
 

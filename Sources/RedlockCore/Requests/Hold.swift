@@ -60,7 +60,7 @@ extension Hold {
     }
 
     /// When the lease is lost if it is not extended: ahead of the end of validity, so that the holder can stop before
-    /// it. Never ahead by more than half of the ttl, which leaves room for extensions, or half of the maximum hold.
+    /// it. Never ahead by more than half of the TTL, which leaves room for extensions, or half of the maximum hold.
     func lossInstant(_ policy: Policy) -> Instant {
         let longest = min(ttl, end - attempt.start) / 2
         return validUntil - min(policy.parameters.lossMargin ?? ttl / 10, longest)
@@ -116,7 +116,7 @@ struct QueuedExtension: Equatable, Sendable {
 
 // MARK: - Extension
 
-// How a lease outlives its first ttl: by rounds of extensions, each won by a quorum or not at all.
+// How a lease outlives its first TTL: by rounds of extensions, each won by a quorum or not at all.
 
 extension Hold {
     enum ExtendStep: Hashable, Sendable {
@@ -134,7 +134,7 @@ extension Hold {
         case lost(Loss, callers: [ExtensionID])
     }
 
-    /// Extends the lease for these callers, so that it is valid for `ttl` from now.
+    /// Extends the lease for these callers, so that it is valid for `TTL` from now.
     mutating func extend(for callers: [ExtensionID], ttl: Nanoseconds, at context: borrowing Context) -> ExtendStep {
         guard context.rules.mayExtend(validUntil: validUntil, now: context.now) else {
             return .refused(refusal(.expired))
@@ -158,7 +158,7 @@ extension Hold {
     /// Returns the extension that has waited for room, to be sent now.
     ///
     /// The lease's own regular extension begins anew: nothing was sent yet, so this start still precedes every command. Any
-    /// other keeps its start, because its ttl was meant from then.
+    /// other keeps its start, because its TTL was meant from then.
     mutating func admitExtension(at now: Instant) -> ExtensionRound? {
         guard var round = activity.extending else { return nil }
         precondition(round.tally.locked.isEmpty, "an extension that waits for room has no votes")
@@ -193,7 +193,7 @@ extension Hold {
             let reached = context.rules.validUntil(
                 start: current.start, wonAt: context.now, ttl: current.ttl, drift: context.policy.drift(of: current.ttl)
             )
-            // A ttl shorter than what is left shortens nothing. The nodes do the same.
+            // A TTL shorter than what is left shortens nothing. The nodes do the same.
             validUntil = min(max(validUntil, reached), end)
             activity.doubt = nil
             nextExtension = regularExtension(after: current.start)
@@ -229,7 +229,7 @@ extension Hold {
     ) -> ExtensionOutcome {
         keepVotes(of: round)
         guarding.isFailing = true
-        // Sooner than a regular extension, and random. Many tries fit between a third of the ttl and its end.
+        // Sooner than a regular extension, and random. Many tries fit between a third of the TTL and its end.
         let pause = ttl / 20
         nextExtension =
             extendsItself
@@ -277,7 +277,7 @@ extension Hold {
         nextExtension = rules.firstExtension(regular: nextExtension, ttl: ttl, group: group)
     }
 
-    /// A third of the ttl after the last round began; never once validity reaches the maximum hold.
+    /// A third of the TTL after the last round began; never once validity reaches the maximum hold.
     func regularExtension(after start: Instant) -> Instant {
         extendsItself && validUntil < end ? start + ttl / 3 : .distantFuture
     }

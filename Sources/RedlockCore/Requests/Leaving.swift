@@ -4,7 +4,7 @@ struct Leaving: Hashable, Sendable {
     let isMarker: Bool
     /// When the remains expire.
     let expiry: Instant
-    /// When the client gives up: after one ttl, or at the expiry.
+    /// When the client gives up: after one TTL, or at the expiry.
     let deadline: Instant
     /// Until when the lock is kept on nodes that refuse the marker. A node without free memory does so, and still extends.
     let keepsLockUntil: Instant

@@ -535,7 +535,7 @@ extension LockMachine {
 // MARK: - The lease
 
 extension LockMachine {
-    /// Extends the lease for a caller, so that it is valid for `ttl` from now.
+    /// Extends the lease for a caller, so that it is valid for `TTL` from now.
     mutating func extend(_ caller: ExtensionID, ttl: Nanoseconds, at context: borrowing Context) -> Hold.ExtendStep {
         switch state {
         case .held: break

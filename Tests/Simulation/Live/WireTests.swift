@@ -121,7 +121,7 @@ struct WireTests {
         let pause = try #require(live.faults.first)
         #expect(ask.at == WorldOptions.milliseconds(300))
         #expect(pause.at > ask.at && pause.at < ask.at + 2 * live.options.delay)
-        // Logs are synced every real second, so this ttl is not stretched.
+        // Logs are synced every real second, so this TTL is not stretched.
         #expect(try #require(Scenario.named("power-loss-everysec")).live(stretch: 3).options.ttl == 2_000_000_000)
     }
 

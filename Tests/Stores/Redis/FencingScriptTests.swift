@@ -153,7 +153,7 @@ import Testing
         #expect((1...60_000).contains(left.millisecondsRoundedUp))
         guard case .refused = run(cluster, .verb(.raise(to: 300))) else { throw CancellationError() }
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("100"))
-        // A key without a ttl, or one that is not a string, also counts as another client's.
+        // A key without a TTL, or one that is not a string, also counts as another client's.
         cluster.nodes[0].command("SET", "k", "foreign")
         #expect(acquire(cluster, 200) == .refused(remaining: .forever))
         cluster.nodes[0].command("DEL", "k")
