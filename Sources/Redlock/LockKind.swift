@@ -7,10 +7,10 @@ internal import RedlockCore
 /// let licence = try await redlock.tryLock("licences", .permit(of: 10))
 /// ```
 ///
-/// An exclusive lock can have several names: see ``Resource``. For a lock that leaves a marker when its work is done, see
+/// An exclusive lock can have several names: see ``Resource``. For a lock that leaves a completion record when its work is done, see
 /// ``Redlock/once(_:run:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
 ///
-/// Shared locks, permits, several names and markers need a quorum of Redis or Valkey nodes. Without it, and for a number out of
+/// Shared locks, permits, several names and completion records need a quorum of Redis or Valkey nodes. Without it, and for a number out of
 /// its range, a request fails at once with the code `invalidArgument`.
 public struct LockKind<Held: Lease>: Hashable, Sendable {
     private let form: LockForm

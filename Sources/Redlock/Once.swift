@@ -37,7 +37,7 @@ extension Redlock {
     ///   - body: The work. It must heed cancellation, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     /// - Returns: The value that `body` returned; nil if the run was done already.
     /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``, and ``RedlockError`` with the code `notRemembered`
-    ///   if `body` returned but no quorum took the marker. `CancellationError` if `body` returned after the caller was
+    ///   if `body` returned but no quorum took the completion record. `CancellationError` if `body` returned after the caller was
     ///   cancelled.
     @discardableResult
     public func once<Held, Value>(
@@ -108,7 +108,7 @@ extension Lease {
 
     /// Releases the lock after its work.
     ///
-    /// - Throws: Unless a quorum took the marker: the loss of the lease, or else `notRemembered` if the work is done.
+    /// - Throws: Unless a quorum took the completion record: the loss of the lease, or else `notRemembered` if the work is done.
     package func finish(_ end: WorkEnd, _ kind: LockKind<some Lease>) async throws(RedlockError) {
         let memory = kind.memory
         let lapse = await lossOrLapse()

@@ -332,7 +332,7 @@ extension Redlock {
     /// ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)`` are cancelled, and finish under the lock. The function returns when all
     /// leases have ended, and the nodes have confirmed the releases or the node timeout has passed. So release the
     /// leases that you got from ``acquire(_:_:ttl:waitingUpTo:autoRenew:)``; otherwise the function waits until
-    /// they expire. A marker or a minimum hold that the nodes do not confirm can add one TTL.
+    /// they expire. A completion record or a minimum hold that the nodes do not confirm can add one TTL.
     ///
     /// If nobody calls it, the same happens in the background when the instance and its leases no longer exist.
     public func shutdown() async {

@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// Whether the marker or the minimum hold of one key must be copied to a new list of nodes.
+/// Whether the completion record or the minimum hold of one key must be copied to a new list of nodes.
 package enum CarryOver: Hashable, Sendable {
     /// The key has nothing that outlives the maximum TTL.
     case nothing
@@ -27,15 +27,15 @@ package enum CarryOver: Hashable, Sendable {
             report.nodes.filter { keys[$0]?.remaining ?? .zero >= time }
         }
         // For how long clients are kept out. Fewer nodes than a quorum do that, if the others are too few or away.
-        let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedRemains) } }
+        let times = report.nodes.compactMap { keys[$0].map { min($0.remaining, Limits.copiedKeyTime) } }
         let longest = times.filter { quorum.isOutOfReach(without: nodes(lasting: $0).union(silent)) }.max()
         guard let ownerID = report.value?.owner?.ownerID, let time = longest else {
             self = .nothing
             return
         }
         let command =
-            report.value?.isMarker == true
-            ? Command.marker(ownerID, key: key, milliseconds: time.millisecondsRoundedUp)
+            report.value?.isCompletionRecord == true
+            ? Command.completionRecord(ownerID, key: key, milliseconds: time.millisecondsRoundedUp)
             : Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, ownerID: ownerID)
         // The keys were not all set in the same moment.
         let having = nodes(lasting: time - maximumTTL)
@@ -54,7 +54,7 @@ package enum CarryOver: Hashable, Sendable {
 }
 
 extension KeyReport {
-    /// Whether it is a marker, or a lock that lasts longer than a lease can.
+    /// Whether it is a completion record, or a lock that lasts longer than a lease can.
     fileprivate func outlives(_ maximumTTL: Nanoseconds) -> Bool {
         switch value {
         case .done: remaining > .zero

@@ -2,7 +2,7 @@ package import Redlock
 internal import RedlockCore
 
 extension Redlock {
-    /// Copies the markers and minimum holds of resources to the nodes that lack them.
+    /// Copies the completion records and minimum holds of resources to the nodes that lack them.
     ///
     /// - Parameter resources: At most ``resourcesPerStatus``.
     /// - Returns: The state of each resource before and after.

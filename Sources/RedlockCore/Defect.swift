@@ -55,12 +55,12 @@ package enum Defect: String, Sendable, CaseIterable {
     case anyNumberIsBelieved = "any-number-is-believed"
 
     // Minimum holds, and work that is done once
-    case markerWithoutQuorum = "marker-without-quorum"
-    case markerLivesForTTL = "marker-lives-for-ttl"
+    case completionRecordWithoutQuorum = "marker-without-quorum"
+    case completionRecordLivesForTTL = "marker-lives-for-ttl"
     case minimumHoldIgnored = "minimum-hold-ignored"
     case minimumHoldWithoutWork = "minimum-hold-without-work"
     case interruptedIsDone = "interrupted-is-done"
-    case markerSentOnce = "marker-sent-once"
+    case completionRecordSentOnce = "marker-sent-once"
     case nearestSlot = "nearest-slot"
 
     // Quarantine

@@ -89,7 +89,7 @@ package enum CallerAnswer: Sendable {
     case foundGone(LockID, Loss)
     /// Somebody has asked for a hand-over, so the holder is to end its work and release. The lease stays held.
     case stepsDown(LockID)
-    /// These nodes are known to have the marker, or the rest of the minimum hold. ``released(_:)`` follows. If it comes without
+    /// These nodes are known to have the completion record, or the rest of the minimum hold. ``released(_:)`` follows. If it comes without
     /// this answer, the release was to leave nothing.
     case remembered(LockID, by: NodeSet, isQuorum: Bool)
     /// A quorum confirmed the release, or the result of every node is known. The lock's number is free.

@@ -30,8 +30,8 @@ package enum Limits {
     package static let reportedHolders = 256
     package static let reportedWaiters = 64
 
-    /// The longest time of a marker or a minimum hold that is copied from another node: a leap year and a day.
-    package static let copiedRemains = Nanoseconds.seconds(367 * 86_400)
+    /// The longest time of a completion record or a minimum hold that is copied from another node: a leap year and a day.
+    package static let copiedKeyTime = Nanoseconds.seconds(367 * 86_400)
 
     /// Bytes of one resource name, including its prefix.
     package static let resourceBytes = 1_024

@@ -91,11 +91,11 @@ package struct Rules: Sendable {
     /// Whether enough nodes have what a release leaves. Only with a quorum does every later quorum contain a node that
     /// refuses.
     func isRemembered(by nodes: NodeSet, _ quorum: Quorum) -> Bool {
-        quorum.isMet(by: nodes) || defect == .markerWithoutQuorum && !nodes.isEmpty
+        quorum.isMet(by: nodes) || defect == .completionRecordWithoutQuorum && !nodes.isEmpty
     }
 
     /// Whether nodes that failed are asked again to keep what a release leaves.
-    var repeatsRemains: Bool { defect != .markerSentOnce }
+    var repeatsKeptKey: Bool { defect != .completionRecordSentOnce }
 
     /// Whether work counts as done, so that nobody does it again.
     func isDone(_ end: WorkEnd) -> Bool { end == .succeeded || end == .interrupted && defect == .interruptedIsDone }
@@ -105,9 +105,9 @@ package struct Rules: Sendable {
         hasWorked ? defect != .minimumHoldIgnored : defect == .minimumHoldWithoutWork
     }
 
-    /// For how long a marker stays.
-    func markerTime(_ remembered: Nanoseconds, ttl: Nanoseconds) -> Nanoseconds {
-        defect == .markerLivesForTTL ? ttl : remembered
+    /// For how long a completion record stays.
+    func completionRecordTime(_ remembered: Nanoseconds, ttl: Nanoseconds) -> Nanoseconds {
+        defect == .completionRecordLivesForTTL ? ttl : remembered
     }
 
     // MARK: Pauses, waiting and turns

@@ -97,8 +97,8 @@ extension EtcdScript {
             } answer: {
                 $0.succeeded ? .released : .missing
             }
-        case .release(let remains):
-            self.init(key, seconds: Self.seconds(remains.milliseconds)) { context in
+        case .release(let keptKey):
+            self.init(key, seconds: Self.seconds(keptKey.milliseconds)) { context in
                 EtcdRequest.transaction(
                     if: Self.isHeld(place, by: ownerID), [EtcdRequest.put(place, nil, lease: context.lease)],
                     else: [EtcdRequest.range(place)])

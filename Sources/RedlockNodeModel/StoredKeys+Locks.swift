@@ -47,7 +47,7 @@ extension StoredKeys {
             set(entry(milliseconds), resources)
             return (.granted, .set(over: other))
         case .release(.nothing): return release(command, resources, wall)
-        case .release(let remains): return leave(remains, entry(remains.milliseconds), resources[0])
+        case .release(let keptKey): return leave(keptKey, entry(keptKey.milliseconds), resources[0])
         case nil: preconditionFailure("\(command.operation) changes no lock")
         }
     }
@@ -67,28 +67,28 @@ extension StoredKeys {
         return deleted.map { (.released, .deleted($0)) } ?? (.missing, .nothing)
     }
 
-    private mutating func leave(_ remains: Remains, _ entry: Entry, _ resource: Int) -> (answer: Answer, effect: Effect)
+    private mutating func leave(_ keptKey: KeptKey, _ entry: Entry, _ resource: Int) -> (answer: Answer, effect: Effect)
     {
         let current = held(resource)
-        guard remains != .marker(milliseconds: 0) else {
-            guard current?.form == .marker, current?.ownerID == entry.ownerID else { return (.missing, .nothing) }
+        guard keptKey != .completionRecord(milliseconds: 0) else {
+            guard current?.form == .completionRecord, current?.ownerID == entry.ownerID else { return (.missing, .nothing) }
             forget(resource)
             return (.granted, .left)
         }
         if let current {
-            guard current.ownerID == entry.ownerID || defects.marksOverOthers && remains.isMarker else {
+            guard current.ownerID == entry.ownerID || defects.marksOverOthers && keptKey.isCompletionRecord else {
                 return (.refused(), .nothing)
             }
-            if current.form == .marker, !defects.marksOverOthers {
-                return (remains.isMarker ? .granted : .refused(), .nothing)
+            if current.form == .completionRecord, !defects.marksOverOthers {
+                return (keptKey.isCompletionRecord ? .granted : .refused(), .nothing)
             }
-        } else if !remains.isMarker {
+        } else if !keptKey.isCompletionRecord {
             return (.missing, .nothing)
         }
-        if remains.isMarker, let error = memoryError { return (.error(error), .nothing) }
+        if keptKey.isCompletionRecord, let error = memoryError { return (.error(error), .nothing) }
         set(entry, [resource])
-        keys[resource]!.form = remains.isMarker ? .marker : .lock
-        if remains.isMarker { published.append((resource, .free)) }
+        keys[resource]!.form = keptKey.isCompletionRecord ? .completionRecord : .lock
+        if keptKey.isCompletionRecord { published.append((resource, .free)) }
         return (.granted, .left)
     }
 
@@ -114,8 +114,8 @@ extension StoredKeys {
             guard let entry = held($0), !defects.setsOverOthers else { return false }
             return !(defects.writersIgnoreReaders && entry.form == .sharedHolders(.share))
         }
-        if resources.count == 1, let marker = held(resources[0]), marker.form == .marker {
-            return .refused(.done, milliseconds: marker.expiresAt - wall)
+        if resources.count == 1, let completionRecord = held(resources[0]), completionRecord.form == .completionRecord {
+            return .refused(.done, milliseconds: completionRecord.expiresAt - wall)
         }
         guard
             let name = taken

@@ -28,8 +28,8 @@ package struct StoredKeys: Sendable {
     package enum Form: Hashable, Sendable {
         /// An owner ID.
         case lock
-        /// A marker that the owner ID's client has done the work.
-        case marker
+        /// A completion record that the owner ID's client has done the work.
+        case completionRecord
         /// Shared holders for holders that share the resource. The owner ID is nobody's.
         case sharedHolders(Want)
         /// The key is kept for the head of the wait queue. The owner ID is nobody's.
@@ -72,7 +72,7 @@ package struct StoredKeys: Sendable {
         case deleted(Entry)
         /// A release deleted the entry of a holder.
         case freed
-        /// A release left the lock or a marker in the key.
+        /// A release left the lock or a completion record in the key.
         case left
         /// A number was raised while this key existed.
         case numbered(owner: Entry?)
@@ -93,7 +93,7 @@ package struct StoredKeys: Sendable {
         /// Old numbers are deleted without raising the floor.
         package var forgetsWithoutFloor = false
         package var tellsNobody = false
-        /// A marker replaces another client's lock or marker.
+        /// A completion record replaces another client's lock or completion record.
         package var marksOverOthers = false
         /// Readers and writers do not see each other.
         package var readersIgnoreWriters = false

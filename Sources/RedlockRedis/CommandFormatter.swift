@@ -89,10 +89,10 @@ package struct CommandFormatter {
         case .release(.nothing):
             add(Script.release, keys: names + queues, for: command)
             addRequest(command)
-        case .release(let remains):
+        case .release(let keptKey):
             add(Script.leave, keys: names, for: command)
             add(command.ownerID)
-            add([String(remains.milliseconds)] + (remains.isMarker ? ["done"] : []))
+            add([String(keptKey.milliseconds)] + (keptKey.isCompletionRecord ? ["done"] : []))
         case .extend(let milliseconds):
             add(Script.extend, keys: names, for: command)
             add(command.ownerID)

@@ -70,8 +70,8 @@ extension SQLScript {
             // While another process with the same ticket commits an extension, the key may look expired.
             let last: [SQLStatement] = command.isForeign ? [.clear(key: key, ownerID: ownerID)] : []
             self.init(key, [.free(key: key, ownerID: ownerID)] + last) { $0[0].changed > 0 ? .released : .missing }
-        case .release(let remains):
-            self.init(key, [.shorten(key: key, ownerID: ownerID, milliseconds: remains.milliseconds), state]) {
+        case .release(let keptKey):
+            self.init(key, [.shorten(key: key, ownerID: ownerID, milliseconds: keptKey.milliseconds), state]) {
                 $0[0].changed > 0 ? .granted : KeyState($0[1]) == nil ? .missing : .refused()
             }
         }

@@ -98,8 +98,8 @@ import Testing
         #expect(unlisted.map { $0 != nil } == [false, true])
     }
 
-    @Test("a marker without time left is not carried over")
-    func expiredMarker() {
+    @Test("a completion record without time left is not carried over")
+    func expiredCompletionRecord() {
         let key = KeyReport(value: .done(OwnerID(number: 1), label: ""))
         #expect(CarryOver([1], [key], lists: [], maximumTTL: .seconds(1)) == .nothing)
     }

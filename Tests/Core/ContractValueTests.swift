@@ -14,14 +14,14 @@ import Testing
         #expect(StoredValue(bytes) == .other(bytes))
     }
 
-    @Test("A delayed release leaves what is left of its time, and still deletes a marker")
+    @Test("A delayed release leaves what is left of its time, and still deletes a completion record")
     func delayed() {
-        func remains(_ milliseconds: Int64) -> Verb? {
-            Command.marker(OwnerID(number: 1), key: [1], milliseconds: milliseconds).delayed(by: .milliseconds(5)).verb
+        func keptKey(_ milliseconds: Int64) -> Verb? {
+            Command.completionRecord(OwnerID(number: 1), key: [1], milliseconds: milliseconds).delayed(by: .milliseconds(5)).verb
         }
-        #expect(remains(6) == .release(leaving: .marker(milliseconds: 1)))
-        #expect(remains(5) == .release())
-        #expect(remains(0) == .release(leaving: .marker(milliseconds: 0)))
+        #expect(keptKey(6) == .release(keeping: .completionRecord(milliseconds: 1)))
+        #expect(keptKey(5) == .release())
+        #expect(keptKey(0) == .release(keeping: .completionRecord(milliseconds: 0)))
     }
 
     @Test("Seconds are rounded up")

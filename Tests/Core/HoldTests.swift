@@ -82,19 +82,19 @@ import Testing
     }
 
     /// A request whose release leaves a minimum hold of 20 s.
-    private func leaving() throws -> LockMachine {
+    private func keeping() throws -> LockMachine {
         var machine = machine(grants: 3)
         machine.changeHold { $0.hasWorked = true }
         let hold = machine.hold
-        let leaving = Leaving(
+        let keeping = KeepingRelease(
             try #require(hold).value, minimumHold: .seconds(20), isValid: true, remembered: nil, at: at(0))
-        _ = machine.beginRelease(leaving)
+        _ = machine.beginRelease(keeping)
         return machine
     }
 
     @Test("A release names the nodes that keep what it leaves")
     func marked() throws {
-        var machine = try leaving()
+        var machine = try keeping()
         let outcomes = (0..<2).map { machine.countRelease(.granted, of: $0, nil, at: at(0)) }
         #expect(outcomes.map(\.marked) == [nil, NodeSet(first: 2)])
     }
@@ -103,7 +103,7 @@ import Testing
         "A release that is given up misses its minimum hold only if that is not over",
         arguments: [19_999, 20_000] as [Int64])
     func givenUp(time: Int64) throws {
-        var machine = try leaving()
+        var machine = try keeping()
         var now = at(time)
         let outcome = LockMachine.ReleaseOutcome(wonAt: Self.start, marked: time < 20_000 ? NodeSet() : nil)
         #expect(machine.onTimer(at: &now) == .endRelease(outcome))
@@ -114,7 +114,7 @@ import Testing
         var parameters = Parameters(nodes: 3)
         parameters.retryDelay = .milliseconds(70)
         let now = Context(now: Self.start, policy: Policy(parameters))
-        #expect(Leaving(try hold(), isValid: true, remembered: .seconds(60), at: now)?.nextTry == at(70).now)
+        #expect(KeepingRelease(try hold(), isValid: true, remembered: .seconds(60), at: now)?.nextTry == at(70).now)
     }
 
     // MARK: Attempts
@@ -286,9 +286,9 @@ import Testing
 
     @Test("What a release leaves is sent again after a tenth of a short ttl")
     func leavingAgain() throws {
-        let leaving = Leaving(
+        let keeping = KeepingRelease(
             try hold { $0.ttl = .milliseconds(500) }, isValid: true, remembered: .seconds(9), at: at(0))
-        #expect(leaving?.nextTry == Self.start + .milliseconds(50))
+        #expect(keeping?.nextTry == Self.start + .milliseconds(50))
     }
 
     @Test("A node that is asked again has not failed any more")

@@ -413,7 +413,7 @@ import Testing
     }
 
     @Test("Nothing is sent for a request that is cancelled, or a lease that is released, while it waits for room")
-    func leaving() {
+    func keeping() {
         play(nodes: 1, narrow) { script in
             let lease = hold("a", script)
             script.acquire("sent")

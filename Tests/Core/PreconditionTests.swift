@@ -69,7 +69,7 @@ import Testing
         all["a name in use is not given back"] = { $0.requests.locks.giveBack($0.used) }
         all["a request ends once"] = { $0.requests.locks.end(1) }
         all["remains have time left"] = {
-            _ = Leaving($0.hold, isValid: true, remembered: .seconds(1), at: $0.batch.context)?.remains(
+            _ = KeepingRelease($0.hold, isValid: true, remembered: .seconds(1), at: $0.batch.context)?.keptKey(
                 at: .distantFuture)
         }
         all["a node has one subscription connection"] = {

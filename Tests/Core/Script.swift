@@ -524,11 +524,11 @@ extension Script {
             nodes[node].keys[command.key] = nil
             publish(command, .free, on: node)
             return .released
-        case .release(let remains):
-            guard held?.ownerID == command.ownerID || held == nil && remains.isMarker else {
+        case .release(let keptKey):
+            guard held?.ownerID == command.ownerID || held == nil && keptKey.isCompletionRecord else {
                 return held == nil ? .missing : .refused()
             }
-            nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(remains.milliseconds))
+            nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(keptKey.milliseconds))
             return .granted
         }
     }

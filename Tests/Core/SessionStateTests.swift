@@ -136,8 +136,8 @@ import Testing
         var session = connected()
         _ = session.submit(entry())
         #expect(!session.awaitsReleases(includingLate: true))
-        for remains in [Remains.nothing, .marker(milliseconds: 1)] {
-            _ = session.submit(entry(.release(leaving: remains)))
+        for keptKey in [KeptKey.nothing, .completionRecord(milliseconds: 1)] {
+            _ = session.submit(entry(.release(keeping: keptKey)))
         }
         #expect(session.releasesInFull.map(\.verb) == [.release()])
     }

@@ -23,8 +23,8 @@ import Testing
             if model.isEmpty || random.next() % 5 < 3 {
                 model.append((index, queue.append(waiter(index))))
             } else {
-                let leaving = model.remove(at: Int(random.next() % UInt64(model.count)))
-                #expect(queue.remove(leaving.index).index == leaving.index)
+                let keeping = model.remove(at: Int(random.next() % UInt64(model.count)))
+                #expect(queue.remove(keeping.index).index == keeping.index)
             }
             #expect(entries(queue) == model.map(\.index))
             #expect(queue.ends?.oldest == model.first?.index && queue.ends?.newest == model.last?.index)

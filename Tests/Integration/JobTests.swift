@@ -47,7 +47,7 @@ struct JobTests {
     }
 
     @Test(
-        "Nodes that restart at the end of a job still get its marker or its minimum hold",
+        "Nodes that restart at the end of a job still get its completion record or its minimum hold",
         arguments: [("--once 2026-12-01", "r@2026-12-01"), ("--at-least 1h", "r")])
     func restart(option: String, key: String) async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -61,7 +61,7 @@ struct JobTests {
         #expect(TestNodes(cluster)[0].lifetime(of: key) > .seconds(1_800))
     }
 
-    @Test("If the lease was lost, the exit code is 76 unless a quorum took the marker")
+    @Test("If the lease was lost, the exit code is 76 unless a quorum took the completion record")
     func lost() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = "$RUN --ttl 60s --once 2026-12-01"
@@ -82,17 +82,17 @@ struct JobTests {
         await job.expect(exit: 128 + SIGUSR1, ["is not done"])
     }
 
-    @Test("The token of a lease does not break the marker that it has left meanwhile")
+    @Test("The token of a lease does not break the completion record that it has left meanwhile")
     func lateBreak() async throws {
         let cluster = try await startCluster(nodes: 1)
         let value = try await cluster.expect(
             "$RUN --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES GET r@2026-12-01")[0]
         try await cluster.expect("$R break $LOOK --owner \(value.prefix(40)) r@2026-12-01", exits: 1, saying: "is done")
-        let marker = try #require(TestNodes(cluster)[0].value(of: "r@2026-12-01")).split(separator: " ")[1]
-        try await cluster.expect("$R break $LOOK --owner \(marker) r@2026-12-01", saying: "is free")
+        let completionRecord = try #require(TestNodes(cluster)[0].value(of: "r@2026-12-01")).split(separator: " ")[1]
+        try await cluster.expect("$R break $LOOK --owner \(completionRecord) r@2026-12-01", saying: "is free")
     }
 
-    @Test("TERM ends the wait for nodes that are to take the marker", .slow("the line and the end take 3 s each"))
+    @Test("TERM ends the wait for nodes that are to take the completion record", .slow("the line and the end take 3 s each"))
     func impatient() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start("exec $RUN --ttl 60s --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES SHUTDOWN")

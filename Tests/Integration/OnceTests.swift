@@ -122,28 +122,28 @@ struct OnceTests {
         let redlock = try nodes.patient()
         let name = "job@a"
         _ = try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in }
-        try await eventually("all markers") { nodes.allSatisfy { $0.lifetime(of: name) > .seconds(3_600) } }
+        try await eventually("all completion records") { nodes.allSatisfy { $0.lifetime(of: name) > .seconds(3_600) } }
         nodes[0].delete(name)
         #expect(try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in } == nil)
         await redlock.shutdown()
         #expect(nodes[0].lifetime(of: name) > .seconds(3_600))
     }
 
-    @Test("A client of the documentation's algorithm is kept out by a marker, and cannot delete it")
+    @Test("A client of the documentation's algorithm is kept out by a completion record, and cannot delete it")
     func foreign() async throws {
         let cluster = try await startCluster(nodes: 3)
         let redlock = try Redlock.patient(cluster.urls)
         _ = try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(5)) { _ in }
         // The release is over when a quorum has confirmed it.
-        var markers = 0
+        var completionRecords = 0
         for node in cluster.nodes {
             guard case .string(let value) = node.command("GET", "job@a"), value.hasPrefix("redlock:done ") else {
                 continue
             }
             #expect(node.command("SET", "job@a", "other", "NX", "PX", "1000") == .null)
-            markers += 1
+            completionRecords += 1
         }
-        #expect(markers >= 2)
+        #expect(completionRecords >= 2)
         await redlock.shutdown()
     }
 

@@ -78,7 +78,7 @@ struct OperatorTests {
             cluster.onAll("ZADD", "\(key){\(key)}:redlock-holders", "\(end)", "\(row) \(token)")
         }
         for (index, value) in values.enumerated() { cluster.onAll("SET", "k\(index)", value, "PX", "600000") }
-        // A client has passed the marker on, and the first node is wrong about the kind of lock and its holder.
+        // A client has passed the completion record on, and the first node is wrong about the kind of lock and its holder.
         cluster.nodes[0].command("SET", "k3", "redlock:done \(other)")
         cluster.nodes[0].command("SET", "k2", values[0], "PX", "600000")
         cluster.nodes[0].command("ZADD", "k2{k2}:redlock-holders", "\(end)", "r \(token) liar")

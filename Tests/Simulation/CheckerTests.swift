@@ -179,7 +179,7 @@ struct CheckerTests {
                 let attempt = story.hold(0, at: 100, until: 2_080)
                 story.add(.work(caller: 0, .began), at: 110)
                 story.add(.work(caller: 0, .ended(isBroken ? .interrupted : .succeeded)), at: 200)
-                story.command(.verb(.release(leaving: .marker(milliseconds: 5_000))), .left, attempt, 0, 1, at: 201)
+                story.command(.verb(.release(keeping: .completionRecord(milliseconds: 5_000))), .left, attempt, 0, 1, at: 201)
             }
         case .permits:
             pair { story, isBroken in

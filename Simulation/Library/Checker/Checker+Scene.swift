@@ -361,7 +361,7 @@ extension Checker {
         if case .replaceRecord = operation { nodes[node].recordedAt = now }
         recordClockReading(operation, client, node, connection)
         guard resource >= 0 else { return }
-        if case .verb(.release(let remains)) = operation, remains != .nothing { checkRemains(remains, effect, attempt) }
+        if case .verb(.release(let keptKey)) = operation, keptKey != .nothing { checkKeptKey(keptKey, effect, attempt) }
         guard isPlain(resource) else { return recordUse(effect, attempt, node, resource) }
         checkOwnership(effect, operation, attempt, node)
         if case .deleted(let owner) = effect, owner >= 0, attempts[Int(owner)].client != client {

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// What a release leaves must be true: a marker needs work that succeeded, and a minimum hold work that began.
+// What a release leaves must be true: a completion record needs work that succeeded, and a minimum hold work that began.
 
 /// The work under one lease.
 struct WorkRecord: Sendable {
@@ -28,17 +28,17 @@ extension Checker {
             let time = (clientTime(client) - end.at).count
             guard time < attempts[Int(attempt)].ttl - WorldOptions.milliseconds(1) else { return }
             violate(
-                .work, "\(name(attempt)) gave up its marker after \(Format.length(time)), so its work may be done again"
+                .work, "\(name(attempt)) gave up its completion record after \(Format.length(time)), so its work may be done again"
             )
         }
     }
 
-    /// Checks a release that leaves something. A client that only passes a marker on had no lease.
-    mutating func checkRemains(_ remains: Remains, _ effect: HistoryRecord.Effect, _ attempt: Int32) {
+    /// Checks a release that leaves something. A client that only passes a completion record on had no lease.
+    mutating func checkKeptKey(_ keptKey: KeptKey, _ effect: HistoryRecord.Effect, _ attempt: Int32) {
         guard attempt >= 0, attempts[Int(attempt)].hold >= 0 else { return }
         checked(.work)
         if effect != .left, effect != .errorReply { works[attempt]?.isRefused = true }
-        if remains.isMarker, works[attempt]?.end?.how != .succeeded {
+        if keptKey.isCompletionRecord, works[attempt]?.end?.how != .succeeded {
             violate(.work, "\(name(attempt)) marked work as done that did not end by itself and with success")
         } else if works[attempt] == nil {
             violate(.work, "\(name(attempt)) left a minimum hold, and its work never began")

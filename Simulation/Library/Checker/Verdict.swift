@@ -50,7 +50,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case minimumHold = "minimum-hold"
     /// Work that was done once, and remembered, was done again.
     case once
-    /// A marker or a minimum hold was left without its work, a marker was given up early, or a slot was taken before its time.
+    /// A completion record or a minimum hold was left without its work, a completion record was given up early, or a slot was taken before its time.
     case work
     /// More clients held permits of a resource than it has.
     case permits

@@ -189,7 +189,7 @@ extension Command {
         case .repair(let milliseconds): "repair \(milliseconds)"
         case .release(.nothing): "release"
         case .release(.lock(let milliseconds)): "release, and keep for \(milliseconds)"
-        case .release(.marker(let milliseconds)): "release, and mark as done for \(milliseconds)"
+        case .release(.completionRecord(let milliseconds)): "release, and mark as done for \(milliseconds)"
         case nil: operation == .requestHandOver ? "request a hand-over" : "a question, or the record"
         }
     }

@@ -35,8 +35,8 @@ extension Cluster {
         case .acquire(let time, let take): command.operation = .verb(.acquire(milliseconds: time + overtime, take))
         case .extend(let time): command.operation = .verb(.extend(milliseconds: time + overtime))
         case .repair(let time): command.operation = .verb(.repair(milliseconds: time + overtime))
-        case .release(let remains):
-            command.operation = .verb(.release(leaving: remains.lasting(remains.milliseconds + overtime)))
+        case .release(let keptKey):
+            command.operation = .verb(.release(keeping: keptKey.lasting(keptKey.milliseconds + overtime)))
         case .raise, nil: break
         }
         return command

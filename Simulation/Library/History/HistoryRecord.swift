@@ -209,7 +209,7 @@ package struct HistoryRecord: Sendable {
         case raised(of: Int32)
         case numbered(owner: Int32?)
         case deleted(of: Int32)
-        /// A release left the lock or a marker in the key.
+        /// A release left the lock or a completion record in the key.
         case left
         /// Some of several names were set, and not all.
         case partlySet

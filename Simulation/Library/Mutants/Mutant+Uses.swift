@@ -10,13 +10,13 @@ extension Mutant {
                 .minimumHoldIgnored, "a release deletes the keys though the minimum hold is not over",
                 killedBy: [.minimumHold], hunt: { $0.use(as: .kept) }),
             without(
-                .markerWithoutQuorum, "one node that remembers the work is enough", killedBy: [.once],
+                .completionRecordWithoutQuorum, "one node that remembers the work is enough", killedBy: [.once],
                 hunt: {
                     $0.use(as: .kept)
                     $0.cutHoldersOff()
                 }),
             without(
-                .markerLivesForTTL, "nodes remember the work for a ttl only", killedBy: [.once],
+                .completionRecordLivesForTTL, "nodes remember the work for a ttl only", killedBy: [.once],
                 hunt: { $0.use(as: .kept) }),
             without(
                 .minimumHoldWithoutWork, "a holder that is stopped with its grant leaves the minimum hold",
@@ -30,7 +30,7 @@ extension Mutant {
                     $0.cutHoldersOff()
                 }),
             without(
-                .markerSentOnce, "a marker is given up if the nodes restart at the end of the work", killedBy: [.work],
+                .completionRecordSentOnce, "a completion record is given up if the nodes restart at the end of the work", killedBy: [.work],
                 hunt: { $0.restartAllDuringJobs() }),
             without(
                 .nearestSlot, "a late start takes the next slot", killedBy: [.work], hunt: { $0.use(as: .kept) }),

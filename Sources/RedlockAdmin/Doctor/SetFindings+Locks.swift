@@ -34,7 +34,7 @@ extension SetFindings {
         }
         let time = report.remaining.secondsText
         switch report.state {
-        case .held where value.isMarker:
+        case .held where value.isCompletionRecord:
             return Finding(
                 .note, .lockHeld,
                 seen: "the work of '\(resource)' is done, by \(holder); it is remembered for another \(time)",

@@ -51,7 +51,7 @@ package enum Obstacle: Hashable, Sendable {
     /// Of several names, the one at this position is held. `blocksWaiter`: the request keeps a later waiter from a name that nobody
     /// holds exclusively.
     case name(UInt8, blocksWaiter: Bool = false)
-    /// A marker says that the work is done.
+    /// A completion record says that the work is done.
     case done
     /// The resource has this number of permits, and the request names another.
     case otherPermits(Int)

@@ -41,7 +41,7 @@ package struct Command: Hashable, Sendable {
         // come after the release of its key, and a release that leaves something must not come after the end of its key.
         // So both are sent as source from the start. They are rare.
         switch operation {
-        case .verb(.repair), .verb(.release(.lock)), .verb(.release(.marker)): spelling = .source
+        case .verb(.repair), .verb(.release(.lock)), .verb(.release(.completionRecord)): spelling = .source
         default: spelling = .digest
         }
     }
@@ -72,7 +72,7 @@ package struct Command: Hashable, Sendable {
     package var setsKey: Bool { isAcquire || isRepair }
 }
 
-// MARK: - Keys and markers
+// MARK: - Keys and completion records
 
 extension Command {
     /// The key under which a node keeps a resource's number: `{r}:fencing` for the resource `r`.
@@ -101,22 +101,22 @@ extension Command {
     /// one key in two ways must find the same floor.
     package static let floorKey = "redlock:fencing-floor"
 
-    /// The prefix of a marker's value. The owner ID of the client that set it follows, reversed. So an operator who
-    /// breaks a lease a moment too late does not delete its marker.
-    package static let markerPrefix = "redlock:done "
+    /// The prefix of a completion record's value. The owner ID of the client that set it follows, reversed. So an operator who
+    /// breaks a lease a moment too late does not delete its completion record.
+    package static let completionRecordPrefix = "redlock:done "
 
-    /// Sets or deletes the marker that has this owner ID in its value.
-    package static func marker(_ ownerID: OwnerID, key: [UInt8], milliseconds: Int64) -> Command {
-        let verb = Verb.release(leaving: .marker(milliseconds: milliseconds))
+    /// Sets or deletes the completion record that has this owner ID in its value.
+    package static func completionRecord(_ ownerID: OwnerID, key: [UInt8], milliseconds: Int64) -> Command {
+        let verb = Verb.release(keeping: .completionRecord(milliseconds: milliseconds))
         return Command(.verb(verb), key: key, ownerID: ownerID.reversed)
     }
 
     /// A release as it is sent after this time: what it leaves must not stay for longer because of the delay.
     func delayed(by time: Nanoseconds) -> Command {
-        guard case .release(let remains) = verb, remains.milliseconds > 0 else { return self }
-        let left = remains.milliseconds - time.millisecondsRoundedUp
+        guard case .release(let keptKey) = verb, keptKey.milliseconds > 0 else { return self }
+        let left = keptKey.milliseconds - time.millisecondsRoundedUp
         var command = self
-        command.operation = .verb(.release(leaving: left > 0 ? remains.lasting(left) : .nothing))
+        command.operation = .verb(.release(keeping: left > 0 ? keptKey.lasting(left) : .nothing))
         return command
     }
 }

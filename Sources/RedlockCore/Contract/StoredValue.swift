@@ -6,7 +6,7 @@
 package enum StoredValue: Hashable, Sendable {
     /// The label is empty if the holder does not name itself.
     case lock(OwnerID, label: String)
-    /// The marker of a client that has done the work.
+    /// The completion record of a client that has done the work.
     case done(OwnerID, label: String)
     /// Holders beside each other: readers, or holders of permits. The key only names the kind; the shared holders are beside it.
     case sharedHolders(Want, [SharedHolder])
@@ -37,8 +37,8 @@ package enum StoredValue: Hashable, Sendable {
         let text = String(decoding: bytes, as: UTF8.self)
         if let (ownerID, label) = Self.owner(bytes[...]) {
             self = .lock(ownerID, label: label)
-        } else if text.utf8.starts(with: Command.markerPrefix.utf8),
-            let (ownerID, label) = Self.owner(bytes.dropFirst(Command.markerPrefix.utf8.count))
+        } else if text.utf8.starts(with: Command.completionRecordPrefix.utf8),
+            let (ownerID, label) = Self.owner(bytes.dropFirst(Command.completionRecordPrefix.utf8.count))
         {
             self = .done(ownerID, label: label)
         } else if text == Self.readers {
@@ -79,7 +79,7 @@ package enum StoredValue: Hashable, Sendable {
         }
     }
 
-    package var isMarker: Bool { if case .done = self { true } else { false } }
+    package var isCompletionRecord: Bool { if case .done = self { true } else { false } }
 
     /// The owner ID and the label of one holder; nil for shared holders, a reservation, and the value of another client.
     package var owner: (ownerID: OwnerID, label: String)? {

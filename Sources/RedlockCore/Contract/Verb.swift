@@ -10,9 +10,9 @@ package enum Verb: Hashable, Sendable {
     /// If the key holds our owner ID, accept the fencing number if it is higher than the node's. Answers: `granted`, `tooLow`,
     /// `refused`, `missing`.
     case raise(to: Int64)
-    /// If the key holds our owner ID, delete it, or replace it by the remains. Answers: `released`, `missing`; with remains
+    /// If the key holds our owner ID, delete it, or replace it by the kept key. Answers: `released`, `missing`; with a kept key
     /// `granted`, `refused`, `missing`.
-    case release(leaving: Remains = .nothing)
+    case release(keeping: KeptKey = .nothing)
 
     /// What a node does beside setting the key.
     package enum Acquisition: Hashable, Sendable {
@@ -28,29 +28,29 @@ package enum Verb: Hashable, Sendable {
 }
 
 /// What a release leaves on a node in place of the lock. It keeps other clients out for a time.
-package enum Remains: Hashable, Sendable {
+package enum KeptKey: Hashable, Sendable {
     case nothing
     /// The lock itself, for the rest of a minimum hold.
     case lock(milliseconds: Int64)
-    /// A marker that says that the work is done. It is set also if the key is missing. A time of zero deletes the marker
+    /// A completion record that says that the work is done. It is set also if the key is missing. A time of zero deletes the completion record
     /// with our owner ID.
-    case marker(milliseconds: Int64)
+    case completionRecord(milliseconds: Int64)
 
-    package var isMarker: Bool { if case .marker = self { true } else { false } }
+    package var isCompletionRecord: Bool { if case .completionRecord = self { true } else { false } }
 
     package var milliseconds: Int64 {
         switch self {
         case .nothing: 0
-        case .lock(let milliseconds), .marker(let milliseconds): milliseconds
+        case .lock(let milliseconds), .completionRecord(let milliseconds): milliseconds
         }
     }
 
     /// The same remains for another time.
-    package func lasting(_ milliseconds: Int64) -> Remains {
+    package func lasting(_ milliseconds: Int64) -> KeptKey {
         switch self {
         case .nothing: .nothing
         case .lock: .lock(milliseconds: milliseconds)
-        case .marker: .marker(milliseconds: milliseconds)
+        case .completionRecord: .completionRecord(milliseconds: milliseconds)
         }
     }
 }

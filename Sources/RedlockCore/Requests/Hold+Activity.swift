@@ -7,7 +7,7 @@ extension Hold {
         /// Set until an extension that began later is decided.
         var doubt: Doubt?
         /// What its release leaves; nil for nothing, and before the release.
-        var leaving: Leaving?
+        var keeping: KeepingRelease?
         /// The votes when the lease was last in question, if that was after the attempt; see ``Hold/lastVotes``.
         var laterVotes: [Vote]?
         /// The round of ``Hold/lastVotes``, and when it began; 0 and nil for the attempt.

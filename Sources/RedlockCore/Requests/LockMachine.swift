@@ -34,18 +34,18 @@ struct LockMachine: Sendable {
         /// Whether the loss of the lease was reported before.
         var wasLost = false
         /// Whether the release leaves something. Then `deleted` has the nodes that keep it.
-        var isLeaving = false
+        var isKeeping = false
 
         /// Whether more votes can change nothing that the holder has to know.
         func isOver(_ policy: Policy) -> Bool {
             let isComplete = confirmed.count + failed.count == policy.parameters.nodes
-            guard isLeaving else {
+            guard isKeeping else {
                 return isComplete || isGone(policy)
                     || policy.quorum.isMet(by: wasLost ? confirmed : confirmed.subtracting(open))
             }
             let isHopeless = policy.quorum.isOutOfReach(without: confirmed.subtracting(deleted))
             return policy.rules.isRemembered(by: deleted, policy.quorum)
-                || isComplete && (isHopeless || !policy.rules.repeatsRemains)
+                || isComplete && (isHopeless || !policy.rules.repeatsKeptKey)
         }
 
         /// In one list is enough: another client may know only that one.
@@ -135,7 +135,7 @@ struct LockMachine: Sendable {
             let end = hold.value.activity.releasesAtEnd ? hold.value.validUntil : .distantFuture
             return min(end, changeHold { $0.repairDeadline(isHeld: false, policy) } ?? .distantFuture)
         case .releasing(let hold, let releases):
-            return releases.isLeaving ? hold.value.activity.leaving?.nextTry ?? .distantFuture : .distantFuture
+            return releases.isKeeping ? hold.value.activity.keeping?.nextTry ?? .distantFuture : .distantFuture
         case .ended:
             return .distantFuture
         }
@@ -494,7 +494,7 @@ extension LockMachine {
         /// The validity of a lease that was lost by the shutdown is over.
         case release
         /// These nodes do not have what the release leaves yet.
-        case leaveAgain(Leaving, NodeSet)
+        case leaveAgain(KeepingRelease, NodeSet)
         /// The time for that is over.
         case endRelease(ReleaseOutcome)
     }
@@ -596,11 +596,11 @@ extension LockMachine {
     }
 
     /// Begins the release; false if it was begun before.
-    mutating func beginRelease(_ leaving: Leaving? = nil) -> Bool {
+    mutating func beginRelease(_ keeping: KeepingRelease? = nil) -> Bool {
         switch state {
         case .held(let hold), .lost(let hold, _):
-            state = .releasing(hold, ReleaseVotes(wasLost: !isHeld, isLeaving: leaving != nil))
-            if let leaving { changeHold { $0.activity.leaving = leaving } }
+            state = .releasing(hold, ReleaseVotes(wasLost: !isHeld, isKeeping: keeping != nil))
+            if let keeping { changeHold { $0.activity.keeping = keeping } }
             return true
         case .releasing, .ended:
             return false
@@ -649,7 +649,7 @@ extension LockMachine {
             }
             outcome.loss = Loss(reason: .taken, validUntil: context.now, votes: votes)
         }
-        if releases.isLeaving {
+        if releases.isKeeping {
             outcome.marked = releases.deleted
             outcome.isMarkedByQuorum = policy.rules.isRemembered(by: releases.deleted, policy.quorum)
         }
@@ -659,17 +659,17 @@ extension LockMachine {
     /// Repeats a release that leaves something, or gives it up. Nodes that refused are asked again too, because the key of a
     /// contender's attempt is there only for a moment.
     private mutating func continueRelease(at context: borrowing Context) -> TimerStep? {
-        guard case .releasing(var hold, let releases) = state, let leaving = hold.value.activity.leaving else {
+        guard case .releasing(var hold, let releases) = state, let keeping = hold.value.activity.keeping else {
             return nil
         }
-        guard context.now < leaving.deadline else {
+        guard context.now < keeping.deadline else {
             state = .ended(nil)
             // A minimum hold that is over needs no node any more.
-            let isNeeded = leaving.isMarker || context.now < leaving.expiry
+            let isNeeded = keeping.isCompletionRecord || context.now < keeping.expiry
             return .endRelease(ReleaseOutcome(wonAt: hold.value.wonAt, marked: isNeeded ? releases.deleted : nil))
         }
-        hold.value.activity.leaving?.planTry(ttl: request.ttl, at: context)
+        hold.value.activity.keeping?.planTry(ttl: request.ttl, at: context)
         state = .releasing(hold, releases)
-        return .leaveAgain(leaving, releases.failed.union(releases.confirmed).subtracting(releases.deleted))
+        return .leaveAgain(keeping, releases.failed.union(releases.confirmed).subtracting(releases.deleted))
     }
 }

@@ -11,7 +11,7 @@ struct PermanentRefusals: Sendable {
     mutating func add(_ reason: Refusal.Reason, of node: Int, doneFor time: Nanoseconds?) {
         nodes.insert(node)
         reasons.append(reason)
-        doneFor = max(doneFor, min(time ?? .zero, Limits.copiedRemains))
+        doneFor = max(doneFor, min(time ?? .zero, Limits.copiedKeyTime))
     }
 
     /// Whether more nodes agree than are allowed to fail.
@@ -20,7 +20,7 @@ struct PermanentRefusals: Sendable {
     }
 
     /// The reason to end the request with, when all votes are in; nil to go on. Nodes that are down count as witnesses if a quorum
-    /// answered: a marker that is on a quorum may be on only one of the nodes that are left.
+    /// answered: a completion record that is on a quorum may be on only one of the nodes that are left.
     func verdict(_ tally: Tally, _ quorum: Quorum) -> Refusal.Reason? {
         let down = tally.failed.filter { if case .failed(.unreachable) = tally[$0] { true } else { false } }
         let witnesses = quorum.isOutOfReach(without: tally.failed) ? nodes : nodes.union(down)

@@ -173,7 +173,7 @@ extension Requests {
         let waited = batch.now - locks[index].requestedAt
         batch.report(.refused(lock, refusal, retryAt: nil, waited: waited))
         batch.answer(.refused(lock, refusal))
-        if case .alreadyDone = refusal.reason, spreadMarker(index, &nodes, &batch) { return }
+        if case .alreadyDone = refusal.reason, spreadCompletionRecord(index, &nodes, &batch) { return }
         releaseAttempt(index, after: refusal, &nodes, &batch)
     }
 }

@@ -22,13 +22,13 @@ extension Requests {
         guard let index = locks.index(of: lock) else { return }
         let isValid = locks[index].isValid(at: batch.now)
         let wasLost = locks[index].lossReason != nil
-        var leaving: Leaving?
+        var keeping: KeepingRelease?
         let minimumHold = locks[index].request.minimumHold
         if remembered != nil || minimumHold != nil, let hold = locks[index].hold {
-            leaving = Leaving(
+            keeping = KeepingRelease(
                 hold.value, minimumHold: minimumHold, isValid: isValid, remembered: remembered, at: batch.context)
         }
-        guard locks[index].beginRelease(leaving) else { return }
+        guard locks[index].beginRelease(keeping) else { return }
         endExtensions(.released, index, &batch)
         let rules = policy.rules
         let targets = locks[index].readHold {
@@ -37,11 +37,11 @@ extension Requests {
         }
         guard let targets else { return }
         let awaited: NodeSet
-        if let leaving {
+        if let keeping {
             leaveQueuesAsHolder(index, &nodes, &batch)
             // The more nodes remember, the better.
             awaited = leave(
-                leaving, on: leaving.isMarker ? targets.union(nodes.distinct) : targets, index, &nodes, &batch)
+                keeping, on: keeping.isCompletionRecord ? targets.union(nodes.distinct) : targets, index, &nodes, &batch)
         } else {
             awaited = deleteKeys(on: targets, index, &nodes, &batch)
         }
@@ -114,7 +114,7 @@ extension Requests {
     }
 }
 
-// MARK: - Minimum holds and markers
+// MARK: - Minimum holds and completion records
 
 extension Requests {
     mutating func beginWork(_ lock: LockID) {
@@ -123,33 +123,33 @@ extension Requests {
 
     /// Sends what a release leaves. Returns the nodes that will answer.
     private func leave(
-        _ leaving: Leaving, on targets: NodeSet, _ index: Int, _ nodes: inout Nodes, _ batch: inout Batch
+        _ keeping: KeepingRelease, on targets: NodeSet, _ index: Int, _ nodes: inout Nodes, _ batch: inout Batch
     ) -> NodeSet {
-        let command = locks[index].command(.release(leaving: leaving.remains(at: batch.now)))
+        let command = locks[index].command(.release(keeping: keeping.keptKey(at: batch.now)))
         return nodes.broadcast(command, to: targets, purpose: .release(locks.lock(in: index)), &batch).asked
     }
 
     /// Repeats it on the nodes that can answer now. The others are still owed the first try.
     mutating func leaveAgain(
-        _ leaving: Leaving, on targets: NodeSet, _ index: Int, _ nodes: inout Nodes, _ batch: inout Batch
+        _ keeping: KeepingRelease, on targets: NodeSet, _ index: Int, _ nodes: inout Nodes, _ batch: inout Batch
     ) {
         let targets = targets.filter { nodes.isResponsive($0) }
-        if case let left = leaving.keepsLockUntil - batch.now, left > .zero {
+        if case let left = keeping.keepsLockUntil - batch.now, left > .zero {
             let command = locks[index].command(.extend(milliseconds: left.millisecondsRoundedUp))
             nodes.broadcast(command, to: targets, purpose: .none, &batch)
         }
-        for node in leave(leaving, on: targets, index, &nodes, &batch) {
+        for node in leave(keeping, on: targets, index, &nodes, &batch) {
             _ = locks[index].countRelease(.pending, of: node, nil, at: batch.context)
         }
     }
 
-    /// Gives the marker to the nodes that an attempt asked, in place of its release: some may have lost it, or be new.
+    /// Gives the completion record to the nodes that an attempt asked, in place of its release: some may have lost it, or be new.
     /// Returns false if too few nodes have confirmed it.
-    func spreadMarker(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
+    func spreadCompletionRecord(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
         guard let attempt = locks[index].attempt, case let permanentRefusals = attempt.remarks.permanentRefusals,
             permanentRefusals.areConfirmed(policy.quorum)
         else { return false }
-        let verb = Verb.release(leaving: .marker(milliseconds: permanentRefusals.doneFor.millisecondsRoundedUp))
+        let verb = Verb.release(keeping: .completionRecord(milliseconds: permanentRefusals.doneFor.millisecondsRoundedUp))
         nodes.broadcast(locks[index].command(verb), to: attempt.asked, purpose: .none, &batch)
         leaveQueues(index, on: attempt.asked, &nodes, &batch)
         return true

@@ -172,7 +172,7 @@ extension Requests {
             explainByBacklog(&loss, index, nodes, &batch)
             reportLoss(loss, index, &batch)
         case .release: release(locks.lock(in: index), &nodes, &waiting, &batch)
-        case .leaveAgain(let leaving, let targets): leaveAgain(leaving, on: targets, index, &nodes, &batch)
+        case .leaveAgain(let keeping, let targets): leaveAgain(keeping, on: targets, index, &nodes, &batch)
         case .endRelease(let outcome): endRelease(outcome, locks.lock(in: index), &batch)
         case nil: break
         }

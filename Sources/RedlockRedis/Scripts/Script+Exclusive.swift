@@ -42,7 +42,7 @@ extension Script {
         end
         if heldIndex and count > 1 then
             return refuse('name', heldIndex, heldValue, heldIndex - 1, blocksWaiter and 1 or 0)
-        elseif heldIndex and string.find(heldValue, '^\(Command.markerPrefix)') then
+        elseif heldIndex and string.find(heldValue, '^\(Command.completionRecordPrefix)') then
             return {'done', redis.call('PTTL', KEYS[1]), '', 0}
         elseif heldIndex then
             return refuse('held', 1, heldValue)
@@ -143,7 +143,7 @@ extension Script {
         """
         \(keyHelpers)
         local key, owner, time = KEYS[1], ARGV[1], ARGV[2]
-        local record = ARGV[3] and '\(Command.markerPrefix)' .. string.reverse(owner)
+        local record = ARGV[3] and '\(Command.completionRecordPrefix)' .. string.reverse(owner)
         local value = readKey(key)
         local isRecorded = value and record and string.sub(value, 1, #record) == record
         if time == '0' then

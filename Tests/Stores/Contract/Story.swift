@@ -135,8 +135,8 @@ extension Story {
         verbs += Array(repeating: .release(), count: 4)
         if take.mode == .exclusive || take.mode == .several { verbs += [.raise(to: number), .raise(to: number)] }
         if take.mode == .exclusive || take.mode == .once {
-            let remains: [Remains] = [.lock(milliseconds: ttl), .marker(milliseconds: ttl), .marker(milliseconds: 0)]
-            verbs += remains.map { .release(leaving: $0) }
+            let keptKey: [KeptKey] = [.lock(milliseconds: ttl), .completionRecord(milliseconds: ttl), .completionRecord(milliseconds: 0)]
+            verbs += keptKey.map { .release(keeping: $0) }
         }
         let operation = random.choose(
             verbs.map { .verb($0) } + (take.mode.hasSharedHolders ? [] : [Command.Operation.requestHandOver]))

@@ -72,7 +72,7 @@ struct EtcdAnswerTests {
         .verb(.acquire(milliseconds: 9_000, .numbered(5))),
         .verb(.raise(to: 5)), .verb(.extend(milliseconds: 9_000)), .verb(.repair(milliseconds: 9_000)),
         .verb(.release()),
-        .verb(.release(leaving: .lock(milliseconds: 9_000))), .ask(.clock), .ask(.identity),
+        .verb(.release(keeping: .lock(milliseconds: 9_000))), .ask(.clock), .ask(.identity),
     ]
 
     /// Answers that lack what a transaction has, or have it in another form.

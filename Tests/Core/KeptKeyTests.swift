@@ -4,8 +4,8 @@ import Testing
 
 @testable import RedlockCore
 
-/// Markers and minimum holds, and answers of one node that must not decide alone.
-@Suite struct RemainsTests {
+/// Completion records and minimum holds, and answers of one node that must not decide alone.
+@Suite struct KeptKeyTests {
     private static let hour = Nanoseconds.seconds(3_600)
 
     private func hold(_ script: Script, _ mode: Mode = .once, atLeast: Nanoseconds? = nil) -> LockID {
@@ -19,14 +19,14 @@ import Testing
         if case .refused(_, let refusal)? = script.news().last { refusal.reason } else { nil }
     }
 
-    @Test("Only work that succeeded leaves a marker", arguments: [WorkEnd.succeeded, .failed, .interrupted])
-    func marker(end: WorkEnd) {
+    @Test("Only work that succeeded leaves a completion record", arguments: [WorkEnd.succeeded, .failed, .interrupted])
+    func completionRecord(end: WorkEnd) {
         play { script in
             script.finish(hold(script), end, remembered: Self.hour)
             #expect(
                 script.operations(0).last
                     == (end == .succeeded
-                        ? .verb(.release(leaving: .marker(milliseconds: 3_600_000))) : .verb(.release())))
+                        ? .verb(.release(keeping: .completionRecord(milliseconds: 3_600_000))) : .verb(.release())))
         }
     }
 
@@ -38,25 +38,25 @@ import Testing
             script.release(lock)
             #expect(
                 script.operations(0).last
-                    == (begins ? .verb(.release(leaving: .lock(milliseconds: 3_600_000))) : .verb(.release())))
+                    == (begins ? .verb(.release(keeping: .lock(milliseconds: 3_600_000))) : .verb(.release())))
         }
     }
 
     @Test(
-        "Nodes that fail are asked again, and keep the lock until they take the marker",
-        arguments: [Remains.marker(milliseconds: 0), .lock(milliseconds: 0)])
-    func repeated(remains: Remains) {
+        "Nodes that fail are asked again, and keep the lock until they take the completion record",
+        arguments: [KeptKey.completionRecord(milliseconds: 0), .lock(milliseconds: 0)])
+    func repeated(keptKey: KeptKey) {
         play { script in
             let lock = hold(script, atLeast: Self.hour)
             script.beginWork(lock)
-            script.finish(lock, remains.isMarker ? .succeeded : .failed, remembered: Self.hour)
+            script.finish(lock, keptKey.isCompletionRecord ? .succeeded : .failed, remembered: Self.hour)
             script.reply(0, .granted)
             script.reply(1, .error("OOM"))
             script.reply(2, .refused())
             script.advance(by: .milliseconds(100))
             let again: [Command.Operation] =
-                (remains.isMarker ? [.verb(.extend(milliseconds: 9_900))] : []) + [
-                    .verb(.release(leaving: remains.lasting(3_599_900)))
+                (keptKey.isCompletionRecord ? [.verb(.extend(milliseconds: 9_900))] : []) + [
+                    .verb(.release(keeping: keptKey.lasting(3_599_900)))
                 ]
             #expect((0..<3).map { script.unanswered($0).map(\.operation) } == [[], again, again])
             #expect(script.news() == [])
@@ -65,7 +65,7 @@ import Testing
         }
     }
 
-    @Test("A marker is given up after one ttl, and each node that is away is owed it once")
+    @Test("A completion record is given up after one ttl, and each node that is away is owed it once")
     func givenUp() {
         play { script in
             let lock = hold(script)
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test(
-        "While a marker is repeated, a lost lease is not extended, and no lease beyond its maximum hold",
+        "While a completion record is repeated, a lost lease is not extended, and no lease beyond its maximum hold",
         arguments: [true, false])
     func notExtended(isLost: Bool) {
         play { script in
@@ -99,10 +99,10 @@ import Testing
 
     @Test("What a release leaves does not last longer because it is late, and is not missed when it is over")
     func late() {
-        let command = Command(.verb(.release(leaving: .lock(milliseconds: 1_500))), key: [1], ownerID: OwnerID(number: 1))
+        let command = Command(.verb(.release(keeping: .lock(milliseconds: 1_500))), key: [1], ownerID: OwnerID(number: 1))
         #expect(
             [1, 2].map { command.delayed(by: .seconds($0)).operation } == [
-                .verb(.release(leaving: .lock(milliseconds: 500))), .verb(.release()),
+                .verb(.release(keeping: .lock(milliseconds: 500))), .verb(.release()),
             ])
         play { script in
             let lock = hold(script, .exclusive, atLeast: .seconds(1))
@@ -113,7 +113,7 @@ import Testing
         }
     }
 
-    @Test("A marker is given up at once if another client has a quorum")
+    @Test("A completion record is given up at once if another client has a quorum")
     func taken() {
         play { script in
             script.finish(hold(script), .succeeded, remembered: Self.hour)
@@ -135,7 +135,7 @@ import Testing
         }
     }
 
-    @Test("A slot is done if more nodes than may fail say so, and the others get the longest marker, within its limit")
+    @Test("A slot is done if more nodes than may fail say so, and the others get the longest completion record, within its limit")
     func done() {
         play(nodes: 5) { script in
             script.disconnect(0)
@@ -145,11 +145,11 @@ import Testing
             #expect(script.news() == [], "the quorum is out of reach, but the reason is not known")
             script.reply(3, .refused(.done, milliseconds: 6_000))
             #expect(refusal(script) == .alreadyDone)
-            #expect(script.operations(4).last == .verb(.release(leaving: .marker(milliseconds: 367 * 86_400_000))))
+            #expect(script.operations(4).last == .verb(.release(keeping: .completionRecord(milliseconds: 367 * 86_400_000))))
         }
     }
 
-    @Test("If the node that could confirm a marker is away, the slot counts as done, and no node gets the marker")
+    @Test("If the node that could confirm a completion record is away, the slot counts as done, and no node gets the completion record")
     func unconfirmed() {
         play { script in
             script.disconnect(0)
@@ -161,7 +161,7 @@ import Testing
         }
     }
 
-    @Test("One marker is not believed beside a node that fails for a moment, or while no quorum answers")
+    @Test("One completion record is not believed beside a node that fails for a moment, or while no quorum answers")
     func outage() {
         play { script in
             script.acquire(mode: .once)
@@ -190,7 +190,7 @@ import Testing
         }
     }
 
-    /// A letter for each node: a marker with one of two tokens, a short one, a long lock, a foreign key, no key, or `-` for no answer.
+    /// A letter for each node: a completion record with one of two tokens, a short one, a long lock, a foreign key, no key, or `-` for no answer.
     private func keys(_ letters: String) -> [KeyReport?] {
         let values: [Character: StoredValue] = [
             "1": .done(OwnerID(number: 1), label: ""), "2": .done(OwnerID(number: 2), label: ""),
@@ -228,8 +228,8 @@ import Testing
         #expect(LockReport([reserved, reserved] + keys(".")).state == .reserved)
     }
 
-    @Test("The token of a slot deletes all of its markers, and an old token only its own")
-    func oldMarker() throws {
+    @Test("The token of a slot deletes all of its completion records, and an old token only its own")
+    func oldCompletionRecord() throws {
         #expect(throws: Break.AmbiguousToken.self) { try Break([1], keys("l2."), lists: [], digits: "00") }
         for (number, count) in [(1, 1), (2, 2)] {
             let digits = OwnerID(number: UInt64(number)).description
@@ -288,7 +288,7 @@ import Testing
         }
     }
 
-    @Test("An earlier refusal of a marker does not count while the node is asked again")
+    @Test("An earlier refusal of a completion record does not count while the node is asked again")
     func askedAgain() {
         play { script in
             script.finish(hold(script), .succeeded, remembered: Self.hour)
@@ -302,8 +302,8 @@ import Testing
         }
     }
 
-    @Test("A marker that is owed to a node ends together with the others")
-    func owedMarker() {
+    @Test("A completion record that is owed to a node ends together with the others")
+    func owedCompletionRecord() {
         play { script in
             let lock = hold(script)
             script.disconnect(2)
@@ -311,21 +311,21 @@ import Testing
             script.reply(0..<2, .granted)
             script.advance(by: .milliseconds(700))
             script.connected(2)
-            #expect(script.operations(2).last == .verb(.release(leaving: .marker(milliseconds: 3_599_300))))
+            #expect(script.operations(2).last == .verb(.release(keeping: .completionRecord(milliseconds: 3_599_300))))
         }
     }
 
     @Test(
-        "A marker also goes to a node that the lease never asked, and a minimum hold does not",
+        "A completion record also goes to a node that the lease never asked, and a minimum hold does not",
         arguments: [true, false])
-    func neverAsked(isMarker: Bool) {
+    func neverAsked(isCompletionRecord: Bool) {
         play { script in
             script.disconnect(2)
-            let lock = script.acquire(mode: isMarker ? .once : .exclusive, minimumHold: isMarker ? nil : Self.hour)
+            let lock = script.acquire(mode: isCompletionRecord ? .once : .exclusive, minimumHold: isCompletionRecord ? nil : Self.hour)
             script.reply(0..<2, .granted)
             script.beginWork(lock)
-            if isMarker { script.finish(lock, .succeeded, remembered: Self.hour) } else { script.release(lock) }
-            #expect(script.engine.nodes.owedReleases(of: 2) == (isMarker ? 1 : 0))
+            if isCompletionRecord { script.finish(lock, .succeeded, remembered: Self.hour) } else { script.release(lock) }
+            #expect(script.engine.nodes.owedReleases(of: 2) == (isCompletionRecord ? 1 : 0))
         }
     }
 

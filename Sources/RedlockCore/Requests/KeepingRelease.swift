@@ -1,12 +1,12 @@
 /// A release that leaves something. It is repeated until a quorum has it, because otherwise the work is done again.
-struct Leaving: Hashable, Sendable {
-    /// Whether it leaves a marker, and not the lock itself.
-    let isMarker: Bool
-    /// When the remains expire.
+struct KeepingRelease: Hashable, Sendable {
+    /// Whether it leaves a completion record, and not the lock itself.
+    let isCompletionRecord: Bool
+    /// When the kept key expire.
     let expiry: Instant
     /// When the client gives up: after one TTL, or at the expiry.
     let deadline: Instant
-    /// Until when the lock is kept on nodes that refuse the marker. A node without free memory does so, and still extends.
+    /// Until when the lock is kept on nodes that refuse the completion record. A node without free memory does so, and still extends.
     let keepsLockUntil: Instant
     var nextTry: Instant
 
@@ -19,23 +19,23 @@ struct Leaving: Hashable, Sendable {
     ) {
         let ttl = hold.ttl
         if let remembered {
-            (isMarker, expiry) = (true, context.now + context.rules.markerTime(remembered, ttl: ttl))
+            (isCompletionRecord, expiry) = (true, context.now + context.rules.completionRecordTime(remembered, ttl: ttl))
         } else if let minimum = minimumHold, context.rules.keepsMinimumHold(hasWorked: hold.hasWorked) {
-            (isMarker, expiry) = (false, hold.attempt.start + minimum)
+            (isCompletionRecord, expiry) = (false, hold.attempt.start + minimum)
         } else {
             return nil
         }
         guard expiry > context.now else { return nil }
         deadline = min(context.now + ttl, expiry)
-        keepsLockUntil = isValid && isMarker ? min(deadline, hold.end) : context.now
+        keepsLockUntil = isValid && isCompletionRecord ? min(deadline, hold.end) : context.now
         nextTry = context.now
         planTry(ttl: ttl, at: context)
     }
 
-    func remains(at now: Instant) -> Remains {
-        precondition(now < expiry, "remains have time left, because a time of zero deletes a marker")
+    func keptKey(at now: Instant) -> KeptKey {
+        precondition(now < expiry, "remains have time left, because a time of zero deletes a completion record")
         let milliseconds = (expiry - now).millisecondsRoundedUp
-        return isMarker ? .marker(milliseconds: milliseconds) : .lock(milliseconds: milliseconds)
+        return isCompletionRecord ? .completionRecord(milliseconds: milliseconds) : .lock(milliseconds: milliseconds)
     }
 
     mutating func planTry(ttl: Nanoseconds, at context: borrowing Context) {
