@@ -350,7 +350,7 @@ extension StoredKeys {
         case .release(.nothing): script = isShared ? .releaseShared : .release
         default: return true
         }
-        if command.spelling == .source { scripts.insert(script) }
+        if command.scriptMode == .source { scripts.insert(script) }
         return !hasScripts || scripts.contains(script)
     }
 

@@ -139,7 +139,7 @@ package struct CommandFormatter {
     }
 
     private mutating func add(_ script: Script, keys: [[UInt8]], for command: Command) {
-        add(command.spelling == .digest ? ["EVALSHA", script.digest] : ["EVAL", script.source])
+        add(command.scriptMode == .digest ? ["EVALSHA", script.digest] : ["EVAL", script.source])
         add(String(keys.count))
         for key in keys { add(key: key) }
     }

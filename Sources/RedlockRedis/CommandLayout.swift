@@ -21,7 +21,7 @@ final class CommandLayout {
 
         /// Nil unless the command is frequent, and contains key and owner ID exactly once.
         init?(_ command: Command) {
-            guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
+            guard case .digest = command.scriptMode, case .exclusive = command.mode else { return nil }
             switch command.verb {
             case .acquire(let time, .plain): (isExtension, milliseconds) = (false, time)
             case .extend(let time): (isExtension, milliseconds) = (true, time)

@@ -13,7 +13,7 @@ package struct Run {
 
         /// Nil if the command is never part of a run. A command that is sent again is not, because its run may have failed.
         package init?(_ command: borrowing Command) {
-            guard case .digest = command.spelling, case .exclusive = command.mode else { return nil }
+            guard case .digest = command.scriptMode, case .exclusive = command.mode else { return nil }
             switch command.verb {
             case .extend(let time): milliseconds = time
             case .release(.nothing) where command.entry == nil: milliseconds = nil

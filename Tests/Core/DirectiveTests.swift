@@ -140,11 +140,11 @@ import Testing
         try play(nodes: 1) { script in
             var nodes = script.engine.nodes
             var batch = Batch(context: script.context)
-            var spellings = [0, 1].map { _ in nodes.spelling(ofAcquireFor: mode, on: NodeSet(0), at: script.now) }
+            var spellings = [0, 1].map { _ in nodes.scriptMode(ofAcquireFor: mode, on: NodeSet(0), at: script.now) }
             nodes.broadcast(Command(asking: .key), to: NodeSet(0), purpose: .none, &batch)
             _ = nodes.match(
                 .error("NOSCRIPT"), of: 0, try #require(script.connection(0)), isWanted: { _ in false }, &batch)
-            spellings.append(nodes.spelling(ofAcquireFor: mode, on: NodeSet(0), at: script.now))
+            spellings.append(nodes.scriptMode(ofAcquireFor: mode, on: NodeSet(0), at: script.now))
             #expect(spellings == [.source, .digest, .source])
         }
     }

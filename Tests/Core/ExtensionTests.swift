@@ -114,7 +114,7 @@ import Testing
                 let command = script.sent(node).last
                 #expect(command?.operation == .verb(.extend(milliseconds: 20_000)))
                 #expect(command?.ownerID == script.sent(node)[0].ownerID)
-                #expect(command?.spelling == .digest)
+                #expect(command?.scriptMode == .digest)
             }
         }
     }

@@ -28,7 +28,7 @@ import Testing
             raise(times: 2, script)
             script.reply(0, .error("NOSCRIPT"))
             #expect(
-                script.unanswered(0).map(\.spelling) == [.source]
+                script.unanswered(0).map(\.scriptMode) == [.source]
                     && script.unanswered(0).last?.verb == .raise(to: 20_001))
         }
     }
@@ -568,10 +568,10 @@ import Testing
         play(nodes: 1) { script in
             script.acquire(wallClock: 5_000)
             script.reply(0, .error("NOSCRIPT No matching script"))
-            #expect(script.unanswered(0).map(\.spelling) == [.source])
+            #expect(script.unanswered(0).map(\.scriptMode) == [.source])
             script.reply(0, .tooLow(9_000))
             script.reply(0, .error("NOSCRIPT No matching script"))
-            #expect(script.unanswered(0).map(\.spelling) == [.source])
+            #expect(script.unanswered(0).map(\.scriptMode) == [.source])
             script.reply(0, .granted)
             #expect(token(script.news()) == 9_001)
         }
@@ -597,7 +597,7 @@ import Testing
             script.acquire(wallClock: 5_000)
             script.reply(0...1, .granted)
             script.reply(2, .error("NOSCRIPT No matching script"))
-            #expect(script.unanswered(2).map(\.spelling) == [.source])
+            #expect(script.unanswered(2).map(\.scriptMode) == [.source])
         }
     }
 

@@ -131,7 +131,7 @@ struct FirstAndLastTests {
             script.advance(by: .milliseconds(100))
             script.shutdown()
             script.advance(by: .milliseconds(100))
-            #expect(script.sent(0).filter(\.isRelease).map(\.spelling) == [.digest, .source])
+            #expect(script.sent(0).filter(\.isRelease).map(\.scriptMode) == [.digest, .source])
         }
     }
 

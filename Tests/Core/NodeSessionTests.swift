@@ -800,9 +800,9 @@ import Testing
             let lock = script.hold()
             script.release(lock)
             var command = try #require(script.sent(0).last)
-            #expect(command.spelling == .digest)
+            #expect(command.scriptMode == .digest)
             script.reply(0, unknown)
-            command.spelling = .source
+            command.scriptMode = .source
             #expect(script.unanswered(0) == [command])
             #expect(script.news() == [])
             script.reply(0, .granted)
@@ -846,7 +846,7 @@ import Testing
             script.advance(by: .milliseconds(150))
             #expect(script.news() == [.released(lock)])
             script.reply(0, unknown)
-            #expect(script.unanswered(0).map(\.spelling) == [.source])
+            #expect(script.unanswered(0).map(\.scriptMode) == [.source])
             script.advance(by: .milliseconds(150))
             script.reply(0, .granted)
         }

@@ -33,7 +33,7 @@ import Testing
             script.advance(to: start + .milliseconds(1_000))
             #expect(script.sent(4).count == 1)
             #expect(script.sent(4)[0].ownerID == script.sent(0)[0].ownerID)
-            #expect(script.sent(4)[0].spelling == .source)
+            #expect(script.sent(4)[0].scriptMode == .source)
             let left = repairs(script, 4)[0]
             #expect((9_000...9_750).contains(left), "the ttl, less the fortieth to twentieth that has passed")
             script.reply(4, .granted)

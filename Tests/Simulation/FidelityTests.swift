@@ -111,7 +111,7 @@ struct MemoryTests {
             var command = Command(
                 .verb(.acquire(milliseconds: milliseconds, .numbered(5))), key: SimulatedNode.key(of: resource),
                 token: OwnerID(using: &generator))
-            command.spelling = .source
+            command.scriptMode = .source
             _ = node.execute(command, attempt: 0, connection: 0, at: 0)
         }
         return node

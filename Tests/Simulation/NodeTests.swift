@@ -30,7 +30,7 @@ struct NodeTests {
         var command = Command(
             .verb(.acquire(milliseconds: 60_000, .numbered(7))), key: SimulatedNode.key(of: 0),
             token: OwnerID(using: &generator))
-        command.spelling = .source
+        command.scriptMode = .source
         #expect(node.execute(command, attempt: 0, connection: 0, at: 0).answer == .granted)
 
         #expect(server.command("CONFIG", "SET", "maxmemory-policy", policy.rawValue) == .status("OK"))

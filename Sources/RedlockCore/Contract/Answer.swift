@@ -69,7 +69,7 @@ package struct NodeError: Error, Hashable, Sendable {
         case denied
         /// The server takes no writes, because it is a replica.
         case replica
-        /// The server lacks the script, or a cheaper way to send the command has failed. It must be sent the command again, with ``Command/Spelling/source``.
+        /// The server lacks the script, or a cheaper way to send the command has failed. It must be sent the command again, with ``Command/ScriptMode/source``.
         case unknownScript
         /// The server's reply is no answer to the command.
         case invalid

@@ -12,7 +12,7 @@ package struct Command: Hashable, Sendable {
     }
 
     /// How a script is sent: as its digest, or as its source to a node that does not know it.
-    package enum Spelling: Hashable, Sendable {
+    package enum ScriptMode: Hashable, Sendable {
         case digest
         case source
     }
@@ -20,7 +20,7 @@ package struct Command: Hashable, Sendable {
     package var operation: Operation
     package var key: [UInt8]
     package var ownerID: OwnerID
-    package var spelling: Spelling
+    package var scriptMode: ScriptMode
     package var mode: Mode
     /// For an acquire or a release. Nil for a request that comes after all waiters, and does not join them. A store without
     /// queues ignores it.
@@ -41,8 +41,8 @@ package struct Command: Hashable, Sendable {
         // come after the release of its key, and a release that leaves something must not come after the end of its key.
         // So both are sent as source from the start. They are rare.
         switch operation {
-        case .verb(.repair), .verb(.release(.lock)), .verb(.release(.completionRecord)): spelling = .source
-        default: spelling = .digest
+        case .verb(.repair), .verb(.release(.lock)), .verb(.release(.completionRecord)): scriptMode = .source
+        default: scriptMode = .digest
         }
     }
 

@@ -349,8 +349,8 @@ extension NodeSession {
     var releasesInFull: [Command] {
         (0..<unanswered.count).compactMap {
             var command = unanswered[$0].command
-            guard command.isRelease, command.spelling == .digest else { return nil }
-            command.spelling = .source
+            guard command.isRelease, command.scriptMode == .digest else { return nil }
+            command.scriptMode = .source
             return command
         }
     }
@@ -477,8 +477,8 @@ extension NodeSession {
     mutating func resend(_ entry: Entry, isWanted: Bool, isLate: Bool, at context: borrowing Context) -> Command? {
         precondition(connection != nil, "a command is repeated on its own connection")
         var again = entry
-        guard again.command.spelling == .digest, isWanted else { return nil }
-        again.command.spelling = .source
+        guard again.command.scriptMode == .digest, isWanted else { return nil }
+        again.command.scriptMode = .source
         again.sentAt = context.now
         again.deadline = context.now + context.parameters.nodeTimeout
         if isLate { again.broadcast = nil }

@@ -230,7 +230,7 @@ extension Nodes {
 
     /// How to send an acquire that joins a wait queue: as source the first time on a connection. If a node does not know the script,
     /// the others may refuse the attempt before it is sent again. Then the request would have no entry there.
-    mutating func spelling(ofAcquireFor mode: Mode, on targets: NodeSet, at now: Instant) -> Command.Spelling {
+    mutating func scriptMode(ofAcquireFor mode: Mode, on targets: NodeSet, at now: Instant) -> Command.ScriptMode {
         let known = mode.hasSharedHolders ? haveSource.sharedHolders : haveSource.locks
         let new = targets.subtracting(known).filter { isUsable($0, at: now) }
         if mode.hasSharedHolders { haveSource.sharedHolders = known.union(new) } else { haveSource.locks = known.union(new) }

@@ -71,7 +71,7 @@ extension Requests {
         command.entry = queue?.entry
         // A first attempt that nobody seems to contend must not overtake a release that has to be sent again.
         if queue?.entry.milliseconds ?? 0 > 0, locks[index].attemptNumber > 1 || waiting.isListening {
-            command.spelling = nodes.spelling(ofAcquireFor: command.mode, on: nodes.all, at: batch.now)
+            command.scriptMode = nodes.scriptMode(ofAcquireFor: command.mode, on: nodes.all, at: batch.now)
         }
         askAllNodes(command, index, &nodes, &waiting, &batch)
     }

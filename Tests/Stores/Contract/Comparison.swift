@@ -136,8 +136,8 @@ extension Comparison {
                 let (before, answers) = (wall, try ask(open, over: links[client]))
                 var again: [Command] = []
                 for (var command, real) in zip(open, answers) {
-                    guard real.errorKind != .unknownScript || command.spelling == .source else {
-                        command.spelling = .source
+                    guard real.errorKind != .unknownScript || command.scriptMode == .source else {
+                        command.scriptMode = .source
                         again.append(command)
                         continue
                     }
@@ -182,7 +182,7 @@ extension Comparison {
         let takes = zip(story.names, [Int64(600_000), 5_000]).map { name, ttl in
             var command = Command(
                 .verb(.acquire(milliseconds: ttl, .numbered(5))), key: name, ownerID: OwnerID(number: random.next()))
-            command.spelling = .source
+            command.scriptMode = .source
             return command
         }
         if try !compare(takes) { try beginStory() }

@@ -66,7 +66,7 @@ extension Story {
         let choice = Int.random(in: 0..<20, using: &random)
         guard choice >= 3 else { return Command(asking: .key, key: random.choose(names)) }
         var command = takes.isEmpty || choice < 10 ? take(ttl, number, &random) : followUp(ttl, number, &random)
-        if Bool.random(using: &random) { command.spelling = .source }
+        if Bool.random(using: &random) { command.scriptMode = .source }
         if command.isAcquire || command.verb == .release() { command.entry = entry(&random) }
         return command
     }

@@ -31,7 +31,7 @@ import Testing
     func scriptMode() {
         var command = Command(.verb(.release()), key: [UInt8]("k".utf8), ownerID: ownerID)
         #expect(bytes(command).contains("EVALSHA\r\n$40\r\n" + Script.release.digest))
-        command.spelling = .source
+        command.scriptMode = .source
         #expect(bytes(command).contains(Script.release.source))
     }
 
@@ -92,7 +92,7 @@ import Testing
             #expect(text(formatter.format(command)) == bytes(command), "\(operation)")
         }
         var command = Command(.verb(.release()), key: [UInt8]("k".utf8), ownerID: ownerID)
-        command.spelling = .source
+        command.scriptMode = .source
         #expect(text(formatter.format(command)) == bytes(command))
     }
 

@@ -31,7 +31,7 @@ import Testing
     @Test("A command of another form ends the run, and no command passes another")
     func forms() {
         var again = commands(.release(), 3)
-        for index in again.indices { again[index].spelling = .source }
+        for index in again.indices { again[index].scriptMode = .source }
         let all = [
             commands(.acquire(milliseconds: 9), 1), commands(.release(), 4), commands(.acquire(milliseconds: 9), 1),
             commands(.release(), 4), commands(.extend(milliseconds: 8), 6),

@@ -45,7 +45,7 @@ extension LocalCluster {
             }
         }
         var (command, formatter) = (command, CommandFormatter())
-        command.spelling = .source
+        command.scriptMode = .source
         let client = try? BlockingClient(port: nodes[0].port)
         return Answer(reply(client?.send(formatted: formatter.format(command).bytes)), to: command.verb!)
     }
