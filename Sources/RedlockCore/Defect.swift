@@ -41,7 +41,7 @@ package enum Defect: String, Sendable, CaseIterable {
     case retryInThePast = "retry-in-the-past"
 
     // Load
-    case noWindow = "no-window"
+    case noInFlightLimit = "no-window"
     case noSpreading = "no-spreading"
     case acquiresFirst = "acquires-first"
     case extensionsFirst = "extensions-first"

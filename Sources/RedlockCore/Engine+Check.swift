@@ -10,7 +10,7 @@ package enum Invariant: String, CaseIterable, Sendable {
     case heldCount = "the count of leases is that of the held requests"
     case lostList = "the list of lost leases is that of the lost requests"
     case backlog = "every request in the backlog has something to send"
-    case room = "nothing waits in the backlog while the nodes have room"
+    case capacity = "nothing waits in the backlog while the nodes have capacity"
     case demand = "the nodes listen if and only if a resource is watched"
     case subscriptions = "every subscription has a connection"
 }
@@ -40,7 +40,7 @@ extension Engine {
         guard census.queuesWithoutHead == 0 else { return .head }
         guard nodes.wantsSubscriptions == waiting.isListening else { return .demand }
         guard census.subscribed.allSatisfy({ nodes.isListening($0) }) else { return .subscriptions }
-        guard requests.backlog.isEmpty || !nodes.hasRoom(policy, waitsForStalled: true) else { return .room }
+        guard requests.backlog.isEmpty || !nodes.hasCapacity(policy, waitsForStalled: true) else { return .capacity }
         return checkRequests(against: census)
     }
 
@@ -52,8 +52,8 @@ extension Engine {
             guard requests.deadlines[index] == (isUsed ? machine.deadline(policy) : .distantFuture) else {
                 return .deadline
             }
-            let waitsForRoom = requests.backlog.hasAttempt(index)
-            if waitsForRoom || requests.backlog.hasExtension(index), !requests.needsRoom(index) { return .backlog }
+            let waitsForCapacity = requests.backlog.hasAttempt(index)
+            if waitsForCapacity || requests.backlog.hasExtension(index), !requests.needsCapacity(index) { return .backlog }
             guard isUsed else { continue }
             let contends = machine.readAttempt { $0.adoption == nil } ?? true
             let standing = contends ? machine.standing : nil

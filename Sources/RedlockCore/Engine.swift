@@ -32,7 +32,7 @@ package struct Engine: Sendable {
             (1...Limits.nodes).contains(parameters.nodes), "1 to \(Limits.nodes) nodes, not \(parameters.nodes)")
         policy = Policy(parameters, defect: defect)
         reports = parameters.reports
-        nodes = Nodes(count: parameters.nodes, window: parameters.window)
+        nodes = Nodes(count: parameters.nodes, inFlightLimit: parameters.inFlightLimit)
         requests = Requests(policy: policy)
     }
 

@@ -136,7 +136,7 @@ package enum Report: Sendable {
     case largerMaximumTTL(node: Int, Nanoseconds)
     /// ``Limits/owedReleasesPerNode`` was reached, so a key is left to its TTL.
     case releaseDropped(node: Int)
-    /// A request was refused, or a lease was lost, while it waited for room at the nodes. Once, until nothing waits.
+    /// A request was refused, or a lease was lost, while it waited for capacity at the nodes. Once, until nothing waits.
     case overloaded
     /// The node's user may not subscribe, or may not publish. Once.
     case notificationsDenied(node: Int, reason: String)

@@ -44,11 +44,11 @@ package enum Limits {
     /// Commands that wait for one node: unanswered, or queued until it is connected. Beyond this, votes fail at once.
     package static let commandsPerNode = 65_536
 
-    /// The least and the greatest ``Window`` of a node, in commands. At a round trip of 50 ms, the greatest allows 40,000
+    /// The least and the greatest ``InFlightLimit`` of a node, in commands. At a round trip of 50 ms, the greatest allows 40,000
     /// commands a second.
-    package static let window = 64...2_048
+    package static let inFlightLimit = 64...2_048
 
-    /// How long an attempt may wait for room at the nodes although its request has less time to wait, in node timeouts.
+    /// How long an attempt may wait for capacity at the nodes although its request has less time to wait, in node timeouts.
     package static let timeoutsInBacklog: Int64 = 4
 
     /// Instants in a third of the TTL over which first extensions are spread. Leases that share an instant share a write.

@@ -15,8 +15,8 @@ package struct Parameters: Sendable {
     package var connectTimeout: Nanoseconds = .seconds(1)
     /// How long a connection with unanswered commands may stay silent before it is closed and dialled again.
     package var silenceTimeout: Nanoseconds = .seconds(2)
-    /// The least and the greatest ``Window`` of a node, in commands. Only tests and the simulator change it.
-    package var window = Limits.window
+    /// The least and the greatest ``InFlightLimit`` of a node, in commands. Only tests and the simulator change it.
+    package var inFlightLimit = Limits.inFlightLimit
     /// By how much the rates of clocks may differ, in parts per million of the TTL.
     package var driftPartsPerMillion: Int64 = 10_000
     package var retryDelay: Nanoseconds = .milliseconds(100)

@@ -230,8 +230,8 @@ package struct Rules: Sendable {
 
     // MARK: Load
 
-    /// Whether attempts and extensions wait in this process while the nodes have no room.
-    var keepsToWindows: Bool { defect != .noWindow }
+    /// Whether attempts and extensions wait in this process while the nodes have no capacity.
+    var keepsToLimits: Bool { defect != .noInFlightLimit }
 
     /// Whether the first extension of the backlog comes before its first attempt. They take turns until half of the time from the
     /// lease's last round to its loss has passed. So a process gets new leases only while half of its speed would keep the old ones.

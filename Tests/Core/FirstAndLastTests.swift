@@ -93,10 +93,10 @@ struct FirstAndLastTests {
         }
     }
 
-    @Test("A first request beyond the window waits for the first connection too")
-    func beyondWindow() {
+    @Test("A first request beyond the in-flight limit waits for the first connection too")
+    func beyondInFlightLimit() {
         play(nodes: 1, connected: false) {
-            $0.window = 1...1
+            $0.inFlightLimit = 1...1
         } script: { script in
             let locks = ["a", "b"].map { script.acquire($0) }
             script.advance(by: .milliseconds(900))

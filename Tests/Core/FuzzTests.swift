@@ -106,7 +106,7 @@ private struct Fuzzer {
         parameters.retryDelay = .milliseconds(20)
         parameters.retryJitter = .milliseconds(20)
         parameters.silenceTimeout = .milliseconds(500)
-        if seed.isMultiple(of: 3) { parameters.window = 1...4 }
+        if seed.isMultiple(of: 3) { parameters.inFlightLimit = 1...4 }
         script = Script(parameters, seed: seed, at: location)
     }
 

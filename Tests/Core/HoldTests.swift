@@ -178,7 +178,7 @@ import Testing
 
     // MARK: Extensions
 
-    @Test("Only the regular extension of a lease begins anew after it has waited for room")
+    @Test("Only the regular extension of a lease begins anew after it has waited for capacity")
     func admitted() throws {
         let starts = try [(10, 0), (10, 1), (20, 0)].map { seconds, callers in
             var hold = try hold { $0.extendsItself = true }

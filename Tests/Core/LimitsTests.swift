@@ -80,8 +80,8 @@ import Testing
     @Test("The vote of an overloaded node fails at once")
     func overload() {
         play(nodes: 1) {
-            // Otherwise the attempt would wait for room.
-            $0.window = Int.max...Int.max
+            // Otherwise the attempt would wait for capacity.
+            $0.inFlightLimit = Int.max...Int.max
         } script: { script in
             script.fill(0, with: .verb(.acquire(milliseconds: 1_000)), times: Limits.commandsPerNode)
             let lock = script.acquire()
@@ -101,14 +101,14 @@ import Testing
     }
 
     @Test("A release is reported as dropped only if its node is owed too many", arguments: [0, 1])
-    func droppedRelease(room: Int) {
+    func droppedRelease(capacity: Int) {
         play(nodes: 1) { script in
             let lock = script.hold()
             script.disconnect(0)
-            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode - room)
+            script.fill(0, with: .verb(.release()), times: Limits.owedReleasesPerNode - capacity)
             script.release(lock)
             let dropped = script.reports.count { if case .releaseDropped(0) = $0 { true } else { false } }
-            #expect(dropped == 1 - room)
+            #expect(dropped == 1 - capacity)
         }
     }
 

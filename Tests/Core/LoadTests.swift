@@ -4,7 +4,7 @@ import Testing
 
 /// More requests than the nodes answer at once, and a process that is late.
 @Suite struct LoadTests {
-    private func narrow(_ parameters: inout Parameters) { parameters.window = 1...1 }
+    private func narrow(_ parameters: inout Parameters) { parameters.inFlightLimit = 1...1 }
 
     private func names(_ commands: [Command]) -> [String] { commands.map { String(decoding: $0.key, as: UTF8.self) } }
 
@@ -20,16 +20,16 @@ import Testing
         return lock
     }
 
-    // MARK: Stalled nodes, and the end of a wait for room
+    // MARK: Stalled nodes, and the end of a wait for capacity
 
-    @Test("A stall refuses a new request at once, but not those that wait for room")
+    @Test("A stall refuses a new request at once, but not those that wait for capacity")
     func stallAndBacklog() {
-        play(nodes: 1, { $0.window = 4...4 }) { script in
+        play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
             script.acquire("a")
             script.advance(by: .milliseconds(100))
             #expect(script.refusal(of: script.acquire("b"))?.reason == .unavailable)
         }
-        play(nodes: 1, { $0.window = 4...4 }) { script in
+        play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
             let last = ["a", "b", "c", "d", "e"].map { script.acquire($0) }[4]
             script.advance(by: .milliseconds(100))
             for _ in 0..<3 { script.reply(0, .granted) }
@@ -38,9 +38,9 @@ import Testing
         }
     }
 
-    @Test("The backlog waits until a stalled node has answered all that timed out, although its window has room before")
-    func roomDuringStall() {
-        play(nodes: 1, { $0.window = 4...4 }) { script in
+    @Test("The backlog waits until a stalled node has answered all that timed out, although its in-flight limit has capacity before")
+    func capacityDuringStall() {
+        play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
             for key in ["a", "b", "c", "d", "e"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
             // Four attempts time out, and then their releases.
             script.advance(by: .milliseconds(250))
@@ -52,8 +52,8 @@ import Testing
         }
     }
 
-    @Test("A request that gets no room is refused with the votes of all nodes")
-    func votesWithoutRoom() {
+    @Test("A request that gets no capacity is refused with the votes of all nodes")
+    func votesWithoutCapacity() {
         play(nodes: 3, narrow) { script in
             script.acquire("a")
             let lock = script.acquire("b")
@@ -62,7 +62,7 @@ import Testing
         }
     }
 
-    @Test("A front waits only briefly for room if a request behind it is overdue, and so does its successor")
+    @Test("A front waits only briefly for capacity if a request behind it is overdue, and so does its successor")
     func hurried() {
         play(nodes: 1, narrow) { script in
             func wait(_ lock: LockID) -> Nanoseconds { script.engine.requests.deadlines[Int(lock.index)] - script.now }
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test("An extension that waited for room asks the nodes for its own ttl, by which its validity is counted")
+    @Test("An extension that waited for capacity asks the nodes for its own ttl, by which its validity is counted")
     func ttlInBacklog() {
         play(nodes: 1, narrow) { script in
             let lock = hold("a", script)
@@ -99,9 +99,9 @@ import Testing
         }
     }
 
-    @Test("The end of the maximum hold is no overload, although an extension waits for room")
+    @Test("The end of the maximum hold is no overload, although an extension waits for capacity")
     func maximumHoldInBacklog() {
-        play(nodes: 1, { ($0.window, $0.nodeTimeout, $0.silenceTimeout) = (1...1, .seconds(60), .seconds(60)) }) {
+        play(nodes: 1, { ($0.inFlightLimit, $0.nodeTimeout, $0.silenceTimeout) = (1...1, .seconds(60), .seconds(60)) }) {
             script in
             let lock = script.hold(maximumHold: .seconds(5))
             script.acquire("b")
@@ -111,7 +111,7 @@ import Testing
         }
     }
 
-    @Test("First extensions are spread as soon as the leases fill the least window")
+    @Test("First extensions are spread as soon as the leases fill the least in-flight limit")
     func firstSpread() {
         play(nodes: 1, narrow) { script in
             let times = ["a", "b"].map {
@@ -121,10 +121,10 @@ import Testing
         }
     }
 
-    // MARK: The window
+    // MARK: The in-flight limit
 
-    @Test("Attempts wait until a quorum has room, and the slowest node does not set the pace")
-    func quorumHasRoom() {
+    @Test("Attempts wait until a quorum has capacity, and the slowest node does not set the pace")
+    func quorumHasCapacity() {
         play(nodes: 3, narrow) { script in
             script.acquire("a")
             script.acquire("b")
@@ -136,7 +136,7 @@ import Testing
         }
     }
 
-    @Test("A node that is away has no room to give")
+    @Test("A node that is away has no capacity to give")
     func nodeAway() {
         play(nodes: 3, narrow) { script in
             script.disconnect(2)
@@ -147,7 +147,7 @@ import Testing
         }
     }
 
-    @Test("An outage is reported at once, also to requests that wait for room")
+    @Test("An outage is reported at once, also to requests that wait for capacity")
     func outage() {
         play(nodes: 1, narrow) { script in
             script.acquire("a")
@@ -158,10 +158,10 @@ import Testing
         }
     }
 
-    @Test("A stall does not fail the requests that wait for room")
+    @Test("A stall does not fail the requests that wait for capacity")
     func stall() {
         play(nodes: 1) {
-            $0.window = 2...2
+            $0.inFlightLimit = 2...2
         } script: { script in
             for key in ["a", "b", "c"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
             script.advance(by: .milliseconds(100))
@@ -171,11 +171,11 @@ import Testing
         }
     }
 
-    @Test("A window doubles with each round trip of prompt answers, up to its limit")
+    @Test("An in-flight limit doubles with each round trip of prompt answers, up to its limit")
     func growth() {
-        #expect(Parameters(nodes: 1).window == 64...2_048)
+        #expect(Parameters(nodes: 1).inFlightLimit == 64...2_048)
         play(nodes: 1) {
-            $0.window = 4...32
+            $0.inFlightLimit = 4...32
         } script: { script in
             for key in 0..<100 { script.acquire("\(key)") }
             var sizes: [Int] = []
@@ -187,34 +187,34 @@ import Testing
         }
     }
 
-    @Test("A window grows with distance, not with queueing, and a stall halves it")
+    @Test("An in-flight limit grows with distance, not with queueing, and a stall halves it")
     func size() {
-        var window = Window(2...100)
+        var inFlightLimit = InFlightLimit(2...100)
         for delay: Int64 in [60, 61, 69, 69] {
-            window.answered(after: .milliseconds(delay), timeout: .milliseconds(100))
+            inFlightLimit.answered(after: .milliseconds(delay), timeout: .milliseconds(100))
         }
-        #expect(window.size == 6)
-        window.answered(after: .milliseconds(70), timeout: .milliseconds(100))
-        #expect(window.size == 6)
-        window.stalled()
-        #expect(window.size == 3)
-        window.stalled()
-        #expect(window.size == 2)
+        #expect(inFlightLimit.size == 6)
+        inFlightLimit.answered(after: .milliseconds(70), timeout: .milliseconds(100))
+        #expect(inFlightLimit.size == 6)
+        inFlightLimit.stalled()
+        #expect(inFlightLimit.size == 3)
+        inFlightLimit.stalled()
+        #expect(inFlightLimit.size == 2)
     }
 
-    @Test("A stall halves the window once, however many commands time out")
+    @Test("A stall halves the in-flight limit once, however many commands time out")
     func oneStall() {
         play(nodes: 1) { script in
-            var window = Window(2...16)
-            for _ in 0..<14 { window.answered(after: .zero, timeout: .seconds(1)) }
-            var session = NodeSession(window: window)
+            var inFlightLimit = InFlightLimit(2...16)
+            for _ in 0..<14 { inFlightLimit.answered(after: .zero, timeout: .seconds(1)) }
+            var session = NodeSession(inFlightLimit: inFlightLimit)
             let connection = ConnectionID(number: 1)
             _ = session.connect(connection, at: script.context)
             _ = session.connected(connection, at: script.context)
             for _ in 0..<3 { _ = session.submit(.init(Command(asking: .clock), at: script.context)) }
             script.pause(for: script.engine.policy.parameters.nodeTimeout)
             while session.onTimer(at: script.context, isHolding: false) != nil {}
-            #expect(session.window.size == 8)
+            #expect(session.inFlightLimit.size == 8)
         }
     }
 
@@ -294,7 +294,7 @@ import Testing
         }
     }
 
-    @Test("A request that finds no room is refused as overloaded after four node timeouts, with one report")
+    @Test("A request that finds no capacity is refused as overloaded after four node timeouts, with one report")
     func refusal() {
         play(nodes: 1, narrow) { script in
             script.acquire("sent")
@@ -384,7 +384,7 @@ import Testing
         #expect(lost.count == 2)
     }
 
-    @Test("A request without a wait does not share the long wait for room of the request ahead of it")
+    @Test("A request without a wait does not share the long wait for capacity of the request ahead of it")
     func overdue() {
         play(nodes: 1, narrow) { script in
             script.acquire("sent")
@@ -397,7 +397,7 @@ import Testing
         }
     }
 
-    @Test("A lease that is lost while its extension waits for room names the overload")
+    @Test("A lease that is lost while its extension waits for capacity names the overload")
     func loss() {
         play(nodes: 1) {
             narrow(&$0)
@@ -412,7 +412,7 @@ import Testing
         }
     }
 
-    @Test("Nothing is sent for a request that is cancelled, or a lease that is released, while it waits for room")
+    @Test("Nothing is sent for a request that is cancelled, or a lease that is released, while it waits for capacity")
     func keeping() {
         play(nodes: 1, narrow) { script in
             let lease = hold("a", script)
@@ -432,7 +432,7 @@ import Testing
             _ = hold("a", script)
             var engine = script.engine
             engine.requests.backlog.addExtension(0, due: script.now)
-            #expect(engine.check() == .room)
+            #expect(engine.check() == .capacity)
             script.acquire("b")
             engine = script.engine
             engine.requests.backlog.addExtension(0, due: script.now)
@@ -448,7 +448,7 @@ import Testing
             let locks = (0..<300).map { hold("\($0)", extendsItself: true, script) }
             let instants = locks.compactMap { script.engine.requests.locks[Int($0.index)].readHold(\.nextExtension) }
             let regular = script.now + .seconds(3)
-            #expect(instants.prefix(Limits.window.lowerBound).allSatisfy { $0 == regular })
+            #expect(instants.prefix(Limits.inFlightLimit.lowerBound).allSatisfy { $0 == regular })
             #expect(instants.allSatisfy { script.now < $0 && $0 <= regular })
             #expect(Set(instants).count == 5)
         }
@@ -503,9 +503,9 @@ import Testing
         }
     }
 
-    @Test("A window grows only while half of it is used", arguments: [1, 2])
+    @Test("An in-flight limit grows only while half of it is used", arguments: [1, 2])
     func growth(atOnce: Int) {
-        play(nodes: 1, { $0.window = 4...8 }) { script in
+        play(nodes: 1, { $0.inFlightLimit = 4...8 }) { script in
             for number in 0..<atOnce { script.acquire("first \(number)") }
             script.serve(0)
             for number in 0..<8 { script.acquire("\(number)") }

@@ -26,11 +26,11 @@ import Testing
         all["one extension is under way at a time"] = {
             for _ in 1...2 { _ = $0.hold.beginExtension(ttl: .seconds(1), callers: [], at: $0.batch.context) }
         }
-        all["an extension that waits for room has no votes"] = {
+        all["an extension that waits for capacity has no votes"] = {
             $0.hold.activity.extending = $0.round($0.hold.attempt.tally)
             _ = $0.hold.admitExtension(at: $0.batch.now)
         }
-        all["a request waits for room for one thing"] = {
+        all["a request waits for capacity for one thing"] = {
             $0.requests.backlog.addAttempt(0, requestedAt: $0.batch.now)
             $0.requests.backlog.addExtension(0, due: $0.batch.now)
         }
@@ -39,11 +39,11 @@ import Testing
             $0.requests.backlog.addAttempt(0, requestedAt: $0.batch.now)
         }
         all["only a lost lease leaves the list"] = { $0.requests.lostLeases.remove(0, $0.request) }
-        all["only an undecided request fails for lack of room"] = {
+        all["only an undecided request fails for lack of capacity"] = {
             $0.requests.locks[0] = $0.ended
-            $0.requests.failWithoutRoom(0, &$0.nodes, &$0.waiting, &$0.batch)
+            $0.requests.failWithoutCapacity(0, &$0.nodes, &$0.waiting, &$0.batch)
         }
-        all["a window has room for a command"] = { _ in _ = Window(0...1) }
+        all["an in-flight limit has room for a command"] = { _ in _ = InFlightLimit(0...1) }
         all["a command is written after its batch"] = {
             $0.session.wroteLate(since: .distantFuture, at: $0.batch.now, $0.policy)
         }

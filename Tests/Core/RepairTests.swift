@@ -423,7 +423,7 @@ extension RepairTests {
         func patiently(_ parameters: inout Parameters) {
             parameters.nodeTimeout = .seconds(20)
             parameters.silenceTimeout = .seconds(60)
-            parameters.window = Limits.window.upperBound...Limits.window.upperBound
+            parameters.inFlightLimit = Limits.inFlightLimit.upperBound...Limits.inFlightLimit.upperBound
         }
         play(nodes: 3, patiently) { script in
             _ = script.acquire(ttl: .seconds(100))

@@ -21,7 +21,7 @@ import Testing
     }
 
     private func connected() -> NodeSession {
-        var session = NodeSession(window: Window(1...4))
+        var session = NodeSession(inFlightLimit: InFlightLimit(1...4))
         _ = session.connect(Self.connection, at: at(0))
         session.connected(Self.connection, server(), at: at(0))
         return session
@@ -47,12 +47,12 @@ import Testing
     }
 
     @Test(
-        "The window does not grow by an answer that took a quarter of the node timeout", arguments: [24, 25] as [Int64])
-    func slowAnswerAndWindow(delay: Int64) {
+        "The in-flight limit does not grow by an answer that took a quarter of the node timeout", arguments: [24, 25] as [Int64])
+    func slowAnswerAndInFlightLimit(delay: Int64) {
         var session = connected()
         for _ in 0..<2 { _ = session.submit(entry()) }
         for time in [0, delay] { _ = session.answered(at: at(time)) }
-        #expect(session.window.size == (delay < 25 ? 3 : 2))
+        #expect(session.inFlightLimit.size == (delay < 25 ? 3 : 2))
     }
 
     @Test("A node counts as slow from when its time-out is noticed")
@@ -121,14 +121,14 @@ import Testing
         }
     }
 
-    @Test("A new connection begins with the least window")
-    func windowOfNewConnection() {
+    @Test("A new connection begins with the least in-flight limit")
+    func inFlightLimitOfNewConnection() {
         var session = connected()
         _ = session.submit(entry())
         _ = session.answered(at: at(0))
-        let grown = session.window.size
+        let grown = session.inFlightLimit.size
         disconnect(&session)
-        #expect(grown == 2 && session.window.size == 1)
+        #expect(grown == 2 && session.inFlightLimit.size == 1)
     }
 
     @Test("A shutdown waits only for releases, and repeats only those that were sent as a digest")

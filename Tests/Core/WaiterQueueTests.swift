@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test("uses no more space than the largest number of simultaneous waiters needs")
-    func room() {
+    func capacity() {
         var queue = WaiterQueue()
         let first = queue.append(waiter(0))
         for index in 1..<1_000 {

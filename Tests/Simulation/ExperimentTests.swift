@@ -77,7 +77,7 @@ struct ExperimentTests {
         #expect(try cell("outage", "2", "3 nodes").granted.count == 0)
     }
 
-    @Test("show that goodput does not fall when the offered load doubles, and that it falls without windows")
+    @Test("show that goodput does not fall when the offered load doubles, and that it falls without in-flight limits")
     func goodput() {
         func grants(at load: String, series: Int) -> Int {
             let point = Experiment.overload.points.firstIndex { $0.label == load } ?? -1

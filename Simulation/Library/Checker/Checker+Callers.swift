@@ -156,7 +156,7 @@ extension Checker {
         var connecting = max((clients[client].beganOnClock - deadline).count + options.connectTimeout, 0)
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
         if options.quarantineLength > 0, lastFaultAt >= 0 { connecting += 2 * options.connectTimeout }
-        // Split votes are repeated after the deadline. Each attempt may wait for room, and is followed by a pause.
+        // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause.
         let pauses = options.fallbackDelay(of: client) * Int64(attemptsOfCaller - 1)
         let bound = Nanoseconds(
             connecting + options.nodeTimeout * 8 * Int64(attemptsOfCaller) + pauses + WorldOptions.milliseconds(10))

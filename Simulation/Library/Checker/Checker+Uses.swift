@@ -87,7 +87,7 @@ extension Checker {
     // MARK: Several holders
 
     /// Whether one more client can hold the resource.
-    func hasRoom(_ resource: Int) -> Bool {
+    func hasCapacity(_ resource: Int) -> Bool {
         let count = holders.believers[resource].count
         return options.use(of: resource) == .permits ? count < options.permits : count == 0
     }

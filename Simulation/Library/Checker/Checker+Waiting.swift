@@ -22,7 +22,7 @@ extension Checker {
         }
         // A client quarantines a node whose clock is faster than it allows, for as long as this lasts.
         let isStarving =
-            hasRoom(resource) && activeFaults == 0 && clockRatesAgree && isWanted(resource)
+            hasCapacity(resource) && activeFaults == 0 && clockRatesAgree && isWanted(resource)
         if !isStarving || waits[resource].since < 0 { waits[resource].triedAt = now }
         if isStarving { checkWakeUp(resource) }
         waits[resource].since = isStarving ? now : -1

@@ -31,8 +31,8 @@ extension Clients {
     mutating func checkAndWrite(_ worker: Int, in delay: Int64, _ timeline: inout Timeline) {
         let left = workers[worker].validUntil - clientTime(workers[worker].client, at: timeline.now)
         // A second margin, for a holder with a slow clock and for the time between check and sending.
-        let room = Self.writeTime + max(Self.writeTime, options.checkToWrite)
-        guard !workers[worker].isLost, !workers[worker].isInDoubt, left.count > room else {
+        let capacity = Self.writeTime + max(Self.writeTime, options.checkToWrite)
+        guard !workers[worker].isLost, !workers[worker].isInDoubt, left.count > capacity else {
             return timeline.mark(.writeRefusedByCheck)
         }
         workers[worker].writesPending += 1

@@ -87,8 +87,8 @@ struct Clients {
         if options.lossMargin >= 0 { parameters.lossMargin = Nanoseconds(options.lossMargin) }
         parameters.maximumTTL = Nanoseconds(
             parameters.quarantines ? options.quarantineLength(of: client) : options.maximumTTL(of: client))
-        if options.window > 0 {
-            parameters.window = options.window...options.window * Limits.window.upperBound / Limits.window.lowerBound
+        if options.inFlightLimit > 0 {
+            parameters.inFlightLimit = options.inFlightLimit...options.inFlightLimit * Limits.inFlightLimit.upperBound / Limits.inFlightLimit.lowerBound
         }
         // Reports cost time. Every eighth seed has them, for the checker of their durations.
         parameters.reports = isTracing || schedule.seed.isMultiple(of: 8)

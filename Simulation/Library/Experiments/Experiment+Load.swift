@@ -6,9 +6,9 @@ extension Experiment {
         setting:
             "Five nodes take 60 ms for a command, so they can grant and release 167 locks in a run. One client asks "
             + "for different locks at a steady rate, does not wait, and releases each after 1 s; node timeout 200 ms. "
-            + "Its windows begin at one command, or are too large to matter.",
+            + "Its in-flight limits begin at one command, or are too large to matter.",
         axis: "offered load", points: [3, 6, 12, 24].map { Point("\($0 * 10) %", $0) },
-        series: [Series("with windows") { $0.window = 1 }, Series("without") { $0.window = 64 }], measure: .goodput,
+        series: [Series("with in-flight limits") { $0.inFlightLimit = 1 }, Series("without") { $0.inFlightLimit = 64 }], measure: .goodput,
         world: { world, workers in
             world.clients = 1
             world.workersPerClient = Int(workers)

@@ -93,8 +93,8 @@ struct Plot {
         let width = Self.width - Self.margin
         let values = panel.lines.flatMap { $0.values }.compactMap { $0 }
         // If all values are zero, error bars that fill the panel would look like data.
-        let room = values.allSatisfy { $0.value == 0 } ? 10.0 : 1
-        let highest = values.map { $0.interval.upperBound * room }.max() ?? 1
+        let capacity = values.allSatisfy { $0.value == 0 } ? 10.0 : 1
+        let highest = values.map { $0.interval.upperBound * capacity }.max() ?? 1
         let top = panel.top ?? Self.roundedUp(max(highest, 0.1))
         func x(_ point: Int) -> Double { left + width * (Double(point) + 0.5) / Double(labels.count) }
         func y(_ value: Double) -> Double { Self.top + Self.height * (1 - min(value / top, 1)) }

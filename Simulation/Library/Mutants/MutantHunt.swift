@@ -19,8 +19,8 @@ package struct MutantHunt: Sendable {
         schedule.removeFaultsOfNumbers()
         // Settings of single clients would undo the settings of the hunt.
         schedule.options.clientSettings = []
-        // A narrow window would hide kills too, because it delays commands.
-        schedule.options.window = 0
+        // A narrow in-flight limit would hide kills too, because it delays commands.
+        schedule.options.inFlightLimit = 0
         mutant.hunt(&schedule)
         if isBroken { schedule.mutant = mutant.name }
         return schedule

@@ -1,7 +1,7 @@
 import RedlockCore
 
 // Nodes with a rate of service, and one process that asks for many locks. The numbers are scaled down: 24 locks, and
-// windows from 2 commands.
+// in-flight limits from 2 commands.
 
 extension Scenario {
     static var loads: [Scenario] {
@@ -51,7 +51,7 @@ extension Mutant {
         return [
             fromDecision,
             without(
-                .noWindow, "every command is sent at once, however many wait for the nodes", killedBy: [.load],
+                .noInFlightLimit, "every command is sent at once, however many wait for the nodes", killedBy: [.load],
                 hunt: { $0.become("burst") }),
             without(
                 .noSpreading, "leases that were acquired together extend together", killedBy: [.load],
@@ -86,7 +86,7 @@ extension Schedule {
         options.clients = 1
         options.workersPerClient = Self.crowd
         options.resources = Self.crowd
-        options.window = 2
+        options.inFlightLimit = 2
         options.hasCapacity = true
         options.nodeTimeout = WorldOptions.milliseconds(nodeTimeout)
         options.ttl = WorldOptions.milliseconds(6_000)
@@ -120,7 +120,7 @@ extension Schedule {
         acquireOwn(1..<Self.crowd, at: 2_050, wait: 5_000)
     }
 
-    /// Acquires leases one after the other, so that the windows stay small.
+    /// Acquires leases one after the other, so that the in-flight limits stay small.
     private mutating func holdOwn(_ workers: Range<Int>) {
         for worker in workers { acquireOwn(worker..<worker + 1, at: Double(100 + 5 * worker)) }
     }
@@ -134,7 +134,7 @@ extension Schedule {
 
     fileprivate mutating func askBesideUrgentLeases() {
         crowdNodes(service: 110, from: 250, for: 4_000, nodeTimeout: 800)
-        options.window = 1
+        options.inFlightLimit = 1
         holdOwn(0..<10)
         acquireOwn(10..<Self.crowd, at: 2_200, wait: 5_000)
     }

@@ -257,7 +257,7 @@ extension WorldOptions {
         otherExtensions = random.choose([0, 0, 300, 1_000])
         bodies = random.choose([0, 500, 1_000])
         logTime = random.choose([0, Self.milliseconds(random.within(1...2_000))])
-        window = random.choose([0, 0, 0, 0, 1, 2])
+        inFlightLimit = random.choose([0, 0, 0, 0, 1, 2])
     }
 
     /// Draws few nodes, as most users have, and long holds. In half of the worlds, all clients but the first are short-lived.
@@ -324,12 +324,12 @@ extension ClientSettings {
     /// Draws settings: each number is the world's, or another valid one.
     init(random: inout Randomness, _ world: WorldOptions) {
         self.init()
-        let room = 8 * world.delay + 2 * world.jitter
+        let capacity = 8 * world.delay + 2 * world.jitter
         let shortest = min(max(world.nodeTimeout * 3, WorldOptions.milliseconds(100)), world.ttl)
         func microseconds(_ nanoseconds: Int64) -> Int64 { nanoseconds / 1_000 * 1_000 }
         if random.chance(perMille: 500) { ttl = microseconds(random.within(shortest...world.ttl)) }
         if random.chance(perMille: 300) {
-            nodeTimeout = microseconds(random.within(min(room + 1_000_000, world.nodeTimeout)...world.nodeTimeout))
+            nodeTimeout = microseconds(random.within(min(capacity + 1_000_000, world.nodeTimeout)...world.nodeTimeout))
         }
         if random.chance(perMille: 300) {
             fallbackDelay = microseconds(random.within(world.fallbackDelay / 4...world.fallbackDelay))

@@ -36,7 +36,7 @@ extension WorldOptions {
             "uses": uses.isEmpty ? nil : .array(uses.map { .string($0.rawValue) }),
             "permits": permits == Self().permits ? nil : JSON(permits),
             "lying_lines": lyingLines == 0 ? nil : JSON(lyingLines),
-            "window": window == 0 ? nil : JSON(window), "has_capacity": hasCapacity ? true : nil,
+            "in_flight_limit": inFlightLimit == 0 ? nil : JSON(inFlightLimit), "has_capacity": hasCapacity ? true : nil,
             "write_delay_us": writeDelay == 0 ? nil : time(writeDelay), "scripted": .bool(scripted),
         ])
     }
@@ -82,7 +82,7 @@ extension WorldOptions {
         cancelled = try record.optionalNumber("cancelled_per_mille", 0...1_000) ?? cancelled
         permits = Int(try record.optionalNumber("permits", 1...64) ?? Int64(permits))
         lyingLines = Int(try record.optionalNumber("lying_lines", 0...15) ?? 0)
-        window = Int(try record.optionalNumber("window", 0...64) ?? 0)
+        inFlightLimit = Int(try record.optionalNumber("in_flight_limit", 0...64) ?? 0)
         try set(&writeDelay, "write_delay_us")
         hasCapacity = try record.optionalBool("has_capacity") ?? false
         scripted = try record.optionalBool("scripted") ?? false
@@ -134,7 +134,7 @@ extension WorldOptions {
         "visits_first", "think_us", "wait_us",
         "node_rates_ppb", "client_rates_ppb", "fenced_clients", "late_writes_per_mille", "wall_skew_us", "views",
         "rollout", "client_settings", "log_time_us", "maximum_hold_per_mille", "maximum_attempts_per_mille",
-        "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_lines", "window", "has_capacity",
+        "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_lines", "in_flight_limit", "has_capacity",
         "scripted", "write_delay_us",
     ]
 }

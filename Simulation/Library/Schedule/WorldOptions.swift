@@ -38,8 +38,8 @@ package struct WorldOptions: Hashable, Sendable {
     package var retryDelay = milliseconds(50)
     package var retryJitter = milliseconds(50)
     package var fallbackDelay = milliseconds(1_000)
-    /// The least window of a client for a node, in commands; zero for the library's. The greatest keeps its ratio to it.
-    package var window = 0
+    /// The least in-flight limit of a client for a node, in commands; zero for the library's. The greatest keeps its ratio to it.
+    package var inFlightLimit = 0
     /// How long after its decision a client writes a command.
     package var writeDelay: Int64 = 0
     /// Whether the nodes can serve all requests in time, and no two want the same resource. Then none may fail.

@@ -76,7 +76,7 @@ struct NodeSession: Sendable {
     var quarantineEnd: Instant?
     var warnings: Set<Warning> = []
     var clock = ClockWatch()
-    private(set) var window: Window
+    private(set) var inFlightLimit: InFlightLimit
     private var probedAt = Instant.distantPast
     /// Whether the next probe reads back a record that this client has written.
     private var isReadingBack = false
@@ -98,9 +98,9 @@ struct NodeSession: Sendable {
     /// The outage that was reported last; nil while there is a connection, and before the first one.
     private var reportedOutage: Outage?
 
-    init(node: Int = 0, window: Window = Window()) {
+    init(node: Int = 0, inFlightLimit: InFlightLimit = InFlightLimit()) {
         self.node = node
-        self.window = window
+        self.inFlightLimit = inFlightLimit
     }
 
     /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
@@ -125,7 +125,7 @@ struct NodeSession: Sendable {
     var firstDialDeadline: Instant? {
         if isFirstDial, case .connecting(_, let deadline) = phase { deadline } else { nil }
     }
-    var isFull: Bool { waitingCount >= window.size }
+    var isFull: Bool { waitingCount >= inFlightLimit.size }
 
     /// Whether it is connected and not stalled, and its votes count.
     func isUsable(at now: Instant) -> Bool {
@@ -324,7 +324,7 @@ extension NodeSession {
             if Limits.isProven(connectedAt: connectedAt, at: context.now) { failures = 0 }
         }
 
-        window.reset()
+        inFlightLimit.reset()
         var undecided: [(entry: Entry, failure: Vote.Failure)] = []
         var droppedReleases = 0
         while let entry = unanswered.popFirst() {
@@ -459,8 +459,8 @@ extension NodeSession {
     /// command had timed out, and that was counted as its vote.
     mutating func answered(at context: borrowing Context) -> Entry {
         let entry = unanswered.removeFirst()
-        if window.isUsed(by: unanswered.count + 1) {
-            window.answered(after: context.now - entry.sentAt, timeout: context.parameters.nodeTimeout)
+        if inFlightLimit.isUsed(by: unanswered.count + 1) {
+            inFlightLimit.answered(after: context.now - entry.sentAt, timeout: context.parameters.nodeTimeout)
         }
         if timedOut > 0 { timedOut -= 1 }
         lastHeard = context.now
@@ -539,7 +539,7 @@ extension NodeSession {
     {
         let heardUntil = min(heardUntil, context.now)
         if timedOut < unanswered.count, unanswered[timedOut].deadline <= heardUntil {
-            if !isStalled { window.stalled() }
+            if !isStalled { inFlightLimit.stalled() }
             timedOut += 1
             return .timedOut(unanswered[timedOut - 1])
         }

@@ -43,9 +43,9 @@ struct Nodes: Sendable {
     /// Empty between inputs.
     private var pending = Deque<(node: Int, Pending)>()
 
-    init(count: Int, window: ClosedRange<Int> = Limits.window) {
+    init(count: Int, inFlightLimit: ClosedRange<Int> = Limits.inFlightLimit) {
         all = NodeSet(first: count)
-        sessions = (0..<count).map { NodeSession(node: $0, window: Window(window)) }
+        sessions = (0..<count).map { NodeSession(node: $0, inFlightLimit: InFlightLimit(inFlightLimit)) }
         subscriptions = Subscriptions(nodes: count)
     }
 
@@ -303,11 +303,11 @@ extension Nodes {
 // MARK: - Room
 
 extension Nodes {
-    /// Whether an attempt or an extension may begin: a quorum has room in its windows, or waiting would not give it room.
+    /// Whether an attempt or an extension may begin: a quorum has capacity in its in-flight limits, or waiting would not give it capacity.
     /// So a slow minority does not set the pace, and an outage is reported at once.
     ///
     /// - Parameter waitsForStalled: Whether to wait for stalled nodes too. Otherwise one stall would fail a whole backlog.
-    func hasRoom(_ policy: Policy, waitsForStalled: Bool) -> Bool {
+    func hasCapacity(_ policy: Policy, waitsForStalled: Bool) -> Bool {
         if !waitsForStalled, !sessions.indices.contains(where: { sessions[$0].isFull }) { return true }
         var (free, busy) = (NodeSet(), NodeSet())
         for node in all where sessions[node].mayVoteSoon {
@@ -318,14 +318,14 @@ extension Nodes {
             }
         }
         return policy.quorum.isMet(by: free) || !policy.quorum.isMet(by: free.union(busy))
-            || !policy.rules.keepsToWindows
+            || !policy.rules.keepsToLimits
     }
 
     /// When the first dials of this process end at the latest; nil if they have ended.
     var firstDialsDeadline: Instant? { sessions.lazy.compactMap(\.firstDialDeadline).max() }
 
     /// The votes of an attempt or an extension that was never sent, because too few nodes had room.
-    var failuresWithoutRoom: [(node: Int, failure: Vote.Failure)] { all.map { ($0, sessions[$0].failureWithoutRoom) } }
+    var failuresWithoutCapacity: [(node: Int, failure: Vote.Failure)] { all.map { ($0, sessions[$0].failureWithoutCapacity) } }
 }
 
 // MARK: - Connections

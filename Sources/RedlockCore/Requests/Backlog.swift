@@ -1,4 +1,4 @@
-/// The attempts and extensions that wait in this process until the nodes have room. Nothing was sent for them.
+/// The attempts and extensions that wait in this process until the nodes have capacity. Nothing was sent for them.
 ///
 /// A request is here once at most, so ``Limits/locks`` limits the backlog.
 struct Backlog: Sendable {
@@ -8,7 +8,7 @@ struct Backlog: Sendable {
     private var attempts = DeadlineQueue()
     /// Since attempts began to wait.
     var pace = Pace()
-    /// Whether an extension got the last room, and not an attempt.
+    /// Whether an extension got the last capacity, and not an attempt.
     var hasExtendedLast = false
     private(set) var isEmpty = true
     /// Whether an overload was reported since the backlog was last empty.
@@ -23,7 +23,7 @@ struct Backlog: Sendable {
 
     /// Adds the extension of a lease, or moves it.
     mutating func addExtension(_ index: Int, due: Instant) {
-        precondition(!hasAttempt(index), "a request waits for room for one thing")
+        precondition(!hasAttempt(index), "a request waits for capacity for one thing")
         extensions.set(index, to: due)
         isEmpty = false
     }

@@ -35,7 +35,7 @@ extension Hold {
         }
     }
 
-    /// Whether an extension is under way, or waits for room.
+    /// Whether an extension is under way, or waits for capacity.
     var isExtending: Bool { @inline(__always) get { !isAtRest && activity.isExtending } }
 
     /// Frees the activity if nothing is left of it.

@@ -155,13 +155,13 @@ extension Hold {
         return .broadcast(round: rounds, ttl: ttl)
     }
 
-    /// Returns the extension that has waited for room, to be sent now.
+    /// Returns the extension that has waited for capacity, to be sent now.
     ///
     /// The lease's own regular extension begins anew: nothing was sent yet, so this start still precedes every command. Any
     /// other keeps its start, because its TTL was meant from then.
     mutating func admitExtension(at now: Instant) -> ExtensionRound? {
         guard var round = activity.extending else { return nil }
-        precondition(round.tally.locked.isEmpty, "an extension that waits for room has no votes")
+        precondition(round.tally.locked.isEmpty, "an extension that waits for capacity has no votes")
         if extendsItself, round.ttl == ttl, round.callers.isEmpty { round.start = now }
         activity.extending = round
         return round

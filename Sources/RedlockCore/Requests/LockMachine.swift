@@ -274,11 +274,11 @@ extension LockMachine {
     /// Schedules the next attempt, at the request's deadline at the latest: a last attempt is made then, and not
     /// skipped. Only split votes lead to attempts after that.
     mutating func wait(until instant: Instant, at now: Instant) {
-        waitForRoom(until: now < request.deadline ? min(instant, request.deadline) : instant)
+        waitForCapacity(until: now < request.deadline ? min(instant, request.deadline) : instant)
     }
 
     /// Lets the next attempt wait until this instant at most, which may be after the request's deadline.
-    mutating func waitForRoom(until: Instant) {
+    mutating func waitForCapacity(until: Instant) {
         switch state {
         case .queued: state = .waiting(nil, until: until)
         case .waiting(let attempt, _): state = .waiting(attempt, until: until)

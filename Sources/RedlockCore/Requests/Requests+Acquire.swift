@@ -14,11 +14,11 @@ extension Requests {
         tryNow(Int(lock.index), &nodes, &waiting, &batch)
     }
 
-    /// Begins an attempt, or lets it wait for room.
+    /// Begins an attempt, or lets it wait for capacity.
     mutating func tryNow(
         _ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch
     ) {
-        guard !mustWaitForRoom(nodes) else { return postponeAttempt(index, &nodes, &waiting, &batch) }
+        guard !mustWaitForCapacity(nodes) else { return postponeAttempt(index, &nodes, &waiting, &batch) }
         beginAttempt(index, &nodes, &waiting, &batch)
     }
 
@@ -118,9 +118,9 @@ extension Requests {
         let waited = batch.now - locks[index].requestedAt
         switch step {
         case .granted(let grant):
-            // So few leases fit into any window together. Neighbours in the table extend together, because they are
+            // So few leases fit into any in-flight limit together. Neighbours in the table extend together, because they are
             // neighbours in memory too: leases in random order took half as much processor time again.
-            if case let few = policy.parameters.window.lowerBound, locks.heldCount >= few {
+            if case let few = policy.parameters.inFlightLimit.lowerBound, locks.heldCount >= few {
                 locks[index].changeHeld { $0.spreadFirstExtension(group: index / few, batch.context.rules) }
             }
             if batch.reports, let ownerID = locks[index].readAttempt(\.ownerID) {

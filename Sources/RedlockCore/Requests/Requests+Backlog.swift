@@ -1,17 +1,17 @@
-// When the nodes have no room: what waits in this process, in which order, and for how long.
+// When the nodes have no capacity: what waits in this process, in which order, and for how long.
 //
 // This only decides when an attempt or an extension begins. Validity still counts from before the first command is sent.
 
 extension Requests {
     /// Whether a new attempt or extension must wait. It never passes the backlog.
     @inline(__always)
-    func mustWaitForRoom(_ nodes: borrowing Nodes) -> Bool {
-        !backlog.isEmpty || !nodes.hasRoom(policy, waitsForStalled: false)
+    func mustWaitForCapacity(_ nodes: borrowing Nodes) -> Bool {
+        !backlog.isEmpty || !nodes.hasCapacity(policy, waitsForStalled: false)
     }
 
-    /// Begins the next extension or attempt of the backlog; false if there is none, or no room.
+    /// Begins the next extension or attempt of the backlog; false if there is none, or no capacity.
     mutating func admitNext(_ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) -> Bool {
-        guard nodes.hasRoom(policy, waitsForStalled: true) else { return false }
+        guard nodes.hasCapacity(policy, waitsForStalled: true) else { return false }
         if let (due, index) = backlog.firstExtension,
             backlog.firstAttempt == nil || extendsFirst(index, due: due, at: batch.now)
         {
@@ -36,11 +36,11 @@ extension Requests {
 
     /// Takes a request out of the backlog if it has nothing to send any more.
     mutating func pruneBacklog(_ index: Int) {
-        if backlog.hasAttempt(index) || backlog.hasExtension(index), !needsRoom(index) { backlog.remove(index) }
+        if backlog.hasAttempt(index) || backlog.hasExtension(index), !needsCapacity(index) { backlog.remove(index) }
     }
 
     /// Whether a request is in the backlog with a reason.
-    func needsRoom(_ index: Int) -> Bool {
+    func needsCapacity(_ index: Int) -> Bool {
         if backlog.hasAttempt(index) { return locks[index].isUndecided }
         return backlog.hasExtension(index) && locks[index].isHeld
             && locks[index].readHold(\.isExtending) == true
@@ -63,14 +63,14 @@ extension Requests {
     ) {
         let now = batch.now
         let connected = max(nodes.firstDialsDeadline ?? now, now)
-        let until = max(locks[index].request.deadline, connected + shortestWaitForRoom)
+        let until = max(locks[index].request.deadline, connected + shortestWaitForCapacity)
         backlog.pace.advance(to: now, nodeTimeout: policy.parameters.nodeTimeout)
         // An older request is not the last in the backlog.
         if locks[index].requestedAt == now, backlog.pace.takesLonger(backlog.attemptCount, than: until - now) {
             locks[index].endWait(at: now)
-            return failWithoutRoom(index, &nodes, &waiting, &batch)
+            return failWithoutCapacity(index, &nodes, &waiting, &batch)
         }
-        locks[index].waitForRoom(until: until)
+        locks[index].waitForCapacity(until: until)
         backlog.addAttempt(index, requestedAt: locks[index].requestedAt)
         hurryHead(of: index, waiting, at: now)
     }
@@ -79,21 +79,21 @@ extension Requests {
     /// answer only when the attempt is decided.
     mutating func hurryHead(of index: Int, _ waiting: borrowing Waiting, at now: Instant) {
         guard let head = waiting.headWithOverdue(of: index), backlog.hasAttempt(head) else { return }
-        let until = min(locks[head].deadline(policy), now + shortestWaitForRoom)
-        locks[head].waitForRoom(until: until)
+        let until = min(locks[head].deadline(policy), now + shortestWaitForCapacity)
+        locks[head].waitForCapacity(until: until)
     }
 
-    private var shortestWaitForRoom: Nanoseconds { policy.parameters.nodeTimeout * Limits.timeoutsInBacklog }
+    private var shortestWaitForCapacity: Nanoseconds { policy.parameters.nodeTimeout * Limits.timeoutsInBacklog }
 
-    /// Ends an attempt that gets no room in time. It asks no node.
-    mutating func failWithoutRoom(_ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
-        precondition(locks[index].isUndecided, "only an undecided request fails for lack of room")
+    /// Ends an attempt that gets no capacity in time. It asks no node.
+    mutating func failWithoutCapacity(_ index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
+        precondition(locks[index].isUndecided, "only an undecided request fails for lack of capacity")
         reportOverload(&batch)
         backlog.remove(index)
         let ownerID = OwnerID(using: &batch.context.generator)
         locks[index].beginAttempt(at: &batch.context, fresh: ownerID)
         let purpose = Purpose.attempt(locks.lock(in: index), number: locks[index].attemptNumber)
-        let failed = nodes.failuresWithoutRoom
+        let failed = nodes.failuresWithoutCapacity
         locks[index].recordAsked(NodeSet(), failed: failed)
         for (node, failure) in failed { count(.failed(failure), of: node, for: purpose, &nodes, &waiting, &batch) }
     }
@@ -112,7 +112,7 @@ extension Requests {
     ) {
         let ttl = locks[index].request.ttl
         let lostAt = locks[index].readHold { $0.lossInstant(policy) } ?? due
-        // Under overload, the first lease is always about to be lost. If all room went to such leases, none would be kept.
+        // Under overload, the first lease is always about to be lost. If all capacity went to such leases, none would be kept.
         if due <= lostAt, policy.rules.isTooLate(left: lostAt - batch.now, ttl: ttl, policy.parameters.nodeTimeout) {
             return backlog.addExtension(index, due: lostAt + ttl)
         }
@@ -125,6 +125,6 @@ extension Requests {
     mutating func explainByBacklog(_ loss: inout Loss, _ index: Int, _ nodes: borrowing Nodes, _ batch: inout Batch) {
         guard backlog.hasExtension(index), loss.reason != .maximumHold else { return }
         reportOverload(&batch)
-        loss.votes = nodes.failuresWithoutRoom.map { .failed($0.failure) }
+        loss.votes = nodes.failuresWithoutCapacity.map { .failed($0.failure) }
     }
 }

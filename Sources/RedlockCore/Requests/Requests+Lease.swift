@@ -21,7 +21,7 @@ extension Requests {
         _ waiting: inout Waiting, _ batch: inout Batch
     ) {
         switch step {
-        case .broadcast where mustWaitForRoom(nodes):
+        case .broadcast where mustWaitForCapacity(nodes):
             postponeExtension(index)
         case .broadcast(let round, let ttl):
             sendExtension(round: round, ttl: ttl, index, &nodes, &waiting, &batch)

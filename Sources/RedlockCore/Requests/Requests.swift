@@ -163,7 +163,7 @@ extension Requests {
     private mutating func timer(of index: Int, _ nodes: inout Nodes, _ waiting: inout Waiting, _ batch: inout Batch) {
         switch locks[index].onTimer(at: &batch.context) {
         case .endInQueue: waiting.endWait(of: index, policy)
-        case .beginAttempt where backlog.hasAttempt(index): failWithoutRoom(index, &nodes, &waiting, &batch)
+        case .beginAttempt where backlog.hasAttempt(index): failWithoutCapacity(index, &nodes, &waiting, &batch)
         case .beginAttempt: tryNow(index, &nodes, &waiting, &batch)
         case .acquire(let step): carryOut(step, index, &nodes, &waiting, &batch)
         case .extend(let step): carryOut(step, index, &nodes, &waiting, &batch)

@@ -1,20 +1,20 @@
 /// How many commands may wait for one node before new attempts and extensions wait in this process.
 ///
-/// A command's node timeout runs while the command is queued behind others at the node. So the window grows only while
+/// A command's node timeout runs while the command is queued behind others at the node. So the in-flight limit grows only while
 /// that queue takes a small part of the timeout, and it shrinks when a command times out.
-struct Window: Sendable {
+struct InFlightLimit: Sendable {
     private let limits: ClosedRange<Int>
     private(set) var size: Int
     /// The fastest answer under load on this connection. This much time is distance, and not queueing.
     private var fastest = Nanoseconds.forever
 
-    init(_ limits: ClosedRange<Int> = Limits.window) {
-        precondition(limits.lowerBound > 0, "a window has room for a command")
+    init(_ limits: ClosedRange<Int> = Limits.inFlightLimit) {
+        precondition(limits.lowerBound > 0, "an in-flight limit has room for a command")
         self.limits = limits
         size = limits.lowerBound
     }
 
-    /// Whether an answer says something about the size, if this many commands wait. A window that is not used must not grow.
+    /// Whether an answer says something about the size, if this many commands wait. An in-flight limit that is not used must not grow.
     func isUsed(by commands: Int) -> Bool { 2 * commands >= size }
 
     /// Grows by one command for a prompt answer, which doubles the size in a round trip.
@@ -29,7 +29,7 @@ struct Window: Sendable {
     mutating func stalled() { size = max(size / 2, limits.lowerBound) }
 
     /// Starts again, because the next connection may lead to another server.
-    mutating func reset() { self = Window(limits) }
+    mutating func reset() { self = InFlightLimit(limits) }
 }
 
 extension NodeSession {
@@ -39,7 +39,7 @@ extension NodeSession {
     }
 
     /// The vote of a command that was never sent, because too few nodes had room.
-    var failureWithoutRoom: Vote.Failure {
+    var failureWithoutCapacity: Vote.Failure {
         if case .backingOff(_, let reason) = phase { return .unreachable(reason) }
         return isStalled ? .stalled : .overloaded
     }
