@@ -1,6 +1,6 @@
 /// A line that a client process reads.
 enum ClientOrder: Hashable, Sendable {
-    case acquire(worker: Int, resource: Int, ttl: Int64, wait: Int64, extendsItself: Bool)
+    case acquire(worker: Int, resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool)
     case extend(worker: Int, ttl: Int64)
     case release(worker: Int)
     case cancel(worker: Int)
@@ -14,8 +14,8 @@ enum ClientOrder: Hashable, Sendable {
 
     var line: String {
         switch self {
-        case .acquire(let worker, let resource, let ttl, let wait, let extendsItself):
-            "acquire \(worker) \(resource) \(ttl) \(wait) \(extendsItself ? 1 : 0)"
+        case .acquire(let worker, let resource, let ttl, let wait, let autoRenew):
+            "acquire \(worker) \(resource) \(ttl) \(wait) \(autoRenew ? 1 : 0)"
         case .extend(let worker, let ttl): "extend \(worker) \(ttl)"
         case .release(let worker): "release \(worker)"
         case .cancel(let worker): "cancel \(worker)"
@@ -34,7 +34,7 @@ enum ClientOrder: Hashable, Sendable {
         case ("acquire", 5):
             self = .acquire(
                 worker: Int(numbers[0]), resource: Int(numbers[1]), ttl: numbers[2], wait: numbers[3],
-                extendsItself: numbers[4] == 1)
+                autoRenew: numbers[4] == 1)
         case ("extend", 2): self = .extend(worker: Int(numbers[0]), ttl: numbers[1])
         case ("release", 1): self = .release(worker: Int(numbers[0]))
         case ("cancel", 1): self = .cancel(worker: Int(numbers[0]))

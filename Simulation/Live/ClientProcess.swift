@@ -58,8 +58,8 @@ package enum ClientProcess {
 
     private static func pass(_ order: ClientOrder, to contenders: [Contender]) {
         switch order {
-        case .acquire(let worker, let resource, let ttl, let wait, let extendsItself):
-            contenders[worker].acquire(resource, ttl: ttl, wait: wait, extendsItself: extendsItself)
+        case .acquire(let worker, let resource, let ttl, let wait, let autoRenew):
+            contenders[worker].acquire(resource, ttl: ttl, wait: wait, autoRenew: autoRenew)
         case .extend(let worker, let ttl): contenders[worker].extend(ttl: ttl)
         case .release(let worker): contenders[worker].release()
         case .cancel(let worker): contenders[worker].cancel()
@@ -135,7 +135,7 @@ private final class Lookout: @unchecked Sendable {
         case .vote where event.votes.first?.kind == .errorReply:
             output.write(ClientReport(.errorReply, at: MachineClock.now()))
         case .extended, .notExtended:
-            // A lease that extends itself notifies only the observer. The lease has its new end after this batch.
+            // A lease that is renewed notifies only the observer. The lease has its new end after this batch.
             for contender in contenders { contender.mayHaveBeenExtended(event.kind == .extended) }
         case .atRisk: output.write(ClientReport(.atRisk, at: MachineClock.now()))
         case .recovered: output.write(ClientReport(.recovered, at: MachineClock.now()))

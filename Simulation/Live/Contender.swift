@@ -59,15 +59,15 @@ final class Contender: Sendable {
 
     // MARK: Acquiring
 
-    func acquire(_ resource: Int, ttl: Int64, wait: Int64, extendsItself: Bool) {
+    func acquire(_ resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool) {
         state.withLock { state in
             guard !state.isAcquiring, state.holding == nil, !state.isStopping else { return }
             state.isAcquiring = true
-            state.request = Task { await ask(resource, ttl, wait, extendsItself) }
+            state.request = Task { await ask(resource, ttl, wait, autoRenew) }
         }
     }
 
-    private func ask(_ resource: Int, _ ttl: Int64, _ wait: Int64, _ extendsItself: Bool) async {
+    private func ask(_ resource: Int, _ ttl: Int64, _ wait: Int64, _ autoRenew: Bool) async {
         var asked = ClientReport(.asked, at: MachineClock.now(), worker: number)
         asked.resource = resource
         asked.value = asked.at + wait
@@ -75,7 +75,7 @@ final class Contender: Sendable {
         do {
             let lease = try await redlock.acquire(
                 Resource(LiveKeys.key(of: resource)), ttl: .nanoseconds(ttl), waitingUpTo: .nanoseconds(wait),
-                autoRenew: extendsItself)
+                autoRenew: autoRenew)
             granted(lease, resource)
         } catch {
             var refused = ClientReport(.refused, at: MachineClock.now(), worker: number)
@@ -199,8 +199,8 @@ final class Contender: Sendable {
     func work() async {
         await think()
         while !isStopping {
-            let (resource, ttl, wait, extendsItself, patience) = draw()
-            let request = Task { await ask(resource, ttl, wait, extendsItself) }
+            let (resource, ttl, wait, autoRenew, patience) = draw()
+            let request = Task { await ask(resource, ttl, wait, autoRenew) }
             state.withLock { state in
                 state.isAcquiring = true
                 state.request = request
@@ -222,16 +222,16 @@ final class Contender: Sendable {
         output.write(ClientReport(.ended, at: MachineClock.now(), worker: number))
     }
 
-    private func draw() -> (resource: Int, ttl: Int64, wait: Int64, extendsItself: Bool, patience: Int64?) {
+    private func draw() -> (resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool, patience: Int64?) {
         state.withLock { state in
             let resource = Int(state.random.below(Int64(options.resources)))
             let shorter = state.random.chance(perMille: 100)
             let ttl = shorter ? max(options.ttl / 2, WorldOptions.milliseconds(10)) : options.ttl
             let wait = state.random.below(options.wait + 1)
-            let extendsItself = state.random.chance(perMille: options.selfExtending)
+            let autoRenew = state.random.chance(perMille: options.autoRenewing)
             let givesUp = state.random.chance(perMille: options.cancelled)
             let patience = 1 + state.random.below(options.nodeTimeout * 2)
-            return (resource, ttl, wait, extendsItself, givesUp ? patience : nil)
+            return (resource, ttl, wait, autoRenew, givesUp ? patience : nil)
         }
     }
 

@@ -48,7 +48,7 @@ extension LiveRun {
                 clients[client].tell(
                     .acquire(
                         worker: worker, resource: step.resource, ttl: ttl, wait: step.wait,
-                        extendsItself: step.extendsItself))
+                        autoRenew: step.autoRenew))
             case .extend: clients[client].tell(.extend(worker: worker, ttl: ttl))
             case .release: clients[client].tell(.release(worker: worker))
             case .cancel: clients[client].tell(.cancel(worker: worker))

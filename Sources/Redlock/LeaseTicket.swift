@@ -152,7 +152,7 @@ extension Redlock {
         let (request, driver) = (LockRequest(), driver(for: key))
         var details = plainRequest
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ticket.ttl), driver.clock.now())
-        (details.maximumAttempts, details.extendsItself) = (1, autoRenew)
+        (details.maximumAttempts, details.autoRenew) = (1, autoRenew)
         driver.post(
             .adopt(request, ticket.resource, details, Adoption(ticket.ownerID, fencingToken: ticket.fencingToken)))
         // A cancelled task gets the lease too: otherwise it would be released, or nobody would know whether it is held.

@@ -304,7 +304,7 @@ extension Redlock {
         try configuration.checkTTL(ttl, resource)
         var details = plainRequest
         (details.key, details.ttl, details.deadline) = (key, Nanoseconds(ttl), wait.deadline)
-        (details.extendsItself, details.mode) = (autoRenew, isSeveral ? .several : .exclusive)
+        (details.autoRenew, details.mode) = (autoRenew, isSeveral ? .several : .exclusive)
         if details.maximumAttempts != wait.attemptsLeft { details.maximumAttempts = wait.attemptsLeft }
         details.endsIfDenied = wait.endsIfDenied && !hasChangingCredentials
         var hasFencing = kind.isFenced || configuration.fencing

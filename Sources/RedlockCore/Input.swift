@@ -75,7 +75,7 @@ package struct BroadcastPart: Sendable {
 package enum CallerAnswer: Sendable {
     case granted(LockID, Grant)
     case refused(LockID, Refusal)
-    /// The lease is extended. There are no callers if it extended itself.
+    /// The lease is extended. There are no callers if it was renewed.
     case extended(LockID, validUntil: Instant, callers: [ExtensionID])
     case notExtended(LockID, ExtensionRefusal, callers: [ExtensionID])
     /// The lease is valid, but its loss has become likely. Sent once until the lease recovers.

@@ -14,15 +14,15 @@ package struct AcquireRequest: Hashable, Sendable {
     package var deadline: Instant
     private var options: OnHeap<Options>
     package var mode: Mode
-    /// Whether the lease extends itself, every third of its TTL, until it is released.
-    package var extendsItself: Bool
+    /// Whether the lease is renewed, every third of its TTL, until it is released.
+    package var autoRenew: Bool
     /// Whether its holder listens for a request to step down.
     package var stepsDown = false
     /// Whether it ends when too many nodes refuse this client's user, instead of waiting for that to change.
     package var endsIfDenied = false
 
     package init(
-        key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, extendsItself: Bool = false,
+        key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, autoRenew: Bool = false,
         maximumHold: Nanoseconds? = nil, minimumHold: Nanoseconds? = nil, mode: Mode = .exclusive,
         wallClock: WallClockReading? = nil
     ) {
@@ -30,7 +30,7 @@ package struct AcquireRequest: Hashable, Sendable {
         self.mode = mode
         self.ttl = ttl
         self.deadline = deadline
-        self.extendsItself = extendsItself
+        self.autoRenew = autoRenew
         options = OnHeap(
             Options(
                 maximumAttempts: maximumAttempts, maximumHold: maximumHold, minimumHold: minimumHold,

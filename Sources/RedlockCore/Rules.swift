@@ -245,7 +245,7 @@ package struct Rules: Sendable {
         }
     }
 
-    /// When one of many leases extends itself first: at an instant up to the regular one, and never later. Otherwise leases
+    /// When one of many leases is renewed first: at an instant up to the regular one, and never later. Otherwise leases
     /// that were acquired together would extend together for as long as they are held.
     ///
     /// - Parameter group: Leases of one group share an instant. The next group has one that is far from all before.

@@ -74,8 +74,8 @@ struct InMemoryTests {
         await redlock.shutdown()
     }
 
-    @Test("a lease that extends itself outlives its ttl, and is lost when a majority stops")
-    func extendsItself() async throws {
+    @Test("a lease that is renewed outlives its ttl, and is lost when a majority stops")
+    func autoRenew() async throws {
         let (clock, nodes, redlock) = try make()
         let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: true)
         await clock.advance(by: .seconds(300))

@@ -100,7 +100,7 @@ struct Bench: Sendable {
                         try await MemoryUse(nodes: site.urls, keyPrefix: site.keyPrefix, count: options.memoryCount)
                             .run())
                 case .leases where round == 1:
-                    progress("leases: \(crowd.count) that extend themselves")
+                    progress("leases: \(crowd.count) that are renewed")
                     report.leases = try await crowd.hold(for: options.time * Crowd.holdFactor)
                 case .burst:
                     progress("\(prefix): \(crowd.count) locks at once")

@@ -23,7 +23,7 @@ struct BenchOptions: Sendable {
         case modes
         /// The memory of a held lease and of a waiting caller.
         case memory
-        /// Very many leases that extend themselves, and how many of them are lost.
+        /// Very many leases that are renewed, and how many of them are lost.
         case leases
         /// Very many different locks that are asked for at once.
         case burst

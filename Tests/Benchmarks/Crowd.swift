@@ -30,7 +30,7 @@ struct Crowd: Sendable {
         var refused: Int
     }
 
-    /// Holds leases that extend themselves for this time.
+    /// Holds leases that are renewed for this time.
     func hold(for time: Duration) async throws -> Leases {
         try await withRedlock(nodes) { redlock in
             var leases: [Lease] = []

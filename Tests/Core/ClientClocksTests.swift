@@ -4,11 +4,11 @@ import Testing
 
 /// A client whose wall clock gains on its boot clock.
 struct ClientClocksTests {
-    private static func play(_ script: (Script, LockID) throws -> Void, extendsItself: Bool = false) rethrows {
+    private static func play(_ script: (Script, LockID) throws -> Void, autoRenew: Bool = false) rethrows {
         try RedlockCoreTests.play(nodes: 3, { $0.watchesClocks = true }) { stage in
             stage.wallLead = .seconds(1_700_000_000)
             for node in 0..<3 { stage.serve(node) }
-            let lock = stage.acquire(ttl: .seconds(10), extendsItself: extendsItself)
+            let lock = stage.acquire(ttl: .seconds(10), autoRenew: autoRenew)
             for node in 0..<3 { stage.serve(node) }
             _ = stage.news()
             stage.advance(by: .seconds(1))

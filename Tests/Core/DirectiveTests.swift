@@ -71,7 +71,7 @@ import Testing
     @Test("A lease that is valid until its maximum hold is not at risk for lack of an extension")
     func maximumHold() {
         play { script in
-            _ = script.hold(extendsItself: true, maximumHold: .seconds(9))
+            _ = script.hold(autoRenew: true, maximumHold: .seconds(9))
             script.advance(by: .seconds(7))
             #expect(script.risks == [])
         }

@@ -226,7 +226,7 @@ import Testing
 
     @Test("A request does not extend itself unless it asks for that")
     func notByDefault() {
-        #expect(!AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture).extendsItself)
+        #expect(!AcquireRequest(key: [1], ttl: .seconds(1), deadline: .distantFuture).autoRenew)
     }
 }
 
@@ -368,10 +368,10 @@ extension ExtensionTests {
 // MARK: - Automatic extension
 
 extension ExtensionTests {
-    @Test("A self-extending lease is extended after each third of its ttl")
+    @Test("A renewed lease is extended after each third of its ttl")
     func selfExtension() {
         play(nodes: 3) { script in
-            let lock = script.hold(ttl: .seconds(9), extendsItself: true)
+            let lock = script.hold(ttl: .seconds(9), autoRenew: true)
             for _ in 1...5 {
                 script.advance(by: .seconds(3) - Nanoseconds(1))
                 #expect(script.unanswered(0) == [])
@@ -396,7 +396,7 @@ extension ExtensionTests {
     @Test("A failed extension is retried sooner than the next regular one", arguments: 1...20 as ClosedRange<UInt64>)
     func retriedExtension(seed: UInt64) {
         play(nodes: 1, seed: seed) { script in
-            _ = script.hold(ttl: .seconds(8), extendsItself: true)
+            _ = script.hold(ttl: .seconds(8), autoRenew: true)
             script.advance(by: .milliseconds(2_667))
             script.reply(0, .error("OOM"))
             let failed = script.now
@@ -413,7 +413,7 @@ extension ExtensionTests {
     @Test("A failed self-extension is repeated several times before the lease is lost")
     func repeatedTries() {
         play(nodes: 1) { script in
-            let lock = script.hold(ttl: .seconds(10), extendsItself: true)
+            let lock = script.hold(ttl: .seconds(10), autoRenew: true)
             let end = script.now + .milliseconds(9_898)
             while script.now < end {
                 if !script.unanswered(0).isEmpty { script.reply(0, .error("MISCONF")) }
@@ -443,7 +443,7 @@ extension ExtensionTests {
     @Test("A manual extension postpones the next self-extension")
     func manualExtension() {
         play(nodes: 1) { script in
-            let lock = script.hold(ttl: .seconds(9), extendsItself: true)
+            let lock = script.hold(ttl: .seconds(9), autoRenew: true)
             script.advance(by: .seconds(2))
             script.extend(lock, ttl: .seconds(9))
             script.reply(0, .granted)
@@ -469,7 +469,7 @@ extension ExtensionTests {
     func maximumHold() {
         play(nodes: 1) { script in
             let start = script.now
-            let lock = script.hold(ttl: .seconds(9), extendsItself: true, maximumHold: .seconds(14))
+            let lock = script.hold(ttl: .seconds(9), autoRenew: true, maximumHold: .seconds(14))
             script.advance(by: .seconds(3))
             script.reply(0, .granted)
             #expect(script.news() == [.extended(lock, until: start + .milliseconds(11_908), [])])
@@ -488,10 +488,10 @@ extension ExtensionTests {
         }
     }
 
-    @Test("A lease extends itself a third of the ttl after the last round began, however late that was won")
+    @Test("A lease is renewed a third of the ttl after the last round began, however late that was won")
     func slowRounds() {
         play(nodes: 1) { script in
-            script.acquire(ttl: .seconds(9), extendsItself: true)
+            script.acquire(ttl: .seconds(9), autoRenew: true)
             for extensions in 1...2 {
                 let start = script.now
                 script.advance(by: .milliseconds(50))

@@ -177,7 +177,7 @@ private struct Fuzzer {
         let name = Self.keys.randomElement(using: &random)!
         let lock = script.acquire(
             name, ttl: ttl(), wait: chance(30) ? .zero : .milliseconds(Int64.random(in: 1..<800, using: &random)),
-            attempts: chance(20) ? Int.random(in: 1...3, using: &random) : nil, extendsItself: chance(50),
+            attempts: chance(20) ? Int.random(in: 1...3, using: &random) : nil, autoRenew: chance(50),
             maximumHold: chance(20) ? .milliseconds(Int64.random(in: 10..<3_000, using: &random)) : nil,
             wallClock: chance(50) ? Int64.random(in: 1_000_000..<2_000_000, using: &random) : nil)
         key[lock] = name

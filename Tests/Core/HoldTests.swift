@@ -60,15 +60,15 @@ import Testing
 
     @Test("A failed extension is tried again a twentieth to a tenth of the ttl after the failure")
     func retryAfterFailure() throws {
-        var hold = try hold { $0.extendsItself = true }
+        var hold = try hold { $0.autoRenew = true }
         extend(&hold)
         count([.timedOut, .timedOut, .timedOut], &hold)
         #expect((at(1_500).now...at(2_000).now).contains(hold.nextExtension))
     }
 
-    @Test("A lease in doubt that extends itself asks for its whole ttl")
+    @Test("A lease in doubt that is renewed asks for its whole ttl")
     func doubtWithWholeTTL() throws {
-        var hold = try hold { $0.extendsItself = true }
+        var hold = try hold { $0.autoRenew = true }
         #expect(hold.doubt(gain: .seconds(1), at: at(3_000)) == .broadcast(round: 1, ttl: .seconds(10)))
     }
 
@@ -181,7 +181,7 @@ import Testing
     @Test("Only the regular extension of a lease begins anew after it has waited for capacity")
     func admitted() throws {
         let starts = try [(10, 0), (10, 1), (20, 0)].map { seconds, callers in
-            var hold = try hold { $0.extendsItself = true }
+            var hold = try hold { $0.autoRenew = true }
             let callers = Array(repeating: ExtensionID(number: 1), count: callers)
             _ = hold.beginExtension(ttl: .seconds(Int64(seconds)), callers: callers, at: at(0))
             return hold.admitExtension(at: Self.start + .seconds(1))?.start == Self.start

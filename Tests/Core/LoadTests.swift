@@ -13,8 +13,8 @@ import Testing
     }
 
     /// Acquires a lease on one node.
-    private func hold(_ key: String, ttl: Int64 = 9, extendsItself: Bool = false, _ script: Script) -> LockID {
-        let lock = script.acquire(key, ttl: .seconds(ttl), extendsItself: extendsItself)
+    private func hold(_ key: String, ttl: Int64 = 9, autoRenew: Bool = false, _ script: Script) -> LockID {
+        let lock = script.acquire(key, ttl: .seconds(ttl), autoRenew: autoRenew)
         script.serve(0)
         _ = script.news()
         return lock
@@ -115,7 +115,7 @@ import Testing
     func firstSpread() {
         play(nodes: 1, narrow) { script in
             let times = ["a", "b"].map {
-                script.machine(of: hold($0, extendsItself: true, script)).readHold(\.nextExtension)
+                script.machine(of: hold($0, autoRenew: true, script)).readHold(\.nextExtension)
             }
             #expect(times[0] == script.now + .seconds(3) && times[1] != times[0])
         }
@@ -270,7 +270,7 @@ import Testing
     @Test("An extension that a caller asked for gains no validity by waiting")
     func extensionByHand() {
         play(nodes: 1, narrow) { script in
-            let lock = hold("a", extendsItself: true, script)
+            let lock = hold("a", autoRenew: true, script)
             script.acquire("b")
             let caller = script.extend(lock, ttl: .seconds(10))
             let end = script.now + .milliseconds(9_898)
@@ -403,7 +403,7 @@ import Testing
             narrow(&$0)
             $0.nodeTimeout = .seconds(1)
         } script: { script in
-            let lock = hold("a", ttl: 1, extendsItself: true, script)
+            let lock = hold("a", ttl: 1, autoRenew: true, script)
             script.acquire("b")
             script.advance(by: .milliseconds(900))
             guard case .lost(lock, let loss)? = script.news().first else { return script.complain("nothing is lost") }
@@ -445,7 +445,7 @@ import Testing
     @Test("The first extensions of many leases are spread over a third of the ttl, and those of few are not")
     func spreading() {
         play(nodes: 1) { script in
-            let locks = (0..<300).map { hold("\($0)", extendsItself: true, script) }
+            let locks = (0..<300).map { hold("\($0)", autoRenew: true, script) }
             let instants = locks.compactMap { script.engine.requests.locks[Int($0.index)].readHold(\.nextExtension) }
             let regular = script.now + .seconds(3)
             #expect(instants.prefix(Limits.inFlightLimit.lowerBound).allSatisfy { $0 == regular })

@@ -40,16 +40,16 @@ import Testing
             set { context.now = newValue }
         }
 
-        init(wait: Nanoseconds = .zero, extendsItself: Bool = false) {
+        init(wait: Nanoseconds = .zero, autoRenew: Bool = false) {
             let request = AcquireRequest(
-                key: [1], ttl: .seconds(10), deadline: context.now + wait, extendsItself: extendsItself)
+                key: [1], ttl: .seconds(10), deadline: context.now + wait, autoRenew: autoRenew)
             machine = LockMachine(request: request)
             beginAttempt(1)
             machine.recordAsked(NodeSet(first: 3))
         }
 
-        static func held(extendsItself: Bool = false) -> Stage {
-            let stage = Stage(extendsItself: extendsItself)
+        static func held(autoRenew: Bool = false) -> Stage {
+            let stage = Stage(autoRenew: autoRenew)
             _ = stage.count(.granted, of: 0)
             _ = stage.count(.granted, of: 1)
             return stage
@@ -196,9 +196,9 @@ import Testing
         #expect(stage.countRelease(.granted, of: 1))
     }
 
-    @Test("A held lock extends itself after a third of the ttl")
+    @Test("A held lock is renewed after a third of the ttl")
     func selfExtension() {
-        let stage = Stage.held(extendsItself: true)
+        let stage = Stage.held(autoRenew: true)
         let third = start + .seconds(10) / 3
         #expect(stage.deadline == third)
         let step = stage.timer(at: third)

@@ -29,7 +29,7 @@ import Testing
     @Test("After a pause beyond the end of validity, the lease is lost as expired")
     func wokeTooLate() {
         play(nodes: 1) { script in
-            let lock = script.hold(ttl: .seconds(10), extendsItself: true)
+            let lock = script.hold(ttl: .seconds(10), autoRenew: true)
             let end = script.now + .milliseconds(9_898)
             script.pause(for: .seconds(3_600))
             script.timer()
@@ -44,7 +44,7 @@ import Testing
     @Test("After a pause into the loss margin, the lease is lost as not extended")
     func wokeWithinMargin() {
         play(nodes: 1) { script in
-            let lock = script.hold(ttl: .seconds(10), extendsItself: true)
+            let lock = script.hold(ttl: .seconds(10), autoRenew: true)
             let end = script.now + .milliseconds(9_898)
             script.pause(until: end - Nanoseconds(1))
             let pause = script.now - (end - .milliseconds(9_898)) - .seconds(10) / 3
@@ -181,7 +181,7 @@ import Testing
     @Test("A loss is reported once")
     func reportedOnce() {
         play(nodes: 1) { script in
-            let lock = script.hold(ttl: .seconds(10), extendsItself: true)
+            let lock = script.hold(ttl: .seconds(10), autoRenew: true)
             script.advance(by: .seconds(100))
             script.timer()
             #expect(script.told.count { if case .lost(lock, _) = $0 { true } else { false } } == 1)
@@ -205,7 +205,7 @@ import Testing
     @Test("A released lease cannot be lost")
     func afterRelease() {
         play(nodes: 1) { script in
-            let lock = script.hold(ttl: .seconds(10), extendsItself: true)
+            let lock = script.hold(ttl: .seconds(10), autoRenew: true)
             script.release(lock)
             script.advance(by: .seconds(100))
             #expect(script.news() == [.released(lock)])

@@ -23,7 +23,7 @@ import Testing
     @Test("A loss after a pause names the pause, and has no votes from before it")
     func lossAfterPause() {
         play(nodes: 3) { script in
-            _ = script.hold(extendsItself: true)
+            _ = script.hold(autoRenew: true)
             script.advance(by: .seconds(2))
             // The extension was due at 3.333 s.
             script.pause(for: .seconds(9))
@@ -55,7 +55,7 @@ import Testing
     @Test("A loss has the votes that were sent after the pause")
     func votesAfterPause() {
         play(nodes: 3) { script in
-            _ = script.hold(extendsItself: true)
+            _ = script.hold(autoRenew: true)
             script.pause(for: .milliseconds(8_800))
             script.timer()
             // The extension is sent at once. One node answers, then the loss margin is reached.
@@ -70,7 +70,7 @@ import Testing
     @Test("If a quorum lost the key after a pause, the loss names the pause")
     func missingAfterPause() {
         play(nodes: 3) { script in
-            _ = script.hold(extendsItself: true)
+            _ = script.hold(autoRenew: true)
             script.pause(for: .milliseconds(8_800))
             script.timer()
             script.reply(0..<2, .missing)
@@ -96,7 +96,7 @@ import Testing
     @Test("A successful extension ends the effect of a pause")
     func extendedAfterPause() {
         play(nodes: 3) { script in
-            _ = script.hold(extendsItself: true)
+            _ = script.hold(autoRenew: true)
             script.pause(for: .seconds(7))
             script.timer()
             script.reply(0..<3, .granted)
@@ -110,7 +110,7 @@ import Testing
     @Test("Slow nodes do not count as a pause")
     func slowNode() {
         play(nodes: 3) { script in
-            _ = script.hold(extendsItself: true)
+            _ = script.hold(autoRenew: true)
             for node in 0..<3 { #expect(script.unanswered(node).isEmpty) }
             while loss(script) == nil { script.advance(to: script.nextDeadline) }
             #expect(loss(script)?.reason == .notExtended)
@@ -160,7 +160,7 @@ import Testing
     @Test("Repeated pauses add up")
     func repeatedPauses() {
         play(nodes: 1) { script in
-            _ = script.hold(extendsItself: true)
+            _ = script.hold(autoRenew: true)
             let due = script.nextDeadline
             script.pause(until: due + .milliseconds(400))
             script.timer()
@@ -256,7 +256,7 @@ import Testing
     @Test("A risk after a pause names the pause, and ends with the extension")
     func risk() {
         play(nodes: 3) { script in
-            _ = script.hold(extendsItself: true)
+            _ = script.hold(autoRenew: true)
             script.pause(for: .seconds(7))
             script.timer()
             guard case .atRisk(let report)? = script.risks.first else { return script.complain("no risk") }
@@ -282,7 +282,7 @@ import Testing
     @Test("A risk after a pause has no votes from before it")
     func riskWithoutOldVotes() {
         play(nodes: 3) { script in
-            _ = script.hold(extendsItself: true)
+            _ = script.hold(autoRenew: true)
             script.advance(by: .milliseconds(3_334))
             script.reply(0, .granted)
             script.pause(for: .seconds(3))
@@ -303,7 +303,7 @@ import Testing
     @Test("The caller of an extension that finds the keys gone after a pause learns of the pause")
     func takenAfterPause() {
         play { script in
-            let lock = script.hold(extendsItself: true)
+            let lock = script.hold(autoRenew: true)
             script.pause(for: .seconds(6))
             script.extend(lock)
             script.reply(0..<3, .missing)

@@ -59,10 +59,10 @@ import Testing
         play(defect: .staleDeadline) { script in
             script.mayStayDue = true
             let begin = script.now
-            script.acquire("stale", extendsItself: true)
+            script.acquire("stale", autoRenew: true)
             for node in 0..<3 { script.reply(node, .granted) }
             script.pause(for: .seconds(2))
-            script.acquire("other", extendsItself: true)
+            script.acquire("other", autoRenew: true)
             for node in 0..<3 { script.reply(node, .granted) }
             // The first extension of the stale lease fails, which puts its holder at risk.
             script.pause(until: begin + .milliseconds(3_334))

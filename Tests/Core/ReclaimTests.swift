@@ -8,7 +8,7 @@ struct ReclaimTests {
     /// Plays a script to the holder of a lease of 10 s that renews itself.
     private func play(nodes: Int = 1, script: (Script, LockID) throws -> Void) rethrows {
         try QuarantineTests.play(nodes: nodes, { $0.confirmed = NodeSet(first: nodes) }) { stage in
-            let lock = stage.acquire(extendsItself: true)
+            let lock = stage.acquire(autoRenew: true)
             stage.run(for: .seconds(1))
             try script(stage, lock)
         }
@@ -60,7 +60,7 @@ struct ReclaimTests {
     func neverHadIt() {
         QuarantineTests.play(nodes: 3) { script in
             script.run()
-            script.acquire(extendsItself: true)
+            script.acquire(autoRenew: true)
             script.refuse(2)
             script.run()
             script.replace(2)

@@ -6,10 +6,10 @@ import Testing
 
 @Suite struct RepairTests {
     /// Node 4 is unreachable when the lock is acquired; the other four of five grant.
-    private func holdWithoutNode4(_ script: Script, extendsItself: Bool = false) -> LockID {
+    private func holdWithoutNode4(_ script: Script, autoRenew: Bool = false) -> LockID {
         for node in 0..<4 { script.connected(node) }
         script.disconnect(4, "refused")
-        let lock = script.acquire(extendsItself: extendsItself)
+        let lock = script.acquire(autoRenew: autoRenew)
         script.reply(0..<4, .granted)
         script.advance(by: .milliseconds(20))
         _ = script.news()

@@ -101,7 +101,7 @@ import Testing
                 script.fill(2, with: .verb(.acquire(milliseconds: 1_000)), times: Limits.commandsPerNode)
             }
             let start = script.now
-            let lock = script.acquire(extendsItself: true)
+            let lock = script.acquire(autoRenew: true)
             for node in 0..<2 { script.serve(node) }
             while script.risks.isEmpty, script.now < start + .seconds(9) {
                 script.advance(to: script.nextDeadline)
@@ -120,7 +120,7 @@ import Testing
     func repeatedRepair() {
         play(nodes: 3) { script in
             let start = script.now
-            let lock = script.hold(extendsItself: true)
+            let lock = script.hold(autoRenew: true)
             // At each extension the node has lost the key, and the repair restores it.
             while script.now < start + .seconds(30) {
                 script.advance(to: script.nextDeadline)
@@ -202,7 +202,7 @@ import Testing
         play(nodes: 3) {
             $0.nodeTimeout = .seconds(60)
         } script: { script in
-            _ = script.hold(ttl: .seconds(10), extendsItself: true)
+            _ = script.hold(ttl: .seconds(10), autoRenew: true)
             let end = script.now + .milliseconds(9_898)
             script.advance(to: end - .seconds(5) - Nanoseconds(1))
             #expect(script.risks == [])

@@ -144,14 +144,14 @@ extension Script {
     @discardableResult
     func acquire(
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
-        extendsItself: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
+        autoRenew: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
         mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false
     ) -> LockID {
         let lock = engine.newLock()!
         accounts[lock] = Account()
         var request = AcquireRequest(
             key: names.isEmpty ? [UInt8](key.utf8) : NameList.joined(names.map { [UInt8]($0.utf8) }), ttl: ttl,
-            deadline: now + wait, maximumAttempts: attempts, extendsItself: extendsItself, maximumHold: maximumHold,
+            deadline: now + wait, maximumAttempts: attempts, autoRenew: autoRenew, maximumHold: maximumHold,
             minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
         request.stepsDown = stepsDown
@@ -161,9 +161,9 @@ extension Script {
 
     /// Acquires, lets every node grant, and discards the news.
     func hold(
-        ttl: Nanoseconds = .seconds(10), extendsItself: Bool = false, maximumHold: Nanoseconds? = nil
+        ttl: Nanoseconds = .seconds(10), autoRenew: Bool = false, maximumHold: Nanoseconds? = nil
     ) -> LockID {
-        let lock = acquire(ttl: ttl, extendsItself: extendsItself, maximumHold: maximumHold)
+        let lock = acquire(ttl: ttl, autoRenew: autoRenew, maximumHold: maximumHold)
         for node in nodes.indices { reply(node, .granted) }
         if accounts[lock]!.validUntil == nil { complain("the lock was not granted") }
         _ = news()

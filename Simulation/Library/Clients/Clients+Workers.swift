@@ -32,7 +32,7 @@ extension Clients {
         let usual = options.ttl(of: client)
         let ttl = shorter ? max(usual / 2, options.shortestRequest) : usual
         let wait = workers[worker].random.below(options.wait + 1)
-        let extendsItself = workers[worker].random.chance(perMille: options.selfExtending)
+        let autoRenew = workers[worker].random.chance(perMille: options.autoRenewing)
         let gaveUp = workers[worker].random.chance(perMille: options.cancelled)
         let patience = 1 + workers[worker].random.below(options.nodeTimeout * 2)
         var limits = RequestLimits()
@@ -43,8 +43,8 @@ extension Clients {
             limits.attempts = Int(workers[worker].random.within(1...3))
         }
         workers[worker].hasBody =
-            extendsItself && options.bodies > 0 && workers[worker].random.chance(perMille: options.bodies)
-        request(worker, resource, ttl: ttl, wait: wait, extendsItself: extendsItself, limits, &network, &timeline)
+            autoRenew && options.bodies > 0 && workers[worker].random.chance(perMille: options.bodies)
+        request(worker, resource, ttl: ttl, wait: wait, autoRenew: autoRenew, limits, &network, &timeline)
         if gaveUp, workers[worker].phase == .acquiring {
             timeline.add(.cancel, worker, workers[worker].requests, at: timeline.now + patience)
         }
@@ -68,11 +68,11 @@ extension Clients {
         timeline.mark(.askedAgain)
         request(
             worker, workers[worker].resource, ttl: last.ttl.count, wait: left.count,
-            extendsItself: last.extendsItself, RequestLimits(hold: last.maximumHold?.count ?? 0), &network, &timeline)
+            autoRenew: last.autoRenew, RequestLimits(hold: last.maximumHold?.count ?? 0), &network, &timeline)
     }
 
     mutating func request(
-        _ worker: Int, _ resource: Int, ttl: Int64, wait: Int64, extendsItself: Bool,
+        _ worker: Int, _ resource: Int, ttl: Int64, wait: Int64, autoRenew: Bool,
         _ limits: RequestLimits = RequestLimits(), _ network: inout Network, _ timeline: inout Timeline
     ) {
         let client = workers[worker].client
@@ -86,7 +86,7 @@ extension Clients {
         let request = AcquireRequest(
             key: keys.count > 1 ? NameList.joined(keys) : keys.first ?? SimulatedNode.key(of: resource),
             ttl: Nanoseconds(ttl), deadline: time + Nanoseconds(wait),
-            maximumAttempts: limits.attempts > 0 ? limits.attempts : nil, extendsItself: extendsItself,
+            maximumAttempts: limits.attempts > 0 ? limits.attempts : nil, autoRenew: autoRenew,
             maximumHold: limits.hold > 0 ? Nanoseconds(limits.hold) : nil,
             minimumHold: terms.minimumHold, mode: keys.count > 1 ? .several : terms.mode,
             wallClock: client < options.fencedClients && (use == .plain || use == .several)
@@ -109,7 +109,7 @@ extension Clients {
                     resource: resource, deadline: request.deadline, maximumHold: request.maximumHold,
                     maximumAttempts: request.maximumAttempts, minimumHold: request.minimumHold, mode: request.mode,
                     names: names.reduce(0) { $0 | 1 << UInt32($1) }, wall: request.wallClock,
-                    renews: request.extendsItself)))
+                    renews: request.autoRenew)))
         feed(.acquire(lock, asPassedOn(request)), to: client, &network, &timeline)
     }
 
@@ -149,7 +149,7 @@ extension Clients {
             writeAndForget(worker, &timeline)
         } else if dice < 60 {
             checkAndWrite(worker, in: 10_000 + workers[worker].random.below(options.checkToWrite), &timeline)
-        } else if dice < 80, workers[worker].request?.extendsItself == false || options.otherExtensions > 0 {
+        } else if dice < 80, workers[worker].request?.autoRenew == false || options.otherExtensions > 0 {
             extend(worker, ttl: extensionTTL(of: worker), &network, &timeline)
         }
         guard workers[worker].phase == .held else { return }
@@ -366,7 +366,7 @@ extension Clients {
             return timeline.record(.strayAnswer(client: client, "told of the loss of a lock that it does not hold"))
         }
         timeline.outcome.losses += 1
-        if workers[worker].request?.extendsItself == true, loss.reason != .shutDown {
+        if workers[worker].request?.autoRenew == true, loss.reason != .shutDown {
             timeline.outcome.extendingLosses += 1
         }
         switch loss.reason {

@@ -157,7 +157,7 @@ extension Clients {
         case .acquire:
             guard workers[step.worker].phase == .thinking else { return }
             request(
-                step.worker, step.resource, ttl: ttl, wait: step.wait, extendsItself: step.extendsItself,
+                step.worker, step.resource, ttl: ttl, wait: step.wait, autoRenew: step.autoRenew,
                 RequestLimits(hold: step.maximumHold, attempts: step.maximumAttempts), &network, &timeline)
         case .extend: extend(step.worker, ttl: ttl, &network, &timeline)
         case .release: release(step.worker, &network, &timeline)

@@ -7,13 +7,13 @@ extension Experiment {
 }
 
 extension WorldOptions {
-    /// Five nodes, and three clients that want one lock all the time, with leases of 2 s that extend themselves. In
+    /// Five nodes, and three clients that want one lock all the time, with leases of 2 s that are renewed. In
     /// such a world, every failure of a lease shows soon. All safeguards are off.
     init(hardLife: Void) {
         self.init()
         quarantine = 0
         guardsClocks = false
-        selfExtending = 1_000
+        autoRenewing = 1_000
         cancelled = 0
         hold = Self.milliseconds(3_000)
         think = Self.milliseconds(20)

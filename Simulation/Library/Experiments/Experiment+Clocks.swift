@@ -5,7 +5,7 @@ extension Experiment {
         name: "clock-jump", question: "What if the clock of a node jumps forward?",
         setting:
             "Five nodes. Each wall clock is set forward every 10 s on average, and each node is cut off for 4 s "
-            + "every 12 s. Three clients, ttl 2 s, self-extending leases.",
+            + "every 12 s. Three clients, ttl 2 s, renewed leases.",
         axis: "length of the jump",
         points: [
             Point("200 ms", 200), Point("500 ms", 500), Point("1 s", 1_000), Point("2 s", 2_000),
@@ -30,10 +30,10 @@ extension Experiment {
         ],
         series: [
             .plain, Series("no loss margin") { $0.lossMargin = 0 }, .clockGuard, .fencing,
-            Series("self-extending") { $0.selfExtending = 1_000 },
+            Series("renewed") { $0.autoRenewing = 1_000 },
         ], measure: .safety,
         world: { world, amount in
-            world.selfExtending = 0
+            world.autoRenewing = 0
             world.nodeRates = Array(repeating: amount * 1_000_000, count: world.nodes)
         }
     ) { schedule, _, random in

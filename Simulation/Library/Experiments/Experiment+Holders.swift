@@ -5,7 +5,7 @@ extension Experiment {
         name: "pause", question: "What if a client is paused, as by a long garbage collection?",
         setting:
             "Each of three clients is paused every 9 s on average. Holders check their lease before each write, "
-            + "and take up to 50 ms from the check to the write. Five nodes, ttl 2 s, self-extending leases.",
+            + "and take up to 50 ms from the check to the write. Five nodes, ttl 2 s, renewed leases.",
         axis: "length of the pause",
         points: [
             Point("50 ms", 50), Point("200 ms", 200), Point("1 s", 1_000), Point("2 s", 2_000), Point("3 s", 3_000),
@@ -21,7 +21,7 @@ extension Experiment {
         setting:
             "Each of three clients is paused every 9 s, for 1 ms to 8 s, with a logarithmic distribution. Five "
             + "nodes without persistence: each loses power for 200 ms every 10 s, its clock jumps forward by 1 s "
-            + "every 10 s, and it is cut off for 4 s every 12 s. Leases extend themselves and are held for up to "
+            + "every 10 s, and it is cut off for 4 s every 12 s. Leases are renewed and are held for up to "
             + "3 s.",
         axis: "ttl",
         points: [

@@ -5,7 +5,7 @@ extension Experiment {
         name: "persistence", question: "What if a node restarts without its data?",
         setting:
             "Five nodes. Each loses power for 200 ms every 10 s on average, and is cut off for 4 s every 12 s. "
-            + "Three clients, ttl 2 s, self-extending leases. Snapshots are taken every 5 s.",
+            + "Three clients, ttl 2 s, renewed leases. Snapshots are taken every 5 s.",
         axis: "persistence",
         points: [
             Point("AOF, always", 0), Point("AOF, every second", 1), Point("snapshots", 2), Point("none", 3),
@@ -21,7 +21,7 @@ extension Experiment {
         name: "restarts", question: "What do restarts and failovers do to a running job?",
         setting:
             "One node without persistence, and one event every 10 s on average. A restart takes 200 ms, a replica lags by "
-            + "500 ms, and a deposed primary answers for 5 s more. Three clients, ttl 2 s, self-extending leases.",
+            + "500 ms, and a deposed primary answers for 5 s more. Three clients, ttl 2 s, renewed leases.",
         axis: "event", points: [Point("restart", 0), Point("failover", 1), Point("deposed primary", 2)],
         series: [.plain, .quarantine], measure: .retention,
         world: { world, _ in (world.nodes, world.persistence) = (1, .none) }
@@ -38,7 +38,7 @@ extension Experiment {
         name: "nodes", question: "How many nodes are best?",
         setting:
             "Nodes without persistence. Each loses power for 200 ms every 10 s on average, and is cut off for 4 "
-            + "s every 12 s, whatever the number of nodes. Three clients, ttl 2 s, self-extending leases.",
+            + "s every 12 s, whatever the number of nodes. Three clients, ttl 2 s, renewed leases.",
         axis: "nodes", points: [1, 2, 3, 4, 5, 7, 9].map { Point("\($0)", $0) },
         series: [.plain, .quarantine, .fencing], measure: .safety,
         world: { world, amount in
@@ -67,7 +67,7 @@ extension Experiment {
             world.clients = 1
             world.hold = WorldOptions.milliseconds(100)
             world.wait = WorldOptions.milliseconds(1_000)
-            world.selfExtending = 0
+            world.autoRenewing = 0
         }
     ) { schedule, amount, random in
         let turn = WorldOptions.milliseconds(2_000)

@@ -18,7 +18,7 @@ package struct SmallWorld: Sendable {
                 schedule.acquire(1, at: 450, wait: 500)
             },
             SmallWorld("extension", nodes) { schedule in
-                schedule.acquire(0, at: 100, extendsItself: true)
+                schedule.acquire(0, at: 100, autoRenew: true)
                 schedule.acquire(1, at: 450, wait: 700)
                 schedule.then(.release, 0, at: 700)
             },

@@ -182,11 +182,11 @@ extension Mutant {
         withoutWall.clock = .withoutWall
         withoutWall.hunt = { $0.stopHolders() }
         var endless = Mutant(
-            "maximum-hold-ignored", "a self-extending lease ignores its maximum hold", killedBy: [.limits])
+            "maximum-hold-ignored", "a renewed lease ignores its maximum hold", killedBy: [.limits])
         endless.dropsMaximumHold = true
         endless.hunt = {
             $0.options.maximumHolds = 1_000
-            $0.options.selfExtending = 1_000
+            $0.options.autoRenewing = 1_000
         }
         var stubborn = Mutant(
             "maximum-attempts-ignored", "a request ignores its maximum of attempts", killedBy: [.limits])

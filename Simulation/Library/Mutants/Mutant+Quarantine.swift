@@ -64,7 +64,7 @@ extension Schedule {
     /// Lets the only node lose its data twice under a holder that renews, while a rival waits.
     mutating func repeatFault(_ kind: Fault.Kind) {
         script()
-        acquire(0, at: 100, extendsItself: true)
+        acquire(0, at: 100, autoRenew: true)
         acquire(1, at: 500, wait: 29_000)
         let duration: Int64 = kind == .nodeKill ? 200 : kind == .nodeDeposed ? 12_000 : 0
         for time in [sometime, sometime + 13_000] {
@@ -158,7 +158,7 @@ extension Schedule {
     /// An operator takes the lock away after its holder has renewed it, or reclaimed it.
     mutating func breakLock(inQuarantine: Bool) {
         script()
-        acquire(0, at: 100, extendsItself: true)
+        acquire(0, at: 100, autoRenew: true)
         if inQuarantine { fault(.nodeKill, at: 1_000, nodes: [0], for: 100) }
         fault(.clientBreak, at: 2_000, clients: [1], for: 10)
     }

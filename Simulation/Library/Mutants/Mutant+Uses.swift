@@ -92,7 +92,7 @@ extension Mutant {
                 killedBy: [.overlap],
                 hunt: {
                     $0.lockTogether()
-                    $0.options.selfExtending = 1_000
+                    $0.options.autoRenewing = 1_000
                     $0.options.hold = $0.options.ttl * 3
                 }, { $0.extendsFirstName = true }),
             onNode(
@@ -143,7 +143,7 @@ extension Schedule {
         (options.delay, options.jitter) = (WorldOptions.milliseconds(1), 0)
         (options.ttl, options.nodeTimeout) = (WorldOptions.milliseconds(5_000), WorldOptions.milliseconds(1_000))
         (options.retryDelay, options.retryJitter) = (WorldOptions.milliseconds(20), WorldOptions.milliseconds(20))
-        (options.selfExtending, options.maximumHolds, options.lossMargin) = (1_000, 0, -1_000)
+        (options.autoRenewing, options.maximumHolds, options.lossMargin) = (1_000, 0, -1_000)
         (options.hold, options.wait) = (WorldOptions.milliseconds(2_000), WorldOptions.milliseconds(60_000))
         (options.fallbackDelay, options.think) = (WorldOptions.milliseconds(3_000), WorldOptions.milliseconds(2_000))
         healAt = WorldOptions.milliseconds(60_000)
@@ -153,7 +153,7 @@ extension Schedule {
     /// Kills holders of permits, while another holder extends its own all the time.
     mutating func abandonPermits() {
         use(as: .permits)
-        options.selfExtending = 1_000
+        options.autoRenewing = 1_000
         options.hold = options.livenessBound * 4
         options.wait = options.livenessBound * 4
         faults = [Fault(.clientCrash, at: options.ttl * 2 / 1_000 * 1_000, clients: [0])]

@@ -15,7 +15,7 @@ extension Schedule {
     mutating func cutHoldersOff() {
         var random = Randomness(seed: seed, .test)
         options.nodes = max(options.nodes, 3)
-        options.selfExtending = 1_000
+        options.autoRenewing = 1_000
         options.hold = options.ttl * 3 / 1_000 * 1_000
         for client in 0..<options.clients {
             var time = random.below(options.ttl * 2)
@@ -35,7 +35,7 @@ extension Schedule {
     mutating func spreadClocks() {
         options.nodeRates = Array(repeating: options.allowedRate, count: options.nodes)
         options.clientRates = Array(repeating: -options.allowedRate, count: options.clients)
-        options.selfExtending = 0
+        options.autoRenewing = 0
         options.hold = options.ttl * 3
     }
 
@@ -45,7 +45,7 @@ extension Schedule {
         options.nodeRates = []
         options.clientRates = []
         options.jitter = options.nodeTimeout / 2
-        options.selfExtending = 0
+        options.autoRenewing = 0
         options.hold = options.ttl * 3
         faults = faults.filter { $0.kind != .nodeClockRate && $0.kind != .clientClockRate }
     }
@@ -53,7 +53,7 @@ extension Schedule {
     /// Pauses holders for about as long as their lease, again and again.
     mutating func pauseHolders(_ kind: Fault.Kind = .clientPause) {
         var random = Randomness(seed: seed, .test)
-        options.selfExtending = 1_000
+        options.autoRenewing = 1_000
         options.hold = options.ttl * 3
         for client in 0..<options.clients {
             var time = random.below(options.ttl)
@@ -70,7 +70,7 @@ extension Schedule {
     /// Lets holders extend by hand, and pauses and resumes nodes all the time.
     mutating func silenceNodes() {
         var random = Randomness(seed: seed, .test)
-        options.selfExtending = 0
+        options.autoRenewing = 0
         options.hold = options.ttl * 3
         options.cancelled = 0
         options.workersPerClient = 1
@@ -90,11 +90,11 @@ extension Schedule {
         endAt = max(endAt, lastFaultEnd + options.livenessBound)
     }
 
-    /// Makes leases extend themselves for a long time, and restarts nodes one after the other. Each node is down for
+    /// Makes leases are renewed for a long time, and restarts nodes one after the other. Each node is down for
     /// longer than a TTL. The clients have no faults.
     mutating func restartInTurn() {
         var random = Randomness(seed: seed, .test)
-        options.selfExtending = 1_000
+        options.autoRenewing = 1_000
         options.cancelled = 0
         options.hold = options.ttl * 20
         faults = faults.filter { $0.kind.target != .client && $0.kind != .nodeKill }
@@ -114,7 +114,7 @@ extension Schedule {
     /// Sets wall clocks of clients to and fro.
     mutating func setClientClocks() {
         var random = Randomness(seed: seed, .test)
-        options.selfExtending = 0
+        options.autoRenewing = 0
         options.hold = options.ttl * 3
         for client in 0..<options.clients {
             var time = random.below(options.ttl)
@@ -131,7 +131,7 @@ extension Schedule {
     mutating func waitInPeace() {
         faults = []
         options.foreignClients = 0
-        options.selfExtending = 0
+        options.autoRenewing = 0
         options.cancelled = 0
         options.ttl = WorldOptions.milliseconds(60_000)
         options.wait = WorldOptions.milliseconds(50_000)
@@ -237,7 +237,7 @@ extension Schedule {
         options.views = []
         options.ttl = max(options.ttl, WorldOptions.milliseconds(6_000))
         options.hold = options.ttl * 3
-        options.selfExtending = 1_000
+        options.autoRenewing = 1_000
         faults = [
             Fault(
                 .partition, at: 0, nodes: Array(options.quorum..<options.nodes), clients: Array(0..<options.clients),

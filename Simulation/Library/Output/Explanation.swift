@@ -18,7 +18,7 @@ package enum Explanation {
             (options.maximumHolds, "requests", "have a maximum hold"),
             (options.maximumAttempts, "requests", "have a maximum of attempts"),
             (options.otherExtensions, "extensions by hand", "are by another ttl"),
-            (options.bodies, "leases that extend themselves", "are for a body"),
+            (options.bodies, "leases that are renewed", "are for a body"),
         ]
         var lines = shares.filter { $0.perMille > 0 }.map { "Of 1000 \($0.all), \($0.perMille) \($0.some)." }
         if options.logTime > 0 {
@@ -100,7 +100,7 @@ extension Schedule.Step {
         switch action {
         case .acquire:
             return "worker \(worker) wants the lock\(ttl), and waits up to \(Format.length(wait))"
-                + (extendsItself ? "; the lease extends itself" : "")
+                + (autoRenew ? "; the lease is renewed" : "")
                 + (maximumHold > 0 ? "; it may hold for \(Format.length(maximumHold))" : "")
                 + (maximumAttempts > 0 ? "; it may make \(Format.count(maximumAttempts, "attempt"))" : "")
         case .extend: return "worker \(worker) extends its lease\(ttl)"

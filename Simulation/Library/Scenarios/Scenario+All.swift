@@ -61,7 +61,7 @@ extension Scenario {
                 "client-crash-holding", "a holder crashes; the other client gets the lock after the ttl", grants: 2,
                 marks: [.clientCrashedHolding]
             ) {
-                $0.acquire(0, at: 100, extendsItself: true)
+                $0.acquire(0, at: 100, autoRenew: true)
                 $0.fault(.clientCrash, at: 1_000, clients: [0], for: 6_000)
                 $0.acquire(1, at: 1_100, wait: 5_000)
             },

@@ -99,7 +99,7 @@ extension Schedule {
 
     private mutating func acquireOwn(_ workers: Range<Int>, at time: Double, wait: Int64 = 0) {
         for worker in workers {
-            acquire(worker, at: time, wait: wait, extendsItself: true)
+            acquire(worker, at: time, wait: wait, autoRenew: true)
             script[script.count - 1].resource = worker
         }
     }

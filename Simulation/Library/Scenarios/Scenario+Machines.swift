@@ -190,17 +190,17 @@ extension Scenario {
             },
             Scenario(
                 "maximum-hold",
-                "a self-extending lease ends at its maximum hold, and the other client gets the lock",
+                "a renewed lease ends at its maximum hold, and the other client gets the lock",
                 grants: 2, losses: 2, marks: [.extended, .lossByMaximumHold]
             ) {
-                $0.acquire(0, at: 100, extendsItself: true, maximumHold: 4_000)
+                $0.acquire(0, at: 100, autoRenew: true, maximumHold: 4_000)
                 $0.acquire(1, at: 200, wait: 7_000)
             },
             Scenario(
                 "maximum-attempts", "a waiting client gives up after two attempts", grants: 1,
                 marks: [.attemptsSpent]
             ) {
-                $0.acquire(0, at: 100, extendsItself: true)
+                $0.acquire(0, at: 100, autoRenew: true)
                 $0.acquire(1, at: 200, wait: 7_000, maximumAttempts: 2)
             },
             Scenario(

@@ -47,7 +47,7 @@ extension Scenario {
             Scenario(
                 "mass-restart", "all nodes restart at once with their append-only files", grants: 1, marks: [.extended]
             ) {
-                $0.acquire(0, at: 100, extendsItself: true)
+                $0.acquire(0, at: 100, autoRenew: true)
                 $0.fault(.nodeKill, at: 1_000, nodes: [0, 1, 2, 3, 4], for: 100)
                 $0.then(.release, 0, at: 3_000)
             },

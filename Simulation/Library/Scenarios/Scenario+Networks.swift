@@ -80,7 +80,7 @@ extension Scenario {
                 losses: 1, marks: [.atRisk, .extensionFailed, .lossTold]
             ) {
                 $0.fault(.nodeKill, at: 10, nodes: [3, 4], for: 7_000)
-                $0.acquire(0, at: 200, extendsItself: true)
+                $0.acquire(0, at: 200, autoRenew: true)
                 $0.fault(.nodeKill, at: 700, nodes: [0], for: 6_000)
             },
             Scenario(
@@ -90,7 +90,7 @@ extension Scenario {
             ) {
                 $0.options.quarantine = 0
                 $0.fault(.nodeKill, at: 10, nodes: [3, 4], for: 590)
-                $0.acquire(0, at: 200, extendsItself: true)
+                $0.acquire(0, at: 200, autoRenew: true)
                 $0.fault(.nodeKill, at: 1_500, nodes: [0, 1], for: 6_000)
                 $0.acquire(1, at: 3_000, wait: 500)
                 $0.then(.release, 0, at: 5_000)
@@ -114,7 +114,7 @@ extension Scenario {
                 "two of five nodes lose all keys, and get the lock's key back",
                 grants: 1, losses: 0, marks: [.extended, .atRisk, .repaired]
             ) {
-                $0.acquire(0, at: 100, extendsItself: true)
+                $0.acquire(0, at: 100, autoRenew: true)
                 $0.fault(.nodeFlush, at: 500, nodes: [0, 1])
                 $0.fault(.nodeKill, at: 1_300, nodes: [2, 3], for: 6_000)
                 $0.acquire(1, at: 2_500, wait: 2_000)
@@ -199,13 +199,13 @@ extension Schedule {
     fileprivate mutating func changeList() {
         func times(_ seconds: [Int64]) -> [Int64] { seconds.map { WorldOptions.milliseconds($0 * 1_000) } }
         options.rollout = Rollout(old: [0, 1, 2], new: [3, 4], bothAt: times([1, 3]), newAt: times([7, 10]))
-        acquire(1, at: 1_500, extendsItself: true)
+        acquire(1, at: 1_500, autoRenew: true)
         acquire(0, at: 1_700, wait: 500)
         // The process of client 1 was replaced, and its keys last for another TTL.
-        acquire(0, at: 3_100, wait: 2_500, extendsItself: true)
+        acquire(0, at: 3_100, wait: 2_500, autoRenew: true)
         acquire(1, at: 5_700, wait: 500)
         then(.release, 0, at: 6_500)
-        acquire(1, at: 6_900, extendsItself: true)
+        acquire(1, at: 6_900, autoRenew: true)
         acquire(0, at: 7_500, wait: 500)
     }
 }

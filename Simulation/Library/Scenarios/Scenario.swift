@@ -86,14 +86,14 @@ extension Scenario {
 extension Schedule {
     /// Adds an acquire. Times are in milliseconds here, possibly with a fraction.
     mutating func acquire(
-        _ worker: Int, at time: Double, wait: Int64 = 0, extendsItself: Bool = false, maximumHold: Int64 = 0,
+        _ worker: Int, at time: Double, wait: Int64 = 0, autoRenew: Bool = false, maximumHold: Int64 = 0,
         maximumAttempts: Int? = nil
     ) {
         // A request that does not wait would repeat split votes for seconds, and meet another state than the script means.
         let maximumAttempts = maximumAttempts ?? (wait == 0 ? 2 : 0)
         var step = Step(.acquire, at: Self.time(time), worker: worker)
         step.wait = WorldOptions.milliseconds(wait)
-        step.extendsItself = extendsItself
+        step.autoRenew = autoRenew
         step.maximumHold = WorldOptions.milliseconds(maximumHold)
         step.maximumAttempts = maximumAttempts
         script.append(step)
@@ -124,7 +124,7 @@ extension Schedule {
     /// time.
     mutating func rollingRestart() {
         options.persistence = .none
-        acquire(0, at: 100, extendsItself: true)
+        acquire(0, at: 100, autoRenew: true)
         for node in 0..<5 { fault(.nodeKill, at: Double(500 + 3_500 * node), nodes: [node], for: 2_600) }
         then(.release, 0, at: 19_000)
     }
@@ -149,7 +149,7 @@ extension Schedule {
     /// client 0 gets the lock there, and the nodes restart with their logs.
     mutating func switchLogOff(for milliseconds: Int64) {
         fault(.partition, at: 10, nodes: [3, 4], clients: [0], for: 60_000)
-        acquire(1, at: 200, extendsItself: true)
+        acquire(1, at: 200, autoRenew: true)
         fault(.nodeSettings, at: 3_500, nodes: [0, 1, 2], for: milliseconds + 150, text: "none")
         then(.release, 1, at: 3_400)
         acquire(0, at: Double(3_500 + milliseconds - 200))

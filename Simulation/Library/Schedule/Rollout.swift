@@ -93,7 +93,7 @@ extension Schedule {
         options.cancelled = 0
         options.think = options.ttl / 8 + 1
         options.hold = options.ttl * 3
-        options.selfExtending = 1_000
+        options.autoRenewing = 1_000
         options.rollOut(from: [0, 1, 2], to: seed % 2 == 0 ? [2, 3, 4] : [3, 4], &random)
         // The first client is the last one to get the new list.
         let last = options.rollout!.newAt.max()! + options.ttl * 2

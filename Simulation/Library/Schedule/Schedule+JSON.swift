@@ -111,7 +111,7 @@ extension Schedule.Step {
             "maximum_hold_us": maximumHold == 0 ? nil : .number(maximumHold / 1_000),
             "maximum_attempts": maximumAttempts == 0 ? nil : JSON(maximumAttempts),
             "delay_us": delay == 0 ? nil : .number(delay / 1_000),
-            "extends_itself": extendsItself ? true : nil,
+            "auto_renew": autoRenew ? true : nil,
         ])
     }
 
@@ -120,7 +120,7 @@ extension Schedule.Step {
             json, "a step",
             keys: [
                 "at_us", "worker", "do", "resource", "ttl_us", "wait_us", "maximum_hold_us", "maximum_attempts",
-                "delay_us", "extends_itself",
+                "delay_us", "auto_renew",
             ])
         self.init(
             try record.word("do", "step"), at: try record.time("at_us"),
@@ -131,6 +131,6 @@ extension Schedule.Step {
         maximumHold = try record.optionalTime("maximum_hold_us") ?? 0
         maximumAttempts = Int(try record.optionalNumber("maximum_attempts", 0...1_000) ?? 0)
         delay = try record.optionalTime("delay_us") ?? 0
-        extendsItself = try record.optionalBool("extends_itself") ?? false
+        autoRenew = try record.optionalBool("auto_renew") ?? false
     }
 }

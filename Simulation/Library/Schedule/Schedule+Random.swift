@@ -217,7 +217,7 @@ extension WorldOptions {
         retryDelay = Self.milliseconds(random.within(5...150))
         retryJitter = max(Self.milliseconds(random.within(5...150)), 8 * delay)
         twoSites = random.chance(perMille: 200)
-        selfExtending = random.choose([0, 500, 1_000])
+        autoRenewing = random.choose([0, 500, 1_000])
         cancelled = random.choose([0, 50, 300])
         hold = random.logarithmic(Self.milliseconds(50)...ttl * 2) / 1_000 * 1_000
         think = random.choose([Self.milliseconds(20), Self.milliseconds(200), ttl]) / 1_000 * 1_000

@@ -41,7 +41,7 @@ package struct Schedule: Hashable, Sendable {
         package var maximumAttempts = 0
         /// The time between the worker's check and its write.
         package var delay: Int64 = 0
-        package var extendsItself = false
+        package var autoRenew = false
 
         package init(_ action: Action, at: Int64, worker: Int) {
             self.action = action

@@ -17,7 +17,7 @@ extension WorldOptions {
             "loss_margin_us": lossMargin < 0 ? nil : time(lossMargin),
             "quarantine_us": quarantine < 0 ? nil : time(quarantine), "clock_guard": .bool(guardsClocks),
             "process_lifetime_us": processLifetime == 0 ? nil : time(processLifetime), "delay_us": time(delay),
-            "jitter_us": time(jitter), "two_sites": .bool(twoSites), "self_extending_per_mille": .number(selfExtending),
+            "jitter_us": time(jitter), "two_sites": .bool(twoSites), "self_extending_per_mille": .number(autoRenewing),
             "cancelled_per_mille": .number(cancelled), "hold_us": time(hold),
             "check_to_write_us": checkToWrite == Self().checkToWrite ? nil : time(checkToWrite),
             "visits_first": visitsFirst ? true : nil, "think_us": time(think), "wait_us": time(wait),
@@ -78,7 +78,7 @@ extension WorldOptions {
         fencedClients = Int(try record.optionalNumber("fenced_clients", 0...64) ?? 0)
         driftPartsPerMillion = try record.optionalNumber("drift_ppm", 0...500_000) ?? driftPartsPerMillion
         twoSites = try record.optionalBool("two_sites") ?? false
-        selfExtending = try record.optionalNumber("self_extending_per_mille", 0...1_000) ?? selfExtending
+        autoRenewing = try record.optionalNumber("self_extending_per_mille", 0...1_000) ?? autoRenewing
         cancelled = try record.optionalNumber("cancelled_per_mille", 0...1_000) ?? cancelled
         permits = Int(try record.optionalNumber("permits", 1...64) ?? Int64(permits))
         lyingLines = Int(try record.optionalNumber("lying_lines", 0...15) ?? 0)

@@ -69,8 +69,8 @@ package struct WorldOptions: Hashable, Sendable {
     /// between links. This splits votes again and again unless something random breaks the tie.
     package var twoSites = false
 
-    /// How many of 1000 acquires have a lease that extends itself.
-    package var selfExtending: Int64 = 500
+    /// How many of 1000 acquires have a lease that is renewed.
+    package var autoRenewing: Int64 = 500
     /// How many of 1000 acquires the caller cancels while it waits.
     package var cancelled: Int64 = 50
     /// How many of 1000 acquires have a maximum hold, and how many a maximum number of attempts.
@@ -79,7 +79,7 @@ package struct WorldOptions: Hashable, Sendable {
     /// How many of 1000 extensions by hand have another TTL than the acquire. If not zero, leases that extend
     /// themselves are extended by hand too.
     package var otherExtensions: Int64 = 0
-    /// How many of 1000 acquires with a lease that extends itself have a body, as in `withLock`: the holder checks the
+    /// How many of 1000 acquires with a lease that is renewed have a body, as in `withLock`: the holder checks the
     /// lease before it works. If the lease is over then, it releases and asks again for the rest of its wait.
     package var bodies: Int64 = 0
     /// The longest time for which a worker holds a lock.

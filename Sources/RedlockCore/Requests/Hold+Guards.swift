@@ -225,10 +225,10 @@ extension Hold {
         return guarding.risk != nil || context.now >= repairEnd(context.policy) ? .noSpareNode : nil
     }
 
-    /// It extends itself, and has not reached the maximum hold.
-    private var wantsExtension: Bool { extendsItself && validUntil < end }
+    /// It is renewed, and has not reached the maximum hold.
+    private var wantsExtension: Bool { autoRenew && validUntil < end }
 
-    /// When only half of the TTL is left. A lease that extends itself begins to do so after a third of the TTL, so it
+    /// When only half of the TTL is left. A lease that is renewed begins to do so after a third of the TTL, so it
     /// is late by then.
     private var riskInstant: Instant { validUntil - ttl / 2 }
 
@@ -245,7 +245,7 @@ extension Hold {
 
 extension Hold {
     /// The TTL of a renewal that neither the holder nor the plan has asked for. It never lowers a key's expiry.
-    func unplannedTTL(at now: Instant) -> Nanoseconds { max(guarding.keys.until - now, extendsItself ? ttl : .zero) }
+    func unplannedTTL(at now: Instant) -> Nanoseconds { max(guarding.keys.until - now, autoRenew ? ttl : .zero) }
 
     /// The extension under way, if the node granted it.
     func extensionGranted(by node: Int) -> UInt32? {

@@ -17,13 +17,13 @@ struct Hold: Sendable {
     var guarding: Guard
     /// Whether its activity is ``Policy/rest``.
     var isAtRest = true
-    let extendsItself: Bool
+    let autoRenew: Bool
     /// See ``Input/beginWork(_:)``.
     var hasWorked = false
 
     init(_ attempt: Attempt, _ request: AcquireRequest, wonAt: Instant, _ policy: Policy) {
         precondition(attempt.isWon(policy), "a lease needs a quorum")
-        (ttl, extendsItself) = (request.ttl, request.extendsItself)
+        (ttl, autoRenew) = (request.ttl, request.autoRenew)
         self.wonAt = wonAt
         self.attempt = attempt
         validUntil = request.validUntil(start: attempt.start, wonAt: wonAt, policy)
@@ -162,7 +162,7 @@ extension Hold {
     mutating func admitExtension(at now: Instant) -> ExtensionRound? {
         guard var round = activity.extending else { return nil }
         precondition(round.tally.locked.isEmpty, "an extension that waits for capacity has no votes")
-        if extendsItself, round.ttl == ttl, round.callers.isEmpty { round.start = now }
+        if autoRenew, round.ttl == ttl, round.callers.isEmpty { round.start = now }
         activity.extending = round
         return round
     }
@@ -232,7 +232,7 @@ extension Hold {
         // Sooner than a regular extension, and random. Many tries fit between a third of the TTL and its end.
         let pause = ttl / 20
         nextExtension =
-            extendsItself
+            autoRenew
             ? context.now + pause + Nanoseconds(Int64(context.random() % UInt64(pause.count + 1))) : .distantFuture
         return .failed(ExtensionRefusal(reason: reason, votes: round.tally.votes), callers: round.callers)
     }
@@ -269,7 +269,7 @@ extension Hold {
         ExtensionRefusal(reason: reason, votes: lastVotes)
     }
 
-    /// When the lease extends itself next; never while an extension is under way.
+    /// When the lease is renewed next; never while an extension is under way.
     var extensionDeadline: Instant { @inline(__always) get { isExtending ? .distantFuture : nextExtension } }
 
     mutating func spreadFirstExtension(group: Int, _ rules: Rules) {
@@ -279,7 +279,7 @@ extension Hold {
 
     /// A third of the TTL after the last round began; never once validity reaches the maximum hold.
     func regularExtension(after start: Instant) -> Instant {
-        extendsItself && validUntil < end ? start + ttl / 3 : .distantFuture
+        autoRenew && validUntil < end ? start + ttl / 3 : .distantFuture
     }
 }
 
@@ -304,7 +304,7 @@ extension Hold {
         if !isOver { validUntil = validUntil - gain }
         let wanted = max(activity.extending?.ttl ?? .zero, activity.queued?.ttl ?? .zero)
         // No key's expiry is lowered, so that winning this round never shortens the lease.
-        let time = max(guarding.keys.until - context.now, wanted, extendsItself ? ttl : .zero)
+        let time = max(guarding.keys.until - context.now, wanted, autoRenew ? ttl : .zero)
         return beginExtension(ttl: time, callers: takeExtensionCallers(), at: context)
     }
 

@@ -89,7 +89,7 @@ struct WireTests {
             #expect(ClientReport(line: line) == nil)
         }
         let orders: [ClientOrder] = [
-            .acquire(worker: 1, resource: 2, ttl: 3, wait: 4, extendsItself: true), .extend(worker: 0, ttl: 9),
+            .acquire(worker: 1, resource: 2, ttl: 3, wait: 4, autoRenew: true), .extend(worker: 0, ttl: 9),
             .release(worker: 3), .cancel(worker: 1), .write(worker: 0, delay: 10), .work, .stop, .shutdown,
         ]
         for order in orders { #expect(ClientOrder(line: order.line) == order) }
