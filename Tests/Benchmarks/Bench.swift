@@ -42,7 +42,7 @@ struct Bench: Sendable {
         if options.cases != [.single], let other = site.addresses.first(where: { $0.store != .redis }) {
             throw BenchError("\(other) runs \(other.store.name), which is measured in the case single alone")
         }
-        // The hiredis of the floor writes to sockets without a flag against SIGPIPE.
+        // The hiredis of the baseline writes to sockets without a flag against SIGPIPE.
         signal(SIGPIPE, SIG_IGN)
     }
 
@@ -64,7 +64,7 @@ struct Bench: Sendable {
                 let prefix = "round \(round) of \(options.rounds), \(benchCase.rawValue)"
                 switch benchCase {
                 case .healthy, .refused, .hung, .twoHung, .delay, .inMemory:
-                    for (callers, result) in try await measure(benchCase, prefix, floorFirst: round % 2 == 1) {
+                    for (callers, result) in try await measure(benchCase, prefix, baselineFirst: round % 2 == 1) {
                         loads[Load(benchCase: benchCase, callers: callers), default: []].append(result)
                     }
                 case .single:
@@ -141,7 +141,7 @@ struct Bench: Sendable {
                 kinds[KindLoads.Load(kind: kind, callers: callers)].map {
                     BenchReport.Kind(
                         kind: kind, callers: callers, figures: Figures(medianOf: $0.map(\.library)),
-                        ratios: RoundResult.ratios($0, to: { $0.floor }))
+                        ratios: RoundResult.ratios($0, to: { $0.baseline }))
                 }
             }
         }
@@ -193,24 +193,24 @@ struct Bench: Sendable {
 
 extension Bench {
     private func measure(
-        _ benchCase: BenchOptions.Case, _ prefix: String, floorFirst: Bool
+        _ benchCase: BenchOptions.Case, _ prefix: String, baselineFirst: Bool
     ) async throws -> [(callers: Int, RoundResult)] {
         if benchCase == .healthy, options.usesTLS, let cluster = site.cluster {
             return try await withRedlock(cluster.secureURLs) { redlock in
                 let secure = LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix)
                 _ = try await secure.run(callers: 1, for: .milliseconds(50))
                 return try await measure(
-                    benchCase, site.addresses, site.urls, prefix, floorFirst: floorFirst, secure: secure)
+                    benchCase, site.addresses, site.urls, prefix, baselineFirst: baselineFirst, secure: secure)
             }
         }
         guard benchCase == .delay else {
-            return try await measure(benchCase, site.addresses, site.urls, prefix, floorFirst: floorFirst)
+            return try await measure(benchCase, site.addresses, site.urls, prefix, baselineFirst: baselineFirst)
         }
         let proxy = try Self.delayProxy(to: site.addresses, delay: .milliseconds(1))
         defer { proxy.stop() }
         let urls = proxy.ports.map { "redis://127.0.0.1:\($0)" }
         return try await measure(
-            benchCase, try urls.map { try NodeAddress($0) }, urls, prefix, floorFirst: floorFirst)
+            benchCase, try urls.map { try NodeAddress($0) }, urls, prefix, baselineFirst: baselineFirst)
     }
 
     /// - Parameter delay: One way, of every message.
@@ -231,7 +231,7 @@ extension Bench {
     /// - Parameter secure: The load by TLS, which is measured right before or after the plain one.
     private func measure(
         _ benchCase: BenchOptions.Case, _ addresses: [NodeAddress], _ urls: [String], _ prefix: String,
-        floorFirst: Bool, secure: LibraryLoad? = nil
+        baselineFirst: Bool, secure: LibraryLoad? = nil
     ) async throws -> [(callers: Int, RoundResult)] {
         let callers = callers(of: benchCase)
         let isFault = benchCase.needsOwnNodes && benchCase != .delay
@@ -240,20 +240,20 @@ extension Bench {
             ? try Redlock(nodes: InMemoryNodes(urls.count), configuration: .measuring)
             : try Redlock(nodes: urls, configuration: .measuring)
         return try await withRedlock(redlock) { redlock in
-            let floorPrefix = "\(site.keyPrefix)floor:"
+            let baselinePrefix = "\(site.keyPrefix)baseline:"
             let depth = callers.max() ?? 1
-            func wireFloor() throws -> WireFloor { try WireFloor(addresses, keyPrefix: floorPrefix, depth: depth) }
+            func wireBaseline() throws -> WireBaseline { try WireBaseline(addresses, keyPrefix: baselinePrefix, depth: depth) }
             let isHealthy = benchCase == .healthy
             let loads = ComparedLoads(
                 benchCase: benchCase, time: options.time, prefix: prefix, progress: progress,
                 library: LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix), secure: secure,
-                floor: Floor(try wireFloor()), tasks: isHealthy ? TaskFloor(try wireFloor()) : nil,
-                hiredis: isHealthy ? Floor(try HiredisFloor(addresses, keyPrefix: floorPrefix, depth: depth)) : nil)
+                baseline: Baseline(try wireBaseline()), tasks: isHealthy ? TaskBaseline(try wireBaseline()) : nil,
+                hiredis: isHealthy ? Baseline(try HiredisBaseline(addresses, keyPrefix: baselinePrefix, depth: depth)) : nil)
             _ = try await loads.library.run(callers: 1, for: .milliseconds(50))
 
             var results: [(callers: Int, RoundResult)] = []
             for callers in callers {
-                results.append((callers, try await loads.measure(callers: callers, floorFirst: floorFirst)))
+                results.append((callers, try await loads.measure(callers: callers, baselineFirst: baselineFirst)))
             }
             guard isFault else { return results }
             return try await withFault(benchCase) {

@@ -6,17 +6,17 @@ extension BenchReport {
     var table: String {
         var lines = [
             "\(nodes) nodes\(ownNodes ? " on this machine" : ""), \(rounds) rounds of \(Self.text(seconds)) s; "
-                + "times in µs; x: to the floor in the same round"
+                + "times in µs; x: to the baseline in the same round"
         ]
         if !rows.isEmpty { lines += [""] + loadLines }
         if rows.contains(where: { $0.tasks != nil }) {
-            lines += [""] + floorLines("floor of tasks") { $0.tasks }
+            lines += [""] + baselineLines("baseline of tasks") { $0.tasks }
         }
         if rows.contains(where: { $0.hiredis != nil }) {
-            lines += [""] + floorLines("hiredis as people use it") { $0.hiredis }
+            lines += [""] + baselineLines("hiredis as people use it") { $0.hiredis }
         }
         if rows.contains(where: { $0.secure != nil }) {
-            lines += [""] + floorLines("lock by TLS", ratios: "to plain") { $0.secure }
+            lines += [""] + baselineLines("lock by TLS", ratios: "to plain") { $0.secure }
         }
         if !singles.isEmpty { lines += [""] + singleLines }
         if !contended.isEmpty { lines += [""] + contendedLines }
@@ -87,19 +87,19 @@ extension BenchReport {
     }
 
     private var loadLines: [String] {
-        let header = ["case"] + Self.loadColumns + ["to healthy", "floor: cycles/s", "p50", "p99", "CPU/cycle"]
+        let header = ["case"] + Self.loadColumns + ["to healthy", "baseline: cycles/s", "p50", "p99", "CPU/cycle"]
         return Columns.aligned(
             [header]
                 + rows.map { row in
                     [row.benchCase.rawValue] + Self.load(row.callers, row.library, row.ratios) + [
                         row.ratios.toHealthy.map { Self.text($0) } ?? "-",
-                        Self.text(row.floor.cyclesPerSecond, 0), Self.text(row.floor.median), Self.text(row.floor.p99),
-                        row.floor.cpuPerCycle.map { Self.text($0) } ?? "-",
+                        Self.text(row.baseline.cyclesPerSecond, 0), Self.text(row.baseline.median), Self.text(row.baseline.p99),
+                        row.baseline.cpuPerCycle.map { Self.text($0) } ?? "-",
                     ]
                 })
     }
 
-    private func floorLines(
+    private func baselineLines(
         _ name: String, ratios: String = "lock to it", _ other: (Row) -> (figures: Figures, ratios: Ratios)?
     ) -> [String] {
         let header = [
@@ -282,12 +282,12 @@ extension BenchReport.Row {
         object.add("case", benchCase.rawValue)
         object.add("callers", callers)
         object.add("library", library.json)
-        object.add("floor", floor.json)
+        object.add("baseline", baseline.json)
         if let healthy { object.add("healthy", healthy.json) }
-        object.add("to_floor", ratios.json)
+        object.add("to_baseline", ratios.json)
         if let tasks {
-            object.add("task_floor", tasks.figures.json)
-            object.add("to_task_floor", tasks.ratios.json)
+            object.add("task_baseline", tasks.figures.json)
+            object.add("to_task_baseline", tasks.ratios.json)
         }
         if let hiredis {
             object.add("hiredis", hiredis.figures.json)

@@ -5,11 +5,11 @@ struct BenchReport: Sendable {
         var benchCase: BenchOptions.Case
         var callers: Int
         var library: Figures
-        var floor: Figures
+        var baseline: Figures
         /// The library with all nodes healthy, in the same rounds; nil in the healthy case itself.
         var healthy: Figures?
         var ratios: Ratios
-        /// The floor with tasks as callers, and the library's ratios to it; nil if it was not measured.
+        /// The baseline with tasks as callers, and the library's ratios to it; nil if it was not measured.
         var tasks: (figures: Figures, ratios: Ratios)?
         /// The wire with hiredis in its usual form, and the library's ratios to it; nil if it was not measured.
         var hiredis: (figures: Figures, ratios: Ratios)?
@@ -17,7 +17,7 @@ struct BenchReport: Sendable {
         var secure: (figures: Figures, ratios: Ratios)?
     }
 
-    /// The library's figure divided by the floor's figure of the same round: the median over the rounds.
+    /// The library's figure divided by the baseline's figure of the same round: the median over the rounds.
     struct Ratios: Sendable {
         /// The ratio of the medians of a cycle.
         var latency: Double
@@ -81,7 +81,7 @@ struct BenchReport: Sendable {
 
 /// The measurements of one round.
 struct RoundResult: Sendable {
-    var floor: Figures
+    var baseline: Figures
     var library: Figures
     var healthy: Figures?
     var tasks: Figures?
@@ -95,9 +95,9 @@ struct RoundResult: Sendable {
         let secure = rounds.compactMap(\.secure)
         return BenchReport.Row(
             benchCase: benchCase, callers: callers, library: Figures(medianOf: rounds.map(\.library)),
-            floor: Figures(medianOf: rounds.map(\.floor)),
+            baseline: Figures(medianOf: rounds.map(\.baseline)),
             healthy: healthy.isEmpty ? nil : Figures(medianOf: healthy),
-            ratios: ratios(rounds, to: { $0.floor }),
+            ratios: ratios(rounds, to: { $0.baseline }),
 
             tasks: tasks.isEmpty ? nil : (Figures(medianOf: tasks), ratios(rounds, to: { $0.tasks! })),
             hiredis: hiredis.isEmpty ? nil : (Figures(medianOf: hiredis), ratios(rounds, to: { $0.hiredis! })),
@@ -107,13 +107,13 @@ struct RoundResult: Sendable {
 
     static func ratios(
         _ rounds: [RoundResult], of library: (RoundResult) -> Figures = { $0.library },
-        to floor: (RoundResult) -> Figures
+        to baseline: (RoundResult) -> Figures
     ) -> BenchReport.Ratios {
         func ratio(_ figure: (Figures) -> Double) -> Double {
-            rounds.map { figure(library($0)) / figure(floor($0)) }.median
+            rounds.map { figure(library($0)) / figure(baseline($0)) }.median
         }
         let cpu = rounds.compactMap { round in
-            library(round).cpuPerCycle.flatMap { ours in floor(round).cpuPerCycle.map { ours / $0 } }
+            library(round).cpuPerCycle.flatMap { ours in baseline(round).cpuPerCycle.map { ours / $0 } }
         }
         let toHealthy = rounds.compactMap { round in round.healthy.map { round.library.median / $0.median } }
         return BenchReport.Ratios(

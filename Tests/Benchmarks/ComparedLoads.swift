@@ -13,27 +13,27 @@ struct ComparedLoads {
     let library: LibraryLoad
     /// The same by TLS.
     let secure: LibraryLoad?
-    let floor: Floor
-    let tasks: TaskFloor?
-    let hiredis: Floor?
+    let baseline: Baseline
+    let tasks: TaskBaseline?
+    let hiredis: Baseline?
 
-    /// - Parameter floorFirst: Whether the floor is measured before the library. It takes turns, so that neither gains
+    /// - Parameter baselineFirst: Whether the baseline is measured before the library. It takes turns, so that neither gains
     ///   from the order.
-    func measure(callers: Int, floorFirst: Bool) async throws -> RoundResult {
+    func measure(callers: Int, baselineFirst: Bool) async throws -> RoundResult {
         var result: RoundResult
         let secure: Figures?
-        if floorFirst {
-            let below = try await measureFloor(depth: callers)
+        if baselineFirst {
+            let below = try await measureBaseline(depth: callers)
             secure = try await measureTLS(callers: callers)
-            result = RoundResult(floor: below, library: try await measureLibrary(callers: callers))
+            result = RoundResult(baseline: below, library: try await measureLibrary(callers: callers))
         } else {
             let figures = try await measureLibrary(callers: callers)
             secure = try await measureTLS(callers: callers)
-            result = RoundResult(floor: try await measureFloor(depth: callers), library: figures)
+            result = RoundResult(baseline: try await measureBaseline(depth: callers), library: figures)
         }
         result.secure = secure
         if let tasks {
-            progress("\(prefix): floor of tasks, \(callers) callers")
+            progress("\(prefix): baseline of tasks, \(callers) callers")
             result.tasks = try await tasks.run(callers: callers, for: time)
         }
         if let hiredis {
@@ -60,20 +60,20 @@ struct ComparedLoads {
         return try await secure.run(callers: callers, for: time)
     }
 
-    private func measureFloor(depth: Int) async throws -> Figures {
+    private func measureBaseline(depth: Int) async throws -> Figures {
         try Task.checkCancellation()
-        progress("\(prefix): floor, depth \(depth)")
-        return try await floor.run(depth: depth, for: time)
+        progress("\(prefix): baseline, depth \(depth)")
+        return try await baseline.run(depth: depth, for: time)
     }
 }
 
-/// A floor, which blocks, on a thread of its own.
-final class Floor: @unchecked Sendable {
-    private let floor: any CommandFloor
+/// A baseline, which blocks, on a thread of its own.
+final class Baseline: @unchecked Sendable {
+    private let baseline: any CommandBaseline
     private let queue = DispatchQueue(label: "redlock-bench.floor")
 
-    init(_ floor: any CommandFloor) {
-        self.floor = floor
+    init(_ baseline: any CommandBaseline) {
+        self.baseline = baseline
     }
 
     func run(depth: Int, for time: Duration) async throws(BenchError) -> Figures {
@@ -82,7 +82,7 @@ final class Floor: @unchecked Sendable {
             await withCheckedContinuation { continuation in
                 queue.async { [self] in
                     do throws(BenchError) {
-                        let figures = try floor.run(depth: depth, for: time) { !isCancelled.withLock { $0 } }
+                        let figures = try baseline.run(depth: depth, for: time) { !isCancelled.withLock { $0 } }
                         continuation.resume(returning: .success(figures))
                     } catch {
                         continuation.resume(returning: .failure(error))

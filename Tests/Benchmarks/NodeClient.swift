@@ -3,7 +3,7 @@ import RedlockIO
 import RedlockPlatform
 import RedlockRedis
 
-/// A node as the floors use it, signed in.
+/// A node as the baselines use it, signed in.
 ///
 /// It is not a `BlockingConnection`, because it is what the bench compares with: hiredis' own blocking calls, and plain
 /// reads and writes.
@@ -79,7 +79,7 @@ extension NodeClient {
         unsafe try read { reply throws(BenchError) in
             guard unsafe reply.pointee.type != type else { return }
             let text = unsafe reply.pointee.str.map { unsafe String(cString: $0) } ?? "nothing that was expected"
-            throw BenchError("\(address) answered a command of the floor with \(text.printable)")
+            throw BenchError("\(address) answered a command of the baseline with \(text.printable)")
         }
     }
 
@@ -123,14 +123,14 @@ extension NodeClient {
         while missing > 0 {
             var reply: UnsafeMutableRawPointer?
             guard unsafe redisReaderGetReply(reader, &reply) == REDIS_OK else {
-                throw BenchError("\(address) answered a command of the floor with no reply")
+                throw BenchError("\(address) answered a command of the baseline with no reply")
             }
             guard let reply = unsafe reply else {
                 try readMore()
                 continue
             }
             guard Int(bitPattern: reply) == Int(type) else {
-                throw BenchError("\(address) answered a command of the floor with an error")
+                throw BenchError("\(address) answered a command of the baseline with an error")
             }
             missing -= 1
         }
@@ -139,7 +139,7 @@ extension NodeClient {
     private func readMore() throws(BenchError) {
         let count = unsafe chunk.withUnsafeMutableBytes { unsafe recv(context.pointee.fd, $0.baseAddress, $0.count, 0) }
         if count < 0, errno == EINTR { return }
-        guard count > 0 else { throw BenchError("\(address) did not answer a command of the floor") }
+        guard count > 0 else { throw BenchError("\(address) did not answer a command of the baseline") }
         _ = unsafe chunk.withUnsafeBytes { unsafe redisReaderFeed(reader, $0.baseAddress, count) }
     }
 }

@@ -48,7 +48,7 @@ struct FigureTests {
             Figures(cycles: samples([microseconds * 1_000]), acquires: samples([0]), seconds: 1, cpuSeconds: nil)
         }
         // The machine becomes ten times slower. A ratio of medians would be wrong; the median of ratios is right.
-        let rounds = [(1, 2), (10, 20), (10, 30)].map { RoundResult(floor: figures($0.0), library: figures($0.1)) }
+        let rounds = [(1, 2), (10, 20), (10, 30)].map { RoundResult(baseline: figures($0.0), library: figures($0.1)) }
         let row = RoundResult.row(.healthy, callers: 1, rounds)
         #expect(row.ratios.latency == 2)
         #expect(row.ratios.toHealthy == nil)

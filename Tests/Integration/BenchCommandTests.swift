@@ -23,7 +23,7 @@ struct BenchCommandTests {
             #expect(object.contains("{\"case\":\"\(benchCase)\",\"callers\":64,"))
         }
         for member in [
-            "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"to_task_floor\"",
+            "\"one-process\"", "\"processes\"", "bytes_per_waiter", "fairness_jain", "\"to_task_baseline\"",
             "\"to_hiredis\"", "{\"kind\":\"once\",\"callers\":64,",
             "\"leases\":{\"count\":200,", "\"burst\":{\"count\":200,", "\"overload\":[{\"factor\":",
         ] {

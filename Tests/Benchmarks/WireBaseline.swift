@@ -1,11 +1,11 @@
 import CRedlockHiredis
 import RedlockIO
 
-/// The floor: the lowest cost that the wire allows.
+/// The baseline: the lowest cost that the wire allows.
 ///
 /// The bytes of each command are prepared once. A batch is one write to each node and usually one read from it.
 /// hiredis' reader finds the ends of the replies, and creates no objects for them.
-final class WireFloor: CommandFloor {
+final class WireBaseline: CommandBaseline {
     private let nodes: [NodeClient]
     private let acquires: [[UInt8]]
     private let releases: [[UInt8]]
@@ -15,8 +15,8 @@ final class WireFloor: CommandFloor {
     ///   - keyPrefix: The prefix of the keys: one key for each command of a pipeline.
     ///   - depth: The deepest pipeline.
     init(_ addresses: [NodeAddress], keyPrefix: String, depth: Int) throws(BenchError) {
-        nodes = try FloorCommands.connect(addresses)
-        let commands = FloorCommands(keyPrefix: keyPrefix, depth: depth)
+        nodes = try BaselineCommands.connect(addresses)
+        let commands = BaselineCommands(keyPrefix: keyPrefix, depth: depth)
         acquires = commands.acquires.map(Self.bytes)
         releases = commands.releases.map(Self.bytes)
     }

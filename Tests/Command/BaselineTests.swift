@@ -6,8 +6,8 @@ import Testing
 
 @testable import RedlockBenchmarks
 
-/// The floors send the same commands as the library, and nothing else.
-@Suite("The floors of the bench") struct FloorTests {
+/// The baselines send the same commands as the library, and nothing else.
+@Suite("The baselines of the bench") struct BaselineTests {
     private func formatted(_ operation: Command.Operation, _ key: String) -> String {
         var formatter = CommandFormatter()
         var bytes: [UInt8] = []
@@ -20,37 +20,37 @@ import Testing
     private func text(_ words: [String]) -> String {
         let digits = String(repeating: "0", count: 40)
         return String(
-            decoding: WireFloor.bytes(words.map { $0.utf8.count == 40 && $0 != Script.release.digest ? digits : $0 }),
+            decoding: WireBaseline.bytes(words.map { $0.utf8.count == 40 && $0 != Script.release.digest ? digits : $0 }),
             as: UTF8.self)
     }
 
-    @Test("The acquires of a floor are the library's, byte for byte, except for the token")
+    @Test("The acquires of a baseline are the library's, byte for byte, except for the token")
     func commands() {
-        let commands = FloorCommands(keyPrefix: "floor:", depth: 12)
+        let commands = BaselineCommands(keyPrefix: "baseline:", depth: 12)
         #expect(commands.acquires.count == 12 && commands.releases.count == 12)
         for index in [0, 9, 11] {
-            #expect(text(commands.acquires[index]) == formatted(.verb(.acquire(milliseconds: 10_000)), "floor:\(index)"))
+            #expect(text(commands.acquires[index]) == formatted(.verb(.acquire(milliseconds: 10_000)), "baseline:\(index)"))
         }
     }
 
-    @Test("Both floors set their keys on all nodes, and delete them", arguments: [true, false])
+    @Test("Both baselines set their keys on all nodes, and delete them", arguments: [true, false])
     func cycles(isWire: Bool) throws {
         let cluster = try LocalCluster(nodes: 3, persistence: .none)
         defer { cluster.stop() }
         let addresses = try cluster.urls.map { try NodeAddress($0) }
-        let floor: any CommandFloor =
+        let baseline: any CommandBaseline =
             isWire
-            ? try WireFloor(addresses, keyPrefix: "f:", depth: 300)
-            : try HiredisFloor(addresses, keyPrefix: "f:", depth: 300)
-        try floor.serve(acquires: 0..<300, releases: 0..<0)
+            ? try WireBaseline(addresses, keyPrefix: "f:", depth: 300)
+            : try HiredisBaseline(addresses, keyPrefix: "f:", depth: 300)
+        try baseline.serve(acquires: 0..<300, releases: 0..<0)
         let clients = try addresses.map { try NodeClient($0) }
         for client in clients { #expect(try client.text(["GET", "f:299"]).utf8.count == 40) }
-        // A held key is not granted again, and the floor reports that.
-        #expect(throws: BenchError.self) { try floor.serve(acquires: 0..<1, releases: 0..<0) }
-        let next: any CommandFloor =
+        // A held key is not granted again, and the baseline reports that.
+        #expect(throws: BenchError.self) { try baseline.serve(acquires: 0..<1, releases: 0..<0) }
+        let next: any CommandBaseline =
             isWire
-            ? try WireFloor(addresses, keyPrefix: "f:", depth: 300)
-            : try HiredisFloor(addresses, keyPrefix: "f:", depth: 300)
+            ? try WireBaseline(addresses, keyPrefix: "f:", depth: 300)
+            : try HiredisBaseline(addresses, keyPrefix: "f:", depth: 300)
         try next.serve(acquires: 0..<0, releases: 0..<300)
         let figures = try next.run(depth: 2, for: .milliseconds(20)) { true }
         #expect(figures.cycles > 0 && figures.cycles % 2 == 0)

@@ -3,7 +3,7 @@ import RedlockIO
 
 /// The wire with the blocking calls of hiredis, as they are usually used: each command is formatted when it is sent,
 /// and each reply becomes an object.
-final class HiredisFloor: CommandFloor {
+final class HiredisBaseline: CommandBaseline {
     private let nodes: [NodeClient]
     private let acquires: [CommandWords]
     private let releases: [CommandWords]
@@ -12,8 +12,8 @@ final class HiredisFloor: CommandFloor {
     ///   - keyPrefix: The prefix of the keys: one key for each command of a pipeline.
     ///   - depth: The deepest pipeline.
     init(_ addresses: [NodeAddress], keyPrefix: String, depth: Int) throws(BenchError) {
-        nodes = try FloorCommands.connect(addresses)
-        let commands = FloorCommands(keyPrefix: keyPrefix, depth: depth)
+        nodes = try BaselineCommands.connect(addresses)
+        let commands = BaselineCommands(keyPrefix: keyPrefix, depth: depth)
         acquires = commands.acquires.map { CommandWords($0) }
         releases = commands.releases.map { CommandWords($0) }
     }

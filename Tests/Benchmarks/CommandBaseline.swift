@@ -5,14 +5,14 @@ import RedlockRedis
 ///
 /// A batch is sent to all nodes, then all answers are read. With a depth of 1, a batch is one command; with a greater
 /// depth, it is a pipeline.
-protocol CommandFloor: AnyObject {
+protocol CommandBaseline: AnyObject {
     /// Sends these commands to all nodes, and reads the answers.
     func serve(
         acquires: some Collection<Int>, releases: some Collection<Int>
     ) throws(BenchError)
 }
 
-extension CommandFloor {
+extension CommandBaseline {
     /// Runs cycles until the time is over. It blocks the calling thread.
     func run(depth: Int, for time: Duration, while mayRun: () -> Bool) throws(BenchError) -> Figures {
         var cycles = Samples()
@@ -36,8 +36,8 @@ extension CommandFloor {
     }
 }
 
-/// The commands of a floor: one acquire and one release for each key of a pipeline.
-struct FloorCommands {
+/// The commands of a baseline: one acquire and one release for each key of a pipeline.
+struct BaselineCommands {
     private static let ownerID = "0123456789012345678901234567890123456789"
 
     let acquires: [[String]]

@@ -1,13 +1,13 @@
 import Dispatch
 import RedlockPlatform
 
-/// The floor with tasks as callers: the commands of the wire without a lock. A task requests each command and waits
+/// The baseline with tasks as callers: the commands of the wire without a lock. A task requests each command and waits
 /// for its answers.
 ///
-/// A thread does the work of ``WireFloor`` for all tasks that made a request since its last batch. The extra cost
-/// over the floor is the cost of a task that waits for a thread and continues. This is the plain way to do it, and
+/// A thread does the work of ``WireBaseline`` for all tasks that made a request since its last batch. The extra cost
+/// over the baseline is the cost of a task that waits for a thread and continues. This is the plain way to do it, and
 /// not a lower bound: code that sends from the caller's own thread, as the library does, can be faster.
-final class TaskFloor: Locking, @unchecked Sendable {
+final class TaskBaseline: Locking, @unchecked Sendable {
     @safe
     private struct Wish {
         let caller: Int
@@ -20,14 +20,14 @@ final class TaskFloor: Locking, @unchecked Sendable {
         }
     }
 
-    private let floor: WireFloor
+    private let baseline: WireBaseline
     private let wishes = Locked<[Wish]>([])
     /// Signalled for the first request of a batch, and at the end.
     private let bell = DispatchSemaphore(value: 0)
     private let queue = DispatchQueue(label: "redlock-bench.task-floor")
 
-    init(_ floor: WireFloor) {
-        self.floor = floor
+    init(_ baseline: WireBaseline) {
+        self.baseline = baseline
     }
 
     func run(callers: Int, for time: Duration) async throws -> Figures {
@@ -73,7 +73,7 @@ final class TaskFloor: Locking, @unchecked Sendable {
             guard !wishes.isEmpty else { return }
             let outcome: Result<Void, any Error>
             do throws(BenchError) {
-                try floor.serve(
+                try baseline.serve(
                     acquires: wishes.filter(\.isAcquire).map(\.caller),
                     releases: wishes.filter { !$0.isAcquire }.map(\.caller))
                 outcome = .success(())
