@@ -260,14 +260,14 @@ final class LiveNode: @unchecked Sendable {
         current.command("SCRIPT", "FLUSH")
     }
 
-    /// The fencing number of a resource; 0 if there is none.
+    /// The fencing token of a resource; 0 if there is none.
     func number(of resource: Int) -> Int64 {
-        guard case .string(let text) = current.command("GET", LiveKeys.numberKey(of: resource)) else { return 0 }
+        guard case .string(let text) = current.command("GET", LiveKeys.counterKey(of: resource)) else { return 0 }
         return Int64(text) ?? 0
     }
 
     func setNumber(of resource: Int, to number: String) {
-        current.command("SET", LiveKeys.numberKey(of: resource), number)
+        current.command("SET", LiveKeys.counterKey(of: resource), number)
     }
 
     func setNumbers(to number: Int64, resources: Int) {
@@ -281,10 +281,10 @@ final class LiveNode: @unchecked Sendable {
     /// - Parameter age: In nanoseconds.
     func forgetNumbers(olderThan age: Int64) {
         // The cutoff is beyond every time, so only the node's own clock decides.
-        guard case .array(let found)? = current.command("KEYS", "*\(Command.numberSuffix)") else { return }
+        guard case .array(let found)? = current.command("KEYS", "*\(Command.counterSuffix)") else { return }
         for case .string(let key) in found {
             current.command(
-                "EVAL", Script.forgetNumbers.source, "2", Command.floorKey, key, String(Limits.fencingProposal),
+                "EVAL", Script.forgetNumbers.source, "2", Command.lowWaterMarkKey, key, String(Limits.fencingProposal),
                 String(age / 1_000), "0")
         }
     }
@@ -312,9 +312,9 @@ final class LiveNode: @unchecked Sendable {
         return current.command("PTTL", LiveKeys.key(of: resource))
     }
 
-    /// Deletes a resource's key and its fencing number.
+    /// Deletes a resource's key and its fencing token.
     func forget(_ resource: Int) {
-        current.command("DEL", LiveKeys.key(of: resource), LiveKeys.numberKey(of: resource))
+        current.command("DEL", LiveKeys.key(of: resource), LiveKeys.counterKey(of: resource))
     }
 
     /// The last error in the logs of the servers, for a server that did not start.

@@ -26,7 +26,7 @@ struct LiveRecord: Sendable {
         case wallClock(client: Int, skew: Int64)
         /// A node may have lost all its keys. `isSeen`: the node has a new process, so clients quarantine it.
         case keysLost(Int, isSeen: Bool)
-        /// A node may have lost its fencing numbers.
+        /// A node may have lost its fencing tokens.
         case numbersLost(Int)
         /// A replica at the node's address is a primary now.
         case promoted(Int)

@@ -27,7 +27,7 @@
 #define DRIFT 0 /* ticks by which a key may expire early */
 #endif
 #ifndef NUMBERS
-#define NUMBERS 0 /* fencing numbers go from 1 to this, at most 3; 0 is a lock without fencing */
+#define NUMBERS 0 /* fencing tokens go from 1 to this, at most 3; 0 is a lock without fencing */
 #endif
 #ifndef EXTENDS
 #define EXTENDS 0 /* 1 if holders extend, repair and reclaim */
@@ -161,14 +161,14 @@ mtype = { SET, RAISE, EXTEND, REPAIR, RECLAIM, RELEASE, IDLE, ASKING, HOLDING, E
 typedef Command {
     mtype kind;
     byte token;
-    byte value /* the fencing number of SET and RAISE; the TTL of REPAIR */
+    byte value /* the fencing token of SET and RAISE; the TTL of REPAIR */
 };
 
 typedef Client {
     mtype phase = IDLE; /* it stays EXTENDING after an extension that failed */
     byte sent;
     byte token;
-    byte number; /* the fencing number that it proposes */
+    byte number; /* the fencing token that it proposes */
     byte since; /* the slot of the command that began the attempt or extension under way */
     byte round; /* ticks of validity that this attempt or extension would give now */
     byte valid; /* ticks for which it believes in its lease */

@@ -22,7 +22,7 @@ extension Redlock {
             public static let attempt = Kind(rawValue: "attempt")
             /// A node voted on an attempt or an extension. The vote is the only one in ``Event/votes``.
             public static let vote = Kind(rawValue: "vote")
-            /// The fencing number was too low, so the nodes are offered ``Event/fencingToken``. This takes another
+            /// The fencing token was too low, so the nodes are offered ``Event/fencingToken``. This takes another
             /// round trip.
             public static let fencingTokenRaised = Kind(rawValue: "fencingTokenRaised")
             /// An attempt failed and will be repeated.

@@ -18,7 +18,7 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
 
         /// The node acquired, extended or deleted the key.
         public static let granted = Kind(rawValue: "granted")
-        /// The node acquired the key, but not with the proposed fencing number: it has seen a higher one.
+        /// The node acquired the key, but not with the proposed fencing token: it has seen a higher one.
         public static let fencingTokenTooLow = Kind(rawValue: "fencingTokenTooLow")
         /// The node's key holds the token of another client.
         public static let heldByAnother = Kind(rawValue: "heldByAnother")

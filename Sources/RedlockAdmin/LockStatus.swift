@@ -90,7 +90,7 @@ public struct LockStatus: Hashable, Sendable {
         package var owner: Owner? { owners.first }
         /// How long the node keeps the key; nil if there is no key, or if the key has no expiry.
         public let remaining: Duration?
-        /// The highest fencing number that the node accepted; nil for none.
+        /// The highest fencing token that the node accepted; nil for none.
         public let fencingToken: Int64?
         /// How many processes wait there for the release; nil if the node does not say it.
         package let waiting: Int?
@@ -132,7 +132,7 @@ public struct LockStatus: Hashable, Sendable {
     /// Each node, in the order of the list.
     public let nodes: [Node]
 
-    /// The highest fencing number that a node accepted; nil for none.
+    /// The highest fencing token that a node accepted; nil for none.
     public var fencingToken: Int64? { nodes.compactMap(\.fencingToken).max() }
     /// How many processes wait for the release, as far as the nodes know; a process may be counted for a second after its wait.
     package var waiting: Int { nodes.compactMap(\.waiting).max() ?? 0 }

@@ -13,7 +13,7 @@ import RedlockEtcd
 import RedlockSQL
 #endif
 
-/// `redlock admin forget-counters`: deletes fencing numbers that have not changed for a long time, node by node.
+/// `redlock admin forget-counters`: deletes fencing tokens that have not changed for a long time, node by node.
 enum ForgetCountersCommand {
     private static let ageLimits: ClosedRange<Duration> = .seconds(3_600) ... .seconds(3_650 * 86_400)
     private static let rateLimits = 1_000...1_000_000
@@ -81,7 +81,7 @@ extension NumberRemoval {
         #if Etcd
         if address.store == .etcd {
             func showProgress(_ found: EtcdNumbers.Report) {
-                report.floor = found.floor
+                report.lowWaterMark = found.lowWaterMark
                 report.numbers = Int64(found.numbers)
                 report.deleted = Int64(found.deleted)
                 report.failure = found.failure
@@ -97,7 +97,7 @@ extension NumberRemoval {
         #if PostgreSQL || MySQL
         do throws(SQLTable.Failure) {
             try SQLNumbers.forget(upTo: cutoff, age: age, at: address, prefix: keySpaces[0].prefix, isDry: isDry) {
-                (report.floor, report.numbers, report.deleted) = ($0.floor, $0.numbers, $0.deleted)
+                (report.lowWaterMark, report.numbers, report.deleted) = ($0.lowWaterMark, $0.numbers, $0.deleted)
                 progress(report)
             }
         } catch {
@@ -111,7 +111,7 @@ extension NumberRemoval {
 extension NumberRemoval.Report {
     fileprivate func summary(isDry: Bool) -> String {
         var text = "\(numbers) numbers, \(deleted) \(isDry ? "would be deleted" : "deleted")"
-        if floor > 0 { text += ", floor \(floor)" }
+        if lowWaterMark > 0 { text += ", floor \(lowWaterMark)" }
         if implausible > 0 { text += ", \(implausible) above 2^52 (redlock doctor --resource NAME finds bad ones)" }
         if others > 0 { text += ", \(others) keys kept because they hold no number" }
         return text
@@ -123,7 +123,7 @@ extension NumberRemoval.Report {
         object.add("version", 1)
         object.add("node", node)
         object.add("dry_run", isDry)
-        object.add("floor", Int(floor))
+        object.add("floor", Int(lowWaterMark))
         object.add("numbers", Int(numbers))
         object.add("deleted", Int(deleted))
         object.add("implausible", Int(implausible))

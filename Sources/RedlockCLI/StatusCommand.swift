@@ -178,9 +178,9 @@ extension LockStatus {
         }
     }
 
-    /// Whether the key is a fencing number under the name that earlier versions gave it.
+    /// Whether the key is a fencing token under the name that earlier versions gave it.
     fileprivate var isFencingNumber: Bool {
-        resource.description.hasSuffix(Command.numberSuffix)
+        resource.description.hasSuffix(Command.counterSuffix)
             && owner.map { $0.isForeign && Int64($0.id) != nil } == true
     }
 

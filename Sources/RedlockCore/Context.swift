@@ -30,7 +30,7 @@ private struct NoChance: RandomNumberGenerator {
 final class Policy: Sendable {
     let rules: Rules
     let parameters: Parameters
-    /// The nodes that must grant, extend, and accept a fencing number.
+    /// The nodes that must grant, extend, and accept a fencing token.
     let quorum: Quorum
     let extensionQuorum: Quorum
     let acceptanceQuorum: Quorum

@@ -47,7 +47,7 @@ package enum Defect: String, Sendable, CaseIterable {
     case extensionsFirst = "extensions-first"
     case extensionsNeverUrgent = "extensions-never-urgent"
 
-    // Fencing numbers
+    // Fencing tokens
     case maximumOfCounters = "fencing-max-of-counters"
     case numberEqualIsAcceptance = "number-equal-is-acceptance"
     case oneAcceptanceIsEnough = "one-acceptance-is-enough"

@@ -104,7 +104,7 @@ package enum CallerAnswer: Sendable {
 package enum Report: Sendable {
     case attempt(LockID, number: Int)
     case vote(LockID, node: Int, Vote)
-    /// A fencing number was too low; this one is offered to these nodes.
+    /// A fencing token was too low; this one is offered to these nodes.
     case raised(LockID, number: Int64, nodes: NodeSet)
     /// The request is queued behind this many requests of its process, or stands behind so many in the lines, with the holder.
     case queued(LockID, behind: Int)

@@ -146,14 +146,14 @@ package enum Limits {
     }
 }
 
-// MARK: - Fencing numbers
+// MARK: - Fencing tokens
 
 extension Limits {
-    /// The highest fencing number, 2^52 + 2^51. Clients propose no higher one, and nodes store no higher one.
+    /// The highest fencing token, 2^52 + 2^51. Clients propose no higher one, and nodes store no higher one.
     ///
     /// It leaves 2^51 numbers for raises, which go up by one: at a million grants of one resource a second, these last
     /// 71 years. It is below 2^53, so that Lua, JSON and JavaScript keep every digit.
-    package static let fencingNumber: Int64 = (1 << 52) + (1 << 51)
+    package static let highestFencingToken: Int64 = (1 << 52) + (1 << 51)
 
     /// The highest number that is proposed from a clock: 2^52 µs, the year 2112. A clock with a higher reading is not
     /// believed, because one broken clock would use up all numbers. Higher numbers are for raises, which go up by one.
@@ -161,14 +161,14 @@ extension Limits {
 
     /// How far a number above ``fencingProposal`` may be above the numbers that other nodes know. If those nodes have
     /// missed more grants than this, a correct number counts as implausible.
-    package static let fencingNumbersMissed: Int64 = 65_536
+    package static let fencingCountersMissed: Int64 = 65_536
 
     /// Whether a number is above what clocks propose, or near enough to confirm such a number.
-    static func isNearClocksEnd(_ number: Int64) -> Bool { number > fencingProposal - fencingNumbersMissed }
+    static func isNearClocksEnd(_ number: Int64) -> Bool { number > fencingProposal - fencingCountersMissed }
 
     /// The most raises of one attempt. One is enough unless a node answers late with a still higher number.
     package static let fencingRaises: UInt32 = 3
 
     /// The most keys whose highest number a client remembers. It forgets the older half first.
-    package static let fencingNumbersRemembered = 8_192
+    package static let fencingCountersRemembered = 8_192
 }

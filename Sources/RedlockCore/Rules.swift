@@ -30,7 +30,7 @@ package struct Rules: Sendable {
         return quorum(of: nodes)
     }
 
-    /// How many nodes must accept a fencing number: as many as must grant. Two quorums share a node, and that node
+    /// How many nodes must accept a fencing token: as many as must grant. Two quorums share a node, and that node
     /// accepts only rising numbers.
     package func acceptanceQuorum(of nodes: Int) -> Int {
         switch defect {
@@ -262,12 +262,12 @@ package struct Rules: Sendable {
         left < min(nodeTimeout, ttl / 10)
     }
 
-    // MARK: Fencing numbers
+    // MARK: Fencing tokens
 
     /// The number that an attempt proposes first. With a number from the clock, the first proposal usually succeeds,
     /// and numbers go on rising even if nodes lost theirs. A number that this client has seen is never proposed again.
     package func fencingProposal(wallClock: Int64, highestSeen: Int64) -> Int64 {
-        min(max(wallClock, highestSeen + 1), Limits.fencingNumber)
+        min(max(wallClock, highestSeen + 1), Limits.highestFencingToken)
     }
 
     /// Whether a node that reports a number at least as high as ours has accepted ours all the same. Never: an equal
@@ -293,14 +293,14 @@ package struct Rules: Sendable {
     ///     one in this attempt.
     package func isPlausible(number: Int64, proposed: Int64, isConfirmed: Bool) -> Bool {
         if defect == .anyNumberIsBelieved { return true }
-        return number <= Limits.fencingProposal || number - Limits.fencingNumbersMissed <= proposed || isConfirmed
+        return number <= Limits.fencingProposal || number - Limits.fencingCountersMissed <= proposed || isConfirmed
     }
 
     /// The highest plausible number, given one number of each node. A number above it is bad.
     package func highestPlausible(among numbers: [Int64], spare: Int) -> Int64 {
         numbers.filter { number in
-            let witnesses = numbers.count { $0 >= number - Limits.fencingNumbersMissed }
-            return number < Limits.fencingNumber
+            let witnesses = numbers.count { $0 >= number - Limits.fencingCountersMissed }
+            return number < Limits.highestFencingToken
                 && isPlausible(number: number, proposed: 0, isConfirmed: witnesses > spare)
         }.max() ?? 0
     }

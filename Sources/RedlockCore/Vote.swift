@@ -4,7 +4,7 @@ package enum Vote: Hashable, Sendable {
     case pending
     /// The node acquired, extended or deleted the key.
     case granted
-    /// Our key is set, but the node has this fencing number, which is not lower than the proposed one.
+    /// Our key is set, but the node has this fencing token, which is not lower than the proposed one.
     case fencingTokenTooLow(Int64)
     /// The key holds another owner ID.
     case heldByAnother
@@ -37,7 +37,7 @@ package enum Vote: Hashable, Sendable {
         case errorReply(String)
         /// The node's reply is not an answer to the command.
         case protocolViolation(String)
-        /// The node reported a fencing number that clocks and raises do not explain. The number is not adopted.
+        /// The node reported a fencing token that clocks and raises do not explain. The number is not adopted.
         case implausibleNumber(Int64)
         /// Not asked, because too many commands wait for the nodes already.
         case overloaded
@@ -61,7 +61,7 @@ package struct Tally: Sendable {
     /// Nodes that refused: the key is held by another, or missing.
     package private(set) var refused = NodeSet()
     package private(set) var failed = NodeSet()
-    /// Nodes that granted, but did not accept the fencing number.
+    /// Nodes that granted, but did not accept the fencing token.
     package private(set) var tooLow = NodeSet()
     private var missing = NodeSet()
     private var notAsked = NodeSet()

@@ -4,11 +4,11 @@ package import RedlockIO
 internal import RedlockPlatform
 package import RedlockCore
 
-/// Deletes old fencing numbers of an etcd cluster. It blocks.
+/// Deletes old fencing tokens of an etcd cluster. It blocks.
 package enum EtcdNumbers {
     package struct Report: Hashable, Sendable {
-        /// The cluster's floor; in a dry run, the floor that it would get.
-        package var floor: Int64 = 0
+        /// The cluster's low-water mark; in a dry run, the low-water mark that it would get.
+        package var lowWaterMark: Int64 = 0
         package var numbers = 0
         package var deleted = 0
         /// Why it stopped early; nil if all numbers were checked.
@@ -20,7 +20,7 @@ package enum EtcdNumbers {
     /// How long one request may take, in nanoseconds.
     private static let patience: Int64 = 10_000_000_000
 
-    /// Raises the floor to the cutoff, and deletes the numbers up to it. A number that rises meanwhile stays.
+    /// Raises the low-water mark to the cutoff, and deletes the numbers up to it. A number that rises meanwhile stays.
     ///
     /// - Parameters:
     ///   - cutoff: In microseconds since 1970.
@@ -38,17 +38,17 @@ package enum EtcdNumbers {
             guard let now = try conversation.open() else { throw EtcdFailure(text: "its answers have no date") }
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
             let bound = EtcdScript.text(of: horizon)
-            let read = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.floor)]))
+            let read = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.lowWaterMark)]))
             let text = read.value.responses.first?.pair?.value ?? EtcdScript.text(of: 0)
-            guard let floor = EtcdScript.number(of: text), floor <= FencingFloor.highest else {
-                throw EtcdFailure(text: FencingFloor.refusal)
+            guard let lowWaterMark = EtcdScript.number(of: text), lowWaterMark <= LowWaterMark.highest else {
+                throw EtcdFailure(text: LowWaterMark.refusal)
             }
             if !isDry {
-                let isHigher = EtcdRequest.value(of: EtcdKeys.floor, is: .greater, bound)
-                let raise = EtcdRequest.transaction(if: [isHigher], [], else: [EtcdRequest.put(EtcdKeys.floor, bound)])
+                let isHigher = EtcdRequest.value(of: EtcdKeys.lowWaterMark, is: .greater, bound)
+                let raise = EtcdRequest.transaction(if: [isHigher], [], else: [EtcdRequest.put(EtcdKeys.lowWaterMark, bound)])
                 _ = try conversation.ask("/v3/kv/txn", raise)
             }
-            report.floor = max(floor, horizon)
+            report.lowWaterMark = max(lowWaterMark, horizon)
             var start = EtcdKeys.number(prefix)
             let end = EtcdKeys.end(of: start)
             while true {

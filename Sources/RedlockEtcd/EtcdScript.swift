@@ -210,7 +210,7 @@ extension EtcdPair {
     fileprivate var ownerID: OwnerID? { if case .lock(let ownerID, _) = StoredValue(value) { ownerID } else { nil } }
 }
 
-// MARK: - Fencing numbers
+// MARK: - Fencing tokens
 
 extension EtcdScript {
     /// Digits of a stored number: as many as the largest one has.
@@ -226,7 +226,7 @@ extension EtcdScript {
         Int64(String(decoding: text, as: UTF8.self)).flatMap { Self.text(of: $0) == text ? $0 : nil }
     }
 
-    /// Stores the number if it is higher than the stored one, or than the floor if there is none.
+    /// Stores the number if it is higher than the stored one, or than the low-water mark if there is none.
     private static func raise(_ key: [UInt8], to number: Int64) -> JSON {
         let place = EtcdKeys.number(key)
         let put = EtcdRequest.put(place, text(of: number))
@@ -241,7 +241,7 @@ extension EtcdScript {
                             EtcdRequest.transaction(if: [isLower], [put], else: [EtcdRequest.range(bound)]))
                     ]))
         }
-        return write(ifAbove: place, orMissing: write(ifAbove: EtcdKeys.floor, orMissing: put))
+        return write(ifAbove: place, orMissing: write(ifAbove: EtcdKeys.lowWaterMark, orMissing: put))
     }
 
     /// - Parameter response: That to ``raise(_:to:)``.

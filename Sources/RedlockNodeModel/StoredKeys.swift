@@ -5,7 +5,7 @@ package import RedlockCore
 /// The simulator's nodes and the nodes in memory of `RedlockTesting` share it. Tests/NodeContract compares it with real servers,
 /// answer by answer. It has no clock and no network: every call gets the reading of the node's wall clock, in nanoseconds.
 ///
-/// Resources are numbered from zero. A resource has a key, a fencing number, or both.
+/// Resources are numbered from zero. A resource has a key, a fencing token, or both.
 package struct StoredKeys: Sendable {
     /// A key as Redis stores it. Its value is the owner ID.
     package struct Entry: Sendable {
@@ -90,8 +90,8 @@ package struct StoredKeys: Sendable {
         package var raisesNumbersWithoutCheck = false
         /// Numbers expire four weeks after they were accepted, by the node's clock.
         package var expiresNumbers = false
-        /// Old numbers are deleted without raising the floor.
-        package var forgetsWithoutFloor = false
+        /// Old numbers are deleted without raising the low-water mark.
+        package var forgetsWithoutLowWaterMark = false
         package var tellsNobody = false
         /// A completion record replaces another client's lock or completion record.
         package var marksOverOthers = false
@@ -128,13 +128,13 @@ package struct StoredKeys: Sendable {
         case acquire, extend, raise, release, acquireShared, extendShared, releaseShared
     }
 
-    /// The values of a resource, and the floor, before a change.
+    /// The values of a resource, and the low-water mark, before a change.
     package struct Change: Sendable {
         package let resource: Int
         package let before: Entry?
         package let sharedHolders: [SharedHolder]
         package var number: Int64
-        package let floor: Int64
+        package let lowWaterMark: Int64
     }
 
     package internal(set) var keys: [Entry?]
@@ -142,10 +142,10 @@ package struct StoredKeys: Sendable {
     package internal(set) var sharedHolders: [[SharedHolder]]
     /// The wait queue of each resource. Its changes are not recorded: a node that loses any write loses its queues.
     package internal(set) var queues: [Queue]
-    /// The fencing number that was accepted last for each resource; zero for none.
+    /// The fencing token that was accepted last for each resource; zero for none.
     package internal(set) var numbers: [Int64]
     /// The lower bound for a resource without a number: at or above every deleted number.
-    package internal(set) var floor: Int64 = 0
+    package internal(set) var lowWaterMark: Int64 = 0
     /// The text of the ``NodeRecord``.
     package var record: String?
     /// The wall clock at the acceptance of each number, in milliseconds; for one defect.
@@ -216,12 +216,12 @@ extension StoredKeys {
 
     package mutating func forgetMessages() { published.removeAll(keepingCapacity: true) }
 
-    /// Records the values before a change. Called before every change of a key, a number or the floor.
+    /// Records the values before a change. Called before every change of a key, a number or the low-water mark.
     mutating func recordChange(_ resource: Int) {
         changes.append(
             Change(
                 resource: resource, before: keys[resource], sharedHolders: sharedHolders[resource], number: numbers[resource],
-                floor: floor))
+                lowWaterMark: lowWaterMark))
     }
 
     /// Puts back the values before a change. No release of a connection can follow such a key: it came back with a restart or a
@@ -231,7 +231,7 @@ extension StoredKeys {
         sharedHolders[change.resource] = change.sharedHolders
         queues[change.resource] = Queue()
         numbers[change.resource] = change.number
-        floor = change.floor
+        lowWaterMark = change.lowWaterMark
         keys[change.resource]?.origin.connection = 0
         keys[change.resource]?.origin.setAt = Origin.never
     }
@@ -252,7 +252,7 @@ extension StoredKeys {
     /// Deletes everything, as `FLUSHALL` does.
     package mutating func forgetAll() {
         for resource in keys.indices { forgetWithNumber(resource) }
-        floor = 0
+        lowWaterMark = 0
         record = nil
     }
 
@@ -263,9 +263,9 @@ extension StoredKeys {
         numbers[resource] = 0
     }
 
-    package mutating func forgetFloor() {
+    package mutating func forgetLowWaterMark() {
         for resource in numbers.indices { recordChange(resource) }
-        floor = 0
+        lowWaterMark = 0
     }
 
     /// A server with the same settings and faults that stores nothing.
@@ -393,21 +393,21 @@ extension StoredKeys {
     }
 }
 
-// MARK: - Fencing numbers
+// MARK: - Fencing tokens
 
 // The functions do what the library's scripts do on Redis. Numbers have no expiry, as on a real server, so a clock of the node
-// cannot change them. Only the maintenance command deletes old ones, and it raises the floor first.
+// cannot change them. Only the maintenance command deletes old ones, and it raises the low-water mark first.
 
 extension StoredKeys {
-    /// The lower bound for a proposal, which must be higher: the number, or the floor if there is none.
-    package func highest(_ resource: Int) -> Int64 { numbers[resource] > 0 ? numbers[resource] : floor }
+    /// The lower bound for a proposal, which must be higher: the number, or the low-water mark if there is none.
+    package func highest(_ resource: Int) -> Int64 { numbers[resource] > 0 ? numbers[resource] : lowWaterMark }
 
-    /// Does the same as `redlock admin forget-counters --older-than`: raises the floor to the node's clock minus the age (nanoseconds),
+    /// Does the same as `redlock admin forget-counters --older-than`: raises the low-water mark to the node's clock minus the age (nanoseconds),
     /// and deletes the numbers at or below it.
     package mutating func forgetNumbers(olderThan age: Int64, at reading: Int64) {
         let horizon = (reading - age) / 1_000
-        if !defects.forgetsWithoutFloor { floor = max(floor, horizon) }
-        let cutoff = max(floor, horizon)
+        if !defects.forgetsWithoutLowWaterMark { lowWaterMark = max(lowWaterMark, horizon) }
+        let cutoff = max(lowWaterMark, horizon)
         for resource in numbers.indices where numbers[resource] > 0 && numbers[resource] <= cutoff {
             forgetNumber(resource)
         }
@@ -426,10 +426,10 @@ extension StoredKeys {
     /// The scripts' error for a number that cannot be right; nil if there is none. The scripts check this before they change
     /// anything.
     func refusal(_ resource: Int, offer: Int64) -> Answer? {
-        guard highest(resource) < Limits.fencingNumber else {
-            return .error("FENCING the key of the number holds no whole number below \(Limits.fencingNumber)")
+        guard highest(resource) < Limits.highestFencingToken else {
+            return .error("FENCING the key of the number holds no whole number below \(Limits.highestFencingToken)")
         }
-        return offer > Limits.fencingNumber ? .error("FENCING the number offered is too high") : nil
+        return offer > Limits.highestFencingToken ? .error("FENCING the number offered is too high") : nil
     }
 
     mutating func store(_ number: Int64, _ resource: Int, _ wall: Int64) {

@@ -75,7 +75,7 @@ package struct CommandFormatter {
     private mutating func addExclusive(_ verb: Verb, of command: Command) {
         let names = command.names
         var queues: [[UInt8]] { names.map(Command.SideKey.queue.beside) }
-        var counters: [[UInt8]] { command.counterNames.map(Command.numberKey) + [keys.lowWaterMark] }
+        var counters: [[UInt8]] { command.counterNames.map(Command.counterKey) + [keys.lowWaterMark] }
         switch verb {
         case .acquire(let milliseconds, .plain):
             add("SET")
@@ -163,7 +163,7 @@ package struct CommandFormatter {
     /// The commands that ask ``Question/key``.
     package static func questions(about key: [UInt8]) -> [[[UInt8]]] {
         [
-            ["GET"].words + [key], ["PTTL"].words + [key], ["GET"].words + [Command.numberKey(of: key)],
+            ["GET"].words + [key], ["PTTL"].words + [key], ["GET"].words + [Command.counterKey(of: key)],
             ["PUBSUB", "NUMSUB"].words + [Channel.name(of: key)],
             ["EVAL", Script.report.source, "3"].words + [key] + Command.SideKey.allCases.map { $0.beside(key) },
         ]

@@ -1,16 +1,16 @@
 package import RedlockCore
 package import RedlockIO
 
-/// Deletes old fencing numbers of a SQL node. It blocks.
+/// Deletes old fencing tokens of a SQL node. It blocks.
 package enum SQLNumbers {
     package struct Report: Hashable, Sendable {
-        /// The table's floor; in a dry run, the floor that it would get.
-        package var floor: Int64
+        /// The table's low-water mark; in a dry run, the low-water mark that it would get.
+        package var lowWaterMark: Int64
         package var numbers: Int64 = 0
         package var deleted: Int64 = 0
     }
 
-    /// Raises the floor to the cutoff, and deletes the numbers up to it. Each page is a transaction, because a row that is being
+    /// Raises the low-water mark to the cutoff, and deletes the numbers up to it. Each page is a transaction, because a row that is being
     /// deleted cannot be taken. A row that another transaction has locked stays.
     ///
     /// - Parameters:
@@ -27,13 +27,13 @@ package enum SQLNumbers {
         try SQLTable.checkPrimary(at: address)
         let table = try SQLTable.open(address)
         let line = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
-        guard let now = line[0], let floor = line[1] else { throw SQLTable.Failure("the table lacks its first line") }
-        guard floor <= FencingFloor.highest else { throw SQLTable.Failure(FencingFloor.refusal) }
+        guard let now = line[0], let lowWaterMark = line[1] else { throw SQLTable.Failure("the table lacks its first line") }
+        guard lowWaterMark <= LowWaterMark.highest else { throw SQLTable.Failure(LowWaterMark.refusal) }
         let horizon = min(cutoff, now - age.count / 1_000)
         if !isDry {
             try table.run("UPDATE \(table.name) SET number = \(horizon) WHERE resource = '' AND number < \(horizon)")
         }
-        var report = Report(floor: max(floor, horizon))
+        var report = Report(lowWaterMark: max(lowWaterMark, horizon))
         var place: String? = ""
         while let last = place {
             let page = try table.forgetNumbers(upTo: horizon, prefix: prefix, after: last, isDry: isDry)

@@ -94,7 +94,7 @@ extension SQLScript {
                     milliseconds: state?.milliseconds ?? Self.undecidedTime, owner: state?.owner ?? .anonymous)
             }
             return take.number == nil || results[1].changed > 0
-                ? .granted : .tooLow(state?.number ?? Limits.fencingNumber)
+                ? .granted : .tooLow(state?.number ?? Limits.highestFencingToken)
         }
         sequel = { results in
             guard !results[0].isTaken, KeyState(results[last]) == nil else { return nil }
@@ -177,7 +177,7 @@ extension LinkEvent {
 private struct KeyState {
     var owner: OwnerID
     var milliseconds: Int64
-    /// The highest fencing number that the node accepted.
+    /// The highest fencing token that the node accepted.
     var number: Int64
 
     init?(_ result: SQLResult) {

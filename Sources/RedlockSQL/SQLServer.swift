@@ -3,7 +3,7 @@ internal import RedlockIO
 
 /// A SQL server that is a node, and what differs between stores.
 struct SQLServer {
-    /// The table's first line: its key is empty, so it is no resource. Its number is the floor of all fencing numbers, and its
+    /// The table's first line: its key is empty, so it is no resource. Its number is the low-water mark of all fencing tokens, and its
     /// holder is the ``NodeRecord``.
     static let tableVersion = "redlock table version 1"
     /// Without the key, two clients could each insert a row for one lock.

@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 /// What a SQL server is asked to do, whatever its dialect. One row of the table is one resource: its key, the owner ID of its holder,
-/// when that expires by the server's clock, and its fencing number.
+/// when that expires by the server's clock, and its fencing token.
 enum SQLStatement: Hashable, Sendable {
     /// Gives the key this owner ID, and the label of its holder, if it is free. See ``SQLResult/isTaken``.
     ///
@@ -11,9 +11,9 @@ enum SQLStatement: Hashable, Sendable {
     case extend(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
     /// Sets the expiry of the key to this time from now, if it holds the owner ID. Changes a row if so.
     case shorten(key: [UInt8], ownerID: OwnerID, milliseconds: Int64)
-    /// Raises the fencing number of the key, if it holds the owner ID and has a lower number. Changes a row if so.
+    /// Raises the fencing token of the key, if it holds the owner ID and has a lower number. Changes a row if so.
     case raise(key: [UInt8], ownerID: OwnerID, number: Int64)
-    /// Reads a key: its owner ID, for how many more milliseconds, and the highest fencing number. No row if the key
+    /// Reads a key: its owner ID, for how many more milliseconds, and the highest fencing token. No row if the key
     /// is free.
     case state(key: [UInt8])
     /// Takes the owner ID out of the row of the key, whether or not it has expired. No extension can succeed after that.
@@ -25,7 +25,7 @@ enum SQLStatement: Hashable, Sendable {
     case together([SQLChange])
     /// Reads who holds a key, as ``StoredValue`` has it, and for how many more milliseconds. No row if the key is free.
     case holder(key: [UInt8])
-    /// Reads the fencing number of a key. No row if it has none.
+    /// Reads the fencing token of a key. No row if it has none.
     case number(key: [UInt8])
     /// Reads how many clients are subscribed to a key.
     case subscribers(key: [UInt8])

@@ -265,7 +265,7 @@ extension InMemoryNode {
         }
     }
 
-    /// The fencing number of a key; nil if there is none.
+    /// The fencing token of a key; nil if there is none.
     package func fencingNumber(of key: Resource) -> Int64? {
         read { node in
             node.resources[ResourceKey(bytes: key.bytes)].map { node.stored.numbers[$0] }.flatMap { $0 > 0 ? $0 : nil }

@@ -40,7 +40,7 @@ struct BenchOptions: Sendable {
             switch self {
             case .healthy, .contended, .inMemory, .memory, .leases, .burst, .overload, .single: false
             case .refused, .hung, .twoHung, .delay, .shards: true
-            // Nodes keep fencing numbers for weeks.
+            // Nodes keep fencing tokens for weeks.
             case .fencing: true
             // Locks with a minimum hold, and completion records of work that is done, stay for a second.
             case .modes: true

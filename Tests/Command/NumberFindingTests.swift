@@ -7,15 +7,15 @@ import Testing
 struct NumberFindingTests {
     private static let (low, high) = (StoredNumber.number(5), StoredNumber.number(Limits.fencingProposal + 1))
 
-    /// The findings for nodes with these numbers of one resource, and these floors. Nil is a node of another store.
-    private func findings(_ numbers: [StoredNumber?], floors: [StoredNumber]? = nil, lists: [NodeSet]? = nil)
+    /// The findings for nodes with these numbers of one resource, and these low-water marks. Nil is a node of another store.
+    private func findings(_ numbers: [StoredNumber?], lowWaterMarks: [StoredNumber]? = nil, lists: [NodeSet]? = nil)
         -> [Finding]
     {
         var expected = Expectations()
         expected.resources = [[UInt8]("r".utf8)]
         let reports = numbers.indices.map { index in
             var server = ServerReport()
-            if let number = numbers[index] { (server.numbers, server.floor) = ([number], floors?[index] ?? .missing) }
+            if let number = numbers[index] { (server.numbers, server.lowWaterMark) = ([number], lowWaterMarks?[index] ?? .missing) }
             return NodeReport(node: "\(index)", host: nil, outcome: .success(server))
         }
         return SetFindings.numbers(reports, expected, lists: lists ?? [NodeSet(first: numbers.count)])
@@ -25,7 +25,7 @@ struct NumberFindingTests {
         "A number beyond clocks is bad unless numbers that nodes store confirm it",
         arguments: [
             ([high, low, low], ["0"]), ([high, high, low], []), ([.malformed("word"), high, low], ["0", "1"]),
-            ([.number(Limits.fencingNumber), high, low, low], ["0", "1"]), ([high], []),
+            ([.number(Limits.highestFencingToken), high, low, low], ["0", "1"]), ([high], []),
         ] as [([StoredNumber], [String])])
     func witnesses(numbers: [StoredNumber], bad: [String]) {
         #expect(findings(numbers).flatMap(\.nodes) == bad)
@@ -45,17 +45,17 @@ struct NumberFindingTests {
     }
 
     @Test("A floor beyond clocks is right if other floors confirm it, and then confirms a number")
-    func floors() {
+    func lowWaterMarks() {
         let (high, missing) = (Self.high, StoredNumber.missing)
-        #expect(findings([high, missing, missing], floors: [high, high, high]).isEmpty)
-        #expect(findings([missing, missing, missing], floors: [high, missing, missing]).map(\.code) == [.badFloor])
+        #expect(findings([high, missing, missing], lowWaterMarks: [high, high, high]).isEmpty)
+        #expect(findings([missing, missing, missing], lowWaterMarks: [high, missing, missing]).map(\.code) == [.badLowWaterMark])
     }
 
     @Test("A floor that stands for a number needs witnesses for that resource")
-    func floorAmongNumbers() {
+    func lowWaterMarkAmongNumbers() {
         let (high, missing) = (Self.high, StoredNumber.missing)
-        let found = findings([Self.low, missing, Self.low], floors: [high, high, missing])
-        #expect(found.map(\.code) == [.badFloor] && found.flatMap(\.nodes) == ["1"])
+        let found = findings([Self.low, missing, Self.low], lowWaterMarks: [high, high, missing])
+        #expect(found.map(\.code) == [.badLowWaterMark] && found.flatMap(\.nodes) == ["1"])
     }
 
     @Test("Only a refusal for lack of a right asks for the right")

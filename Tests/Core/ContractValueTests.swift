@@ -68,7 +68,7 @@ import Testing
     @Test("The last number of a clock is plausible, and the last number of all is not")
     func lastNumbers() {
         #expect(rules.isPlausible(number: Limits.fencingProposal, proposed: 0, isConfirmed: false))
-        #expect(rules.highestPlausible(among: [Limits.fencingNumber, Limits.fencingNumber, 1], spare: 1) == 1)
+        #expect(rules.highestPlausible(among: [Limits.highestFencingToken, Limits.highestFencingToken, 1], spare: 1) == 1)
     }
 
     @Test("A small gain bars a node in proportion, and one of the whole drift for the maximum TTL")

@@ -93,7 +93,7 @@ import Testing
     /// key, or reports a number that no clock explains.
     @Test(
         "A node that has lost the key when a number is offered does not guard the lease",
-        arguments: [Answer.missing, .refused(milliseconds: 5_000), .tooLow(Limits.fencingNumber - 1)])
+        arguments: [Answer.missing, .refused(milliseconds: 5_000), .tooLow(Limits.highestFencingToken - 1)])
     func missingKeyAtRaise(gone: Answer) {
         play(nodes: 3) { script in
             let lock = script.acquire(wallClock: 5_000)
@@ -316,13 +316,13 @@ import Testing
     func highestNumber() {
         play(nodes: 1) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0, .tooLow(Limits.fencingNumber))
-            #expect(refusal(script.news())?.votes == [.failed(.implausibleNumber(Limits.fencingNumber))])
+            script.reply(0, .tooLow(Limits.highestFencingToken))
+            #expect(refusal(script.news())?.votes == [.failed(.implausibleNumber(Limits.highestFencingToken))])
             script.acquire("other", wallClock: 5_000)
             script.reply(0, .granted)
-            script.reply(0, .tooLow(Limits.fencingNumber - 1))
+            script.reply(0, .tooLow(Limits.highestFencingToken - 1))
             script.reply(0, .granted)
-            #expect(token(script.news()) == Limits.fencingNumber)
+            #expect(token(script.news()) == Limits.highestFencingToken)
         }
     }
 
@@ -331,7 +331,7 @@ import Testing
     @Test(
         "A number that no clock can have proposed is a failed vote if only a minority reports it",
         arguments: [
-            (Int64(1 << 53) - 2), Limits.fencingNumber, Limits.fencingNumber - 1, Limits.fencingProposal + 1,
+            (Int64(1 << 53) - 2), Limits.highestFencingToken, Limits.highestFencingToken - 1, Limits.fencingProposal + 1,
         ])
     func implausibleNumber(number: Int64) {
         play(nodes: 5) { script in
@@ -356,10 +356,10 @@ import Testing
     func implausibleMajority() {
         play(nodes: 3) { script in
             script.acquire(wallClock: 5_000)
-            script.reply(0, .tooLow(Limits.fencingNumber))
+            script.reply(0, .tooLow(Limits.highestFencingToken))
             script.reply(1, .tooLow(Limits.fencingProposal + 1))
             let expected: [Vote] = [
-                .failed(.implausibleNumber(Limits.fencingNumber)),
+                .failed(.implausibleNumber(Limits.highestFencingToken)),
                 .failed(.implausibleNumber(Limits.fencingProposal + 1)), .pending,
             ]
             #expect(refusal(script.news()) == Refusal(reason: .unavailable, attempts: 1, votes: expected))
@@ -373,7 +373,7 @@ import Testing
             let number = Limits.fencingProposal + 7
             script.acquire(wallClock: 5_000)
             script.reply(0, .tooLow(number))
-            script.reply(1, .tooLow(number - Limits.fencingNumbersMissed))
+            script.reply(1, .tooLow(number - Limits.fencingCountersMissed))
             #expect(script.news() == [])
             script.reply(2, .tooLow(number))
             // Nodes 1 and 2 confirm the number of node 0; no node confirms a number above that of node 1.
@@ -397,7 +397,7 @@ import Testing
     @Test("A number beyond any clock needs no witness if it is at most the missed numbers above the proposal")
     func nearProposal() {
         let proposed = Limits.fencingProposal + 7
-        let highest = proposed + Limits.fencingNumbersMissed
+        let highest = proposed + Limits.fencingCountersMissed
         #expect(Rules().isPlausible(number: highest, proposed: proposed, isConfirmed: false))
         #expect(!Rules().isPlausible(number: highest + 1, proposed: proposed, isConfirmed: false))
     }
@@ -428,7 +428,7 @@ import Testing
         play(nodes: 5) { script in
             let number = Limits.fencingProposal + 7
             script.acquire(wallClock: 5_000)
-            script.reply(4, .tooLow(Limits.fencingNumber - 1))
+            script.reply(4, .tooLow(Limits.highestFencingToken - 1))
             script.reply(0...1, .tooLow(number))
             #expect(script.news() == [])
             script.reply(2, .tooLow(number))
@@ -605,14 +605,14 @@ import Testing
 
     @Test("The number of remembered numbers is limited, and the latest are kept")
     func rememberedNumbers() {
-        var numbers = FencingNumbers()
+        var numbers = FencingCounters()
         func key(_ number: Int) -> [UInt8] { [UInt8](String(number).utf8) }
-        let count = Limits.fencingNumbersRemembered * 2
+        let count = Limits.fencingCountersRemembered * 2
         for number in 0..<count {
             numbers.remember(Int64(number) + 1, of: key(number))
-            if numbers.count > Limits.fencingNumbersRemembered { Issue.record("\(numbers.count) numbers") }
+            if numbers.count > Limits.fencingCountersRemembered { Issue.record("\(numbers.count) numbers") }
         }
-        for number in (count - Limits.fencingNumbersRemembered / 2)..<count
+        for number in (count - Limits.fencingCountersRemembered / 2)..<count
         where numbers.highest(of: key(number)) != Int64(number) + 1 {
             Issue.record("\(number) is forgotten")
         }
@@ -621,7 +621,7 @@ import Testing
 
     @Test("A lower number does not replace a higher one")
     func lowerNumber() {
-        var numbers = FencingNumbers()
+        var numbers = FencingCounters()
         numbers.remember(9, of: [1])
         numbers.remember(5, of: [1])
         #expect(numbers.highest(of: [1]) == 9)
@@ -642,22 +642,22 @@ import Testing
             ("invoice:42", "{invoice:42}:fencing"), ("a{b}c", "a{b}c:fencing"), ("{b}", "{b}:fencing"),
             ("a{b", "{a{b}:fencing"),
         ])
-    func numberKey(key: String, number: String) {
+    func counterKey(key: String, number: String) {
         let key = [UInt8](key.utf8)
-        #expect(Command.numberKey(of: key) == [UInt8](number.utf8))
-        #expect(Self.hashed(Command.numberKey(of: key)) == Self.hashed(key))
+        #expect(Command.counterKey(of: key) == [UInt8](number.utf8))
+        #expect(Self.hashed(Command.counterKey(of: key)) == Self.hashed(key))
     }
 
     @Test("A key with a brace but without a hash tag has a plain number key", arguments: ["a}", "a{}b", "}{"])
-    func numberKeyWithBraces(key: String) {
-        #expect(Command.numberKey(of: [UInt8](key.utf8)) == [UInt8]("\(key):fencing".utf8))
+    func counterKeyWithBraces(key: String) {
+        #expect(Command.counterKey(of: [UInt8](key.utf8)) == [UInt8]("\(key):fencing".utf8))
     }
 
     @Test("A double represents every number exactly")
     func largestNumber() {
-        #expect(Command.floorKey == "redlock:fencing-floor")
+        #expect(Command.lowWaterMarkKey == "redlock:fencing-floor")
         // A double keeps every digit of such a number.
-        #expect(Limits.fencingNumber < 1 << 53 && Limits.fencingProposal < Limits.fencingNumber)
+        #expect(Limits.highestFencingToken < 1 << 53 && Limits.fencingProposal < Limits.highestFencingToken)
     }
 
     @Test("A raise is reported to observers")
@@ -675,17 +675,17 @@ import Testing
 
     @Test("A key that is remembered again displaces no other")
     func rememberedAgain() {
-        var numbers = FencingNumbers()
+        var numbers = FencingCounters()
         func key(_ number: Int) -> [UInt8] { [UInt8](String(number).utf8) }
-        for number in 0..<Limits.fencingNumbersRemembered { numbers.remember(1, of: key(number)) }
-        numbers.remember(2, of: key(Limits.fencingNumbersRemembered - 1))
-        #expect(numbers.count == Limits.fencingNumbersRemembered && numbers.highest(of: key(0)) == 1)
+        for number in 0..<Limits.fencingCountersRemembered { numbers.remember(1, of: key(number)) }
+        numbers.remember(2, of: key(Limits.fencingCountersRemembered - 1))
+        #expect(numbers.count == Limits.fencingCountersRemembered && numbers.highest(of: key(0)) == 1)
     }
 
     @Test("A node confirms a number that is at most the missed numbers above its own", arguments: [0, 1] as [Int64])
     func witness(beyond: Int64) {
-        let number = Limits.fencingProposal + 2 * Limits.fencingNumbersMissed
-        let other = number - Limits.fencingNumbersMissed - beyond
+        let number = Limits.fencingProposal + 2 * Limits.fencingCountersMissed
+        let other = number - Limits.fencingCountersMissed - beyond
         let rules = Policy(Parameters(nodes: 3)).rules
         #expect(rules.highestPlausible(among: [number, other], spare: 1) == (beyond == 0 ? number : other))
     }

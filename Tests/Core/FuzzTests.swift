@@ -258,7 +258,7 @@ private struct Fuzzer {
             .error("OOM"),
             .error("NOSCRIPT No matching script"), .failed(.invalid, "an array"), .missing, .refused(milliseconds: 10),
             .granted,
-            .tooLow(0), .tooLow(.max), .tooLow(.min), .tooLow(3_000_000), .tooLow(Limits.fencingNumber),
+            .tooLow(0), .tooLow(.max), .tooLow(.min), .tooLow(3_000_000), .tooLow(Limits.highestFencingToken),
         ]
         return replies.randomElement(using: &random)!
     }

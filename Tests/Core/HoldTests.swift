@@ -156,7 +156,7 @@ import Testing
     @Test("There is no raise without a number that is too low, and none above the last number")
     func noRaise() {
         var tally = Tally(nodes: 3).unanimous
-        var (low, last) = (Fencing(proposing: 1), Fencing(proposing: Limits.fencingNumber))
+        var (low, last) = (Fencing(proposing: 1), Fencing(proposing: Limits.highestFencingToken))
         #expect(low.nextRaise(&tally, policy.quorum) == nil)
         tally.record(.fencingTokenTooLow(1), of: 0)
         #expect(last.nextRaise(&tally, policy.quorum) == nil)

@@ -153,7 +153,7 @@ import Testing
 
     @Test("Only a number that can confirm one above all clocks is near their end")
     func clocksEnd() {
-        let lowest = Limits.fencingProposal + 1 - Limits.fencingNumbersMissed
+        let lowest = Limits.fencingProposal + 1 - Limits.fencingCountersMissed
         #expect(Limits.isNearClocksEnd(lowest) && !Limits.isNearClocksEnd(lowest - 1))
     }
 

@@ -198,12 +198,12 @@ struct FencingTests {
         }
         #expect(!cluster.hasKey("{r}:fencing"))
         for node in cluster.nodes {
-            guard case .string(let floor) = node.command("GET", "redlock:fencing-floor") else {
+            guard case .string(let lowWaterMark) = node.command("GET", "redlock:fencing-floor") else {
                 Issue.record("no floor")
                 continue
             }
-            #expect(Int64(floor)! > Int64(old)!)
-            // Acts as if this client's clock were years behind the floor.
+            #expect(Int64(lowWaterMark)! > Int64(old)!)
+            // Acts as if this client's clock were years behind the low-water mark.
             node.command("SET", "redlock:fencing-floor", "4000000000000000")
         }
         let (redlock, events) = try fenced(cluster)
@@ -250,7 +250,7 @@ struct FencingTests {
         #expect(try await Programs.run(doctor).status == .exited(0))
         let page = TextFile.lines(of: "docs/fencing.md").joined(separator: "\n")
         let nodes = cluster.urls.map { "--node \($0)" }.joined(separator: " ")
-        // The functions, the command for a number, and that for a floor.
+        // The functions, the command for a number, and that for a low-water mark.
         let blocks = page.matches(of: /```bash\n([^`]*)```/).map { block in
             String(block.1).replacing("-h ", with: "-p ").replacing("BAD", with: String(cluster.nodes[1].port))
                 .replacing("redlock run", with: "\(Programs.redlock) run --quarantine off --key-prefix lock:")
@@ -280,8 +280,8 @@ struct FencingTests {
         #expect(cluster.values(of: "late")[1]?.hasSuffix("-was-77") == true)
 
         cluster.nodes[1].command("SET", "redlock:fencing-floor", "9007199254740990")
-        let floor = try await Programs.run(doctor)
-        #expect(floor.lines.first?.contains("\"code\":\"badFloor\"") == true, "\(floor.lines)")
+        let lowWaterMark = try await Programs.run(doctor)
+        #expect(lowWaterMark.lines.first?.contains("\"code\":\"badFloor\"") == true, "\(lowWaterMark.lines)")
         #expect(try await shell(blocks[2]) == ["OK"])
         #expect(try await Programs.run(doctor).status == .exited(0))
     }

@@ -146,13 +146,13 @@ struct StoreNumberTests {
         #expect(failed.status == .exited(69) && failed.lines.joined().contains("not finished"), "\(failed.lines)")
         try await server.start()
 
-        server.setFloor(to: (1 << 52) + 1)
+        server.setLowWaterMark(to: (1 << 52) + 1)
         let refused = try await Programs.run(command)
         #expect(refused.status == .exited(69) && refused.lines.joined().contains("Correct it"), "\(refused.lines)")
         #expect(server.fencingNumber(of: "other") == old)
 
-        // As if this client's clock were years behind the floor.
-        server.setFloor(to: new)
+        // As if this client's clock were years behind the low-water mark.
+        server.setLowWaterMark(to: new)
         #expect(try await run("--dry-run").contains("floor \(new)"))
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
@@ -164,18 +164,18 @@ struct StoreNumberTests {
 
     #if Etcd
     @Test("leaves etcd as it is if the floor is not a number of 19 digits")
-    func malformedFloor() async throws {
+    func malformedLowWaterMark() async throws {
         let server = try await EtcdServer.start()
         server.setFencingNumber(of: "r", to: 1_000_000)
         for text in ["1700000000000000", "", "#bad"] {
-            server.setFloor(text: text)
+            server.setLowWaterMark(text: text)
             let outcome = try await Programs.run([
                 Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", server.url,
             ])
             #expect(outcome.status == .exited(69) && server.fencingNumber(of: "r") == 1_000_000, "\(text)")
         }
-        // A lock fails at such a floor, and does not take it for another holder.
-        server.setFloor(text: "1700000000000000")
+        // A lock fails at such a low-water mark, and does not take it for another holder.
+        server.setLowWaterMark(text: "1700000000000000")
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
         let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("new", ttl: .seconds(60)) }

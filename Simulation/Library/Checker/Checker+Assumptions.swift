@@ -92,7 +92,7 @@ extension Checker {
         }
     }
 
-    // MARK: Fencing numbers
+    // MARK: Fencing tokens
 
     mutating func recordNumberLost(_ what: HistoryRecord.What, _ resource: Int, _ number: Int64?) {
         guard case .numberLost(let node, _, _) = what else { return }

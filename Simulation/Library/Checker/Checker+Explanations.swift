@@ -8,7 +8,7 @@ import RedlockCore
 extension Checker {
     /// The broken assumption that can explain a failure of this oracle now, for any lease; nil if there is none.
     ///
-    /// - Parameter isNumberLost: Whether lost fencing numbers explain this failure. This depends on the tokens, and not
+    /// - Parameter isNumberLost: Whether lost fencing tokens explain this failure. This depends on the tokens, and not
     ///   on the time.
     func violatedAssumption(for oracle: Oracle, isNumberLost: Bool = false) -> Breach? {
         findings.breaches.first {

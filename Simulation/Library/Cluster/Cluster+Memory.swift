@@ -41,11 +41,11 @@ extension Cluster {
 }
 
 extension SimulatedNode {
-    /// The object of an eviction: a lock, the number of a resource, or the floor of all numbers.
+    /// The object of an eviction: a lock, the number of a resource, or the low-water mark of all numbers.
     enum Victim: Sendable {
         case key(Int)
         case number(Int)
-        case floor
+        case lowWaterMark
     }
 
     func evictable(_ policy: Fault.EvictionPolicy) -> [Victim] {
@@ -53,7 +53,7 @@ extension SimulatedNode {
         var victims: [Victim] = keys.indices.filter { keys[$0] != nil }.map { .key($0) }
         guard policy.evictsNumbers else { return victims }
         victims += numbers.indices.filter { numbers[$0] > 0 }.map { .number($0) }
-        if stored.floor > 0 { victims.append(.floor) }
+        if stored.lowWaterMark > 0 { victims.append(.lowWaterMark) }
         return victims
     }
 
@@ -66,7 +66,7 @@ extension SimulatedNode {
         switch victim {
         case .key(let resource): change(at: time) { $0.forget(resource) }
         case .number(let resource): change(at: time) { $0.forgetNumber(resource) }
-        case .floor: change(at: time) { $0.forgetFloor() }
+        case .lowWaterMark: change(at: time) { $0.forgetLowWaterMark() }
         }
     }
 }

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Worlds in which the foundations of fencing numbers fail again and again: those of the hunts for mutants, and those of
+// Worlds in which the foundations of fencing tokens fail again and again: those of the hunts for mutants, and those of
 // the profile `fencing`.
 
 /// The faults in a world of the profile `fencing`.
@@ -51,7 +51,7 @@ extension Schedule {
             var fault = Fault(
                 .nodeBadNumber, at: time / 1_000 * 1_000, nodes: [Int(random.below(Int64(options.nodes)))])
             fault.duration = options.ttl / 1_000 * 1_000
-            faults.append(fault.with(amount: Limits.fencingNumber - 1))
+            faults.append(fault.with(amount: Limits.highestFencingToken - 1))
             // No attempt may hear of two such nodes, one of them before its repair: for this attempt they would be a
             // majority.
             time = fault.end + options.ttl + random.below(options.ttl)

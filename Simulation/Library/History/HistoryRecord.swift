@@ -100,7 +100,7 @@ package struct HistoryRecord: Sendable {
         indirect case nodeClock(Int, Clock, step: Int64)
         /// A node may have lost keys. The history does not show which.
         case keysLost(node: Int, Cause)
-        /// A node lost the fencing number of a resource. Nil: it may be any number that was granted so far.
+        /// A node lost the fencing token of a resource. Nil: it may be any number that was granted so far.
         case numberLost(node: Int, resource: Int, Int64?)
         /// A client's process begins. `clock` is the clock that it uses, `wall` its wall clock.
         indirect case clientBegan(Int, clock: Clock, wall: Clock)

@@ -41,7 +41,7 @@ extension Mutant {
             onNode(
                 "forgets-without-floor", "old numbers are deleted without a floor",
                 killedBy: [.fencingOrder, .outOfOrderWrite], hunt: { $0.fence(forgettingNumbers: true) },
-                { $0.forgetsWithoutFloor = true }),
+                { $0.forgetsWithoutLowWaterMark = true }),
             resource,
         ]
     }

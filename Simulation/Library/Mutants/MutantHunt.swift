@@ -14,7 +14,7 @@ package struct MutantHunt: Sendable {
     /// The seed's world, with the mutant or with the library as it ships.
     package func schedule(_ seed: UInt64, isBroken: Bool) -> Schedule {
         var schedule = Schedule(random: seed, .tolerated)
-        // Mutants of fencing numbers add such faults themselves. In the worlds of other mutants, these faults would
+        // Mutants of fencing tokens add such faults themselves. In the worlds of other mutants, these faults would
         // hide kills.
         schedule.removeFaultsOfNumbers()
         // Settings of single clients would undo the settings of the hunt.

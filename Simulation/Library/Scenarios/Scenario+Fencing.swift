@@ -83,7 +83,7 @@ extension Scenario {
                 "fencing-number-lied", "one node reports the highest possible number; no client adopts it", grants: 3
             ) {
                 $0.fenceAll()
-                $0.fault(.nodeBadNumber, at: 50, nodes: [1], for: 60_000, amount: Limits.fencingNumber - 1)
+                $0.fault(.nodeBadNumber, at: 50, nodes: [1], for: 60_000, amount: Limits.highestFencingToken - 1)
                 $0.acquire(0, at: 100)
                 $0.then(.release, 0, at: 500)
                 $0.acquire(1, at: 600, wait: 1_000)

@@ -1,7 +1,7 @@
 import RedlockCore
 
 extension Fault {
-    /// What an operator sets a node's fencing number to at the end of this fault, a bad number; nil to leave it.
+    /// What an operator sets a node's fencing token to at the end of this fault, a bad number; nil to leave it.
     ///
     /// That is the highest plausible number, once the bad one has been the same for the maximum TTL. Then every attempt that the
     /// node voted for is over, so its number is on the other nodes of its quorum. Unlike a real operator, this one sees all nodes
@@ -18,7 +18,7 @@ extension Fault {
         }
         // Clients change a number only near those of clocks. A higher one may also be that of an earlier fault.
         let number = numbers[node]
-        let isUnchanged = number == amount || number > Limits.fencingProposal + Limits.fencingNumbersMissed
+        let isUnchanged = number == amount || number > Limits.fencingProposal + Limits.fencingCountersMissed
         guard isUnchanged, !wasJustWritten else { return nil }
         let spare = options.nodes - Rules().quorum(of: options.nodes)
         let plausible = Rules().highestPlausible(among: numbers, spare: spare)

@@ -33,7 +33,7 @@ package struct Fault: Hashable, Sendable {
         case clientCrash = "client-crash"
         /// The coordinator is shut down in an orderly way. A new one is made after `duration`.
         case clientShutdown = "client-shutdown"
-        /// The client's wall clock jumps. Only the proposals of fencing numbers start from it; no promise may depend on
+        /// The client's wall clock jumps. Only the proposals of fencing tokens start from it; no promise may depend on
         /// it.
         case clientClockJump = "client-clock-jump"
         case clientClockRate = "client-clock-rate"
@@ -45,9 +45,9 @@ package struct Fault: Hashable, Sendable {
         case linkReset = "link-reset"
         /// Nothing passes between `clients` and `nodes`, in one `direction` or in both.
         case partition
-        /// The fencing number `amount` is written into the node for all resources, and repaired after `duration`.
+        /// The fencing token `amount` is written into the node for all resources, and repaired after `duration`.
         case nodeBadNumber = "node-bad-number"
-        /// Fencing numbers that are older than `amount` are deleted, as `redlock admin forget-counters` does.
+        /// Fencing tokens that are older than `amount` are deleted, as `redlock admin forget-counters` does.
         case nodeForgetCounters = "node-forget-counters"
         /// The node's persistence changes to `text`, a ``WorldOptions/Persistence``, and back after `duration`. If the
         /// node is down, the change applies at its next start.
@@ -89,7 +89,7 @@ package struct Fault: Hashable, Sendable {
         case volatileLFU = "volatile-lfu"
         case volatileTTL = "volatile-ttl"
 
-        /// Whether the policy may evict keys without an expiry, which fencing numbers and the floor are.
+        /// Whether the policy may evict keys without an expiry, which fencing tokens and the low-water mark are.
         package var evictsNumbers: Bool {
             switch self {
             case .allKeysRandom, .allKeysLRU, .allKeysLFU: true

@@ -182,7 +182,7 @@ extension Schedule {
 
     /// A number beyond all limits; the highest that a node reports; one beyond clocks; and the highest of a clock.
     static let badNumbers: [Int64] = [
-        (1 << 53) - 2, Limits.fencingNumber - 1, Limits.fencingProposal + 1, Limits.fencingProposal,
+        (1 << 53) - 2, Limits.highestFencingToken - 1, Limits.fencingProposal + 1, Limits.fencingProposal,
     ]
 
     /// Later than the end of any random run, in nanoseconds.

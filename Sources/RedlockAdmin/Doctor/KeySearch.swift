@@ -14,7 +14,7 @@ package struct KeySearch: Sendable {
     private let limit: Int
     private let stepTimeout: Nanoseconds
     private let timeLimit: Nanoseconds
-    /// Whether keys that are named like fencing numbers are left out, so that they do not use up the limit.
+    /// Whether keys that are named like fencing tokens are left out, so that they do not use up the limit.
     package var skipsNumbers = true
 
     /// - Parameters:
@@ -122,7 +122,7 @@ package struct KeySearch: Sendable {
     private func isLock(_ key: [UInt8], after tag: [UInt8]) -> Bool {
         func ends(with suffix: String) -> Bool { key.reversed().starts(with: suffix.utf8.reversed()) }
         let isNumber =
-            ends(with: Command.numberSuffix) && key.contains(UInt8(ascii: "}")) || ends(with: Command.floorKey)
+            ends(with: Command.counterSuffix) && key.contains(UInt8(ascii: "}")) || ends(with: Command.lowWaterMarkKey)
         let others = [NodeRecord.name, Partition.countKey] + Command.SideKey.allCases.map(\.suffix)
         let length = key.count - tag.count
         return key.starts(with: tag + prefix) && length > keyPrefix.count && length <= Limits.resourceBytes

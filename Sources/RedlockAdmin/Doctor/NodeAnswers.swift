@@ -53,7 +53,7 @@ package struct NodeAnswers: Sendable {
     /// The answers to the trials of ``Right/all``.
     package var rights: [Reply]
     package var clock: [ClockSample]
-    /// The fencing numbers of the named resources, and the floor; empty if no resource was named.
+    /// The fencing tokens of the named resources, and the low-water mark; empty if no resource was named.
     package var numbers: [Reply] = []
     /// The answers to ``Question/key`` for each named resource.
     package var locks: [Reply] = []

@@ -136,10 +136,10 @@ package struct ServerReport: Sendable {
     package var hasRecord = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero
-    /// The fencing numbers of the named resources, in their order.
+    /// The fencing tokens of the named resources, in their order.
     package var numbers: [StoredNumber] = []
-    /// The floor, which replaces missing numbers; nil if no resource was named.
-    package var floor: StoredNumber?
+    /// The low-water mark, which replaces missing numbers; nil if no resource was named.
+    package var lowWaterMark: StoredNumber?
     /// The keys of the named resources, in their order; nil for a key that the node does not show.
     package var locks: [KeyReport?] = []
     /// Nil for a connection without TLS.

@@ -2,9 +2,9 @@ package import RedlockCore
 package import RedlockIO
 package import RedlockRedis
 
-/// Deletes old fencing numbers on one node, step by step, for `redlock admin forget-counters`.
+/// Deletes old fencing tokens on one node, step by step, for `redlock admin forget-counters`.
 ///
-/// Each step is one script, which raises the node's floor before it deletes anything. So the removal may stop after
+/// Each step is one script, which raises the node's low-water mark before it deletes anything. So the removal may stop after
 /// any step. It may be repeated, and run while locks are in use.
 package struct NumberRemoval: Sendable {
     /// The approximate number of keys in one step. It keeps the node busy for no longer than one or two milliseconds.
@@ -30,13 +30,13 @@ package struct NumberRemoval: Sendable {
 
     /// The result of the removal on one node.
     package struct Report: Hashable, Sendable {
-        /// The node's floor; in a dry run, the floor that it would get.
-        package var floor: Int64 = 0
+        /// The node's low-water mark; in a dry run, the low-water mark that it would get.
+        package var lowWaterMark: Int64 = 0
         package var numbers: Int64 = 0
         package var deleted: Int64 = 0
         /// The number of numbers that no clock can have proposed. They are kept.
         package var implausible: Int64 = 0
-        /// The number of keys that end like the key of a fencing number, but hold no number or cannot be read by the
+        /// The number of keys that end like the key of a fencing token, but hold no number or cannot be read by the
         /// user. They are kept.
         package var others: Int64 = 0
         /// Why the removal stopped early; nil if all keys were checked.
@@ -60,7 +60,7 @@ package struct NumberRemoval: Sendable {
             for location in locations where report.failure == nil {
                 var connection = try Probe.connect(location.server, deadline, expecting: .keys)
                 try Probe.signIn(location.server, &connection)
-                var scan = KeyScan(prefix: [], suffix: Command.numberSuffix, keysPerStep: Self.keysPerStep)
+                var scan = KeyScan(prefix: [], suffix: Command.counterSuffix, keysPerStep: Self.keysPerStep)
                 while scan.cursor != nil, report.failure == nil {
                     connection.deadline = deadline
                     switch scan.read(try Probe.ask([scan.question], &connection)[0]) {
@@ -81,12 +81,12 @@ package struct NumberRemoval: Sendable {
 
     private var deadline: Int64 { BootClock.nanoseconds + Self.stepTimeout.count }
 
-    /// Whether the key is the counter of a lock with the prefix: see ``Command/numberKey(of:)``.
+    /// Whether the key is the counter of a lock with the prefix: see ``Command/counterKey(of:)``.
     private static func isCounter(_ key: [UInt8], of keys: KeySpace) -> Bool {
         guard !keys.isOnCluster else { return key.starts(with: keys.tag + keys.prefix) }
         return key.starts(with: keys.prefix)
             || key.starts(with: "{".utf8 + keys.prefix)
-                && key.dropLast(Command.numberSuffix.count).last == UInt8(ascii: "}")
+                && key.dropLast(Command.counterSuffix.count).last == UInt8(ascii: "}")
     }
 
     private func forget(
@@ -98,7 +98,7 @@ package struct NumberRemoval: Sendable {
             [["EVAL", Script.forgetNumbers.source, String(names.count)].words + names + arguments.words], &connection)[
                 0]
         guard case .list(let elements) = reply, elements.count == 5, case .text(let text) = elements[0],
-            let floor = Int64(text)
+            let lowWaterMark = Int64(text)
         else {
             report.failure = if case .error(let text) = reply { text } else { "no answer to the command" }
             return
@@ -106,7 +106,7 @@ package struct NumberRemoval: Sendable {
         let counts = elements[1...].map {
             if case .integer(let count) = $0 { Int64(UInt16(clamping: count)) } else { Int64(0) }
         }
-        report.floor = floor
+        report.lowWaterMark = lowWaterMark
         report.numbers += counts[0]
         report.deleted += counts[1]
         report.implausible += counts[2]

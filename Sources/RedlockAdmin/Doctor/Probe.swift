@@ -36,7 +36,7 @@ enum Probe {
 
     /// - Parameters:
     ///   - key: A key that no client uses, for the trials of the rights.
-    ///   - resources: Keys of locks that are read, with their fencing numbers.
+    ///   - resources: Keys of locks that are read, with their fencing tokens.
     ///   - deadline: A time on ``BootClock``. It limits everything except the name lookup.
     private static func ask(
         _ address: NodeAddress, key: [UInt8], keys: KeySpace, resources: [[UInt8]] = [], until deadline: Int64
@@ -87,7 +87,7 @@ enum Probe {
             let reply = try ask([["TIME"]], &connection)[0]
             samples.append(.init(sentAt: wall, roundTrip: now - sentAt, answer: Answer([reply], to: .clock)))
         }
-        let counters = resources.map { Command.numberKey(of: $0) } + [keys.lowWaterMark]
+        let counters = resources.map { Command.counterKey(of: $0) } + [keys.lowWaterMark]
         let numbers = resources.isEmpty ? [] : try ask(counters.map { ["GET"].words + [$0] }, &connection)
         let questions = resources.flatMap(CommandFormatter.questions)
         let locks = questions.isEmpty ? [] : try ask(questions, &connection)

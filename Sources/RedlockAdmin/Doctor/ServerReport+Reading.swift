@@ -51,7 +51,7 @@ extension ServerReport {
     private mutating func readNumbers(_ replies: [Reply]) {
         guard let last = replies.last else { return }
         numbers = replies.dropLast().map { StoredNumber($0) }
-        floor = StoredNumber(last)
+        lowWaterMark = StoredNumber(last)
     }
 
     private mutating func shakeHands(_ answers: NodeAnswers, _ parameters: Parameters) {

@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockPlatform
 
-// Findings about the fencing numbers of the named resources. Whether a number is plausible depends on the numbers of
+// Findings about the fencing tokens of the named resources. Whether a number is plausible depends on the numbers of
 // the other nodes.
 //
 // The advice names no number to set. What the doctor has read may be incomplete, and is old when the operator acts; a number that
@@ -10,7 +10,7 @@ import RedlockPlatform
 extension SetFindings {
     static func numbers(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet]) -> [Finding] {
         expected.resources.indices.flatMap { numbers(of: $0, reports, expected, lists) }
-            + floors(reports, expected, lists)
+            + lowWaterMarks(reports, expected, lists)
     }
 
     private static let procedure = "Do not delete it. Follow “Correcting a number” in docs/fencing.md."
@@ -18,7 +18,7 @@ extension SetFindings {
     private static func numbers(
         of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]
     ) -> [Finding] {
-        let key = Command.numberKey(of: expected.resources[index])
+        let key = Command.counterKey(of: expected.resources[index])
         let plausible = highestPlausible(among: reports, lists) { $0.height(index) }
         return reports.compactMap { report in
             guard let stored = report.server?.number(index) else { return nil }
@@ -33,18 +33,18 @@ extension SetFindings {
         }
     }
 
-    private static func floors(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]) -> [Finding] {
-        let amongFloors = highestPlausible(among: reports, lists) { $0.floor?.value }
+    private static func lowWaterMarks(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]) -> [Finding] {
+        let amongLowWaterMarks = highestPlausible(among: reports, lists) { $0.lowWaterMark?.value }
         return reports.compactMap { report in
-            guard let stored = report.server?.floor else { return nil }
-            if case .refused(let text) = stored { return refused(Command.floorKey, text, report.node) }
-            // Where the floor stands for a number, clients compare it with the numbers of the other nodes.
+            guard let stored = report.server?.lowWaterMark else { return nil }
+            if case .refused(let text) = stored { return refused(Command.lowWaterMarkKey, text, report.node) }
+            // Where the low-water mark stands for a number, clients compare it with the numbers of the other nodes.
             let plausible = expected.resources.indices.filter { report.server?.number($0) == .missing }
                 .map { index in highestPlausible(among: reports, lists) { $0.height(index) } }
-                .reduce(amongFloors, min)
+                .reduce(amongLowWaterMarks, min)
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
-                .problem, .badFloor, seen: "the floor of the fencing numbers \(fault)",
+                .problem, .badLowWaterMark, seen: "the floor of the fencing numbers \(fault)",
                 risk: "With fencing, {its|their} votes for locks without a number fail.",
                 change: "\(procedure)", nodes: [report.node])
         }
@@ -57,7 +57,7 @@ extension SetFindings {
         among reports: [NodeReport], _ lists: [NodeSet], number: (ServerReport) -> Int64?
     ) -> Int64 {
         lists.reduce(0) { highest, list in
-            let stored = list.compactMap { reports[$0].server.flatMap(number) }.filter { $0 < Limits.fencingNumber }
+            let stored = list.compactMap { reports[$0].server.flatMap(number) }.filter { $0 < Limits.highestFencingToken }
             // The numbers of other stores are not read, and may confirm any.
             let unread = list.count { reports[$0].server?.numbers.isEmpty == true }
             let spare = max(list.count - Rules().quorum(of: list.count) - unread, 0)
@@ -82,7 +82,7 @@ extension StoredNumber {
     /// What is wrong with it; nil if nothing is.
     fileprivate func fault(above plausible: Int64) -> String? {
         switch self {
-        case .number(let number) where number >= Limits.fencingNumber: "is \(number), which leaves no higher number"
+        case .number(let number) where number >= Limits.highestFencingToken: "is \(number), which leaves no higher number"
         case .number(let number) where number > plausible:
             "is \(number), which is beyond all clocks, and too few nodes confirm it"
         case .malformed(let what): "is not a number that nodes store: \(what)"
@@ -96,5 +96,5 @@ extension ServerReport {
     fileprivate func number(_ index: Int) -> StoredNumber? { numbers.indices.contains(index) ? numbers[index] : nil }
 
     /// What a proposal must exceed, if that is a number.
-    fileprivate func height(_ index: Int) -> Int64? { (number(index) == .missing ? floor : number(index))?.value }
+    fileprivate func height(_ index: Int) -> Int64? { (number(index) == .missing ? lowWaterMark : number(index))?.value }
 }

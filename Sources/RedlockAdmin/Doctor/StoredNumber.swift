@@ -2,7 +2,7 @@ internal import RedlockCore
 import RedlockPlatform
 package import RedlockRedis
 
-/// The value that a node has under the key of a fencing number.
+/// The value that a node has under the key of a fencing token.
 package enum StoredNumber: Hashable, Sendable {
     case missing
     case number(Int64)

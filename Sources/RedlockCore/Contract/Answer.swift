@@ -1,8 +1,8 @@
 /// What a node says to one ``Command``, in the same terms for every store.
 package enum Answer: Hashable, Sendable {
-    /// The node did it. If a fencing number was offered, the node accepted that very number.
+    /// The node did it. If a fencing token was offered, the node accepted that very number.
     case granted
-    /// The key is ours, but the node has this fencing number, which is not lower than the offered one.
+    /// The key is ours, but the node has this fencing token, which is not lower than the offered one.
     case tooLow(Int64)
     /// The key is another client's, or is kept for a waiter.
     ///
@@ -116,7 +116,7 @@ extension Answer {
         switch self {
         case .granted, .released: .granted
         case .tooLow(let highest):
-            highest < Limits.fencingNumber ? .fencingTokenTooLow(highest) : .failed(.implausibleNumber(highest))
+            highest < Limits.highestFencingToken ? .fencingTokenTooLow(highest) : .failed(.implausibleNumber(highest))
         case .refused(.otherPermits(let count), _, _, _): .failed(.errorReply("the resource has \(count) permits"))
         case .refused: .heldByAnother
         case .missing: .missing

@@ -80,8 +80,8 @@ extension Command {
     /// The braces are a hash tag. A server in cluster mode runs a script only if its keys are in one hash slot, which
     /// depends on the text between the first `{` and the next `}`. A key that contains `}` gets no braces: either it
     /// has a hash tag of its own, as `a{b}c`, and the suffix alone keeps the hash slot; or no tag can stand for it.
-    package static func numberKey(of key: [UInt8]) -> [UInt8] {
-        let suffix = [UInt8](numberSuffix.utf8)
+    package static func counterKey(of key: [UInt8]) -> [UInt8] {
+        let suffix = [UInt8](counterSuffix.utf8)
         let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
         return key.contains(close) ? key + suffix : [open] + key + [close] + suffix
     }
@@ -93,13 +93,13 @@ extension Command {
     package var counterNames: [[UInt8]] { mode == .once ? [Array(key.prefix { $0 != Self.runSeparator })] : names }
 
     /// The suffix of every key that holds a number.
-    package static let numberSuffix = ":fencing"
+    package static let counterSuffix = ":fencing"
 
-    /// The key of a node's floor: a number that is at least as high as every number that was deleted on the node.
+    /// The key of a node's low-water mark: a number that is at least as high as every number that was deleted on the node.
     ///
-    /// There is one floor for all resources, whatever prefix a client puts before their names. Two clients that build
-    /// one key in two ways must find the same floor.
-    package static let floorKey = "redlock:fencing-floor"
+    /// There is one low-water mark for all resources, whatever prefix a client puts before their names. Two clients that build
+    /// one key in two ways must find the same low-water mark.
+    package static let lowWaterMarkKey = "redlock:fencing-floor"
 
     /// The prefix of a completion record's value. The owner ID of the client that set it follows, reversed. So an operator who
     /// breaks a lease a moment too late does not delete its completion record.

@@ -4,7 +4,7 @@ package struct KeyReport: Hashable, Sendable {
     package var value: StoredValue?
     /// How long the key lasts; `forever` if it has no expiry, zero if there is no key.
     package var remaining: Nanoseconds
-    /// The highest fencing number that the node accepted; nil if there is none, or if it may not be read.
+    /// The highest fencing token that the node accepted; nil if there is none, or if it may not be read.
     package var fencingNumber: Int64?
     /// How many connections wait for a release on this node; nil if the node does not say it.
     package var subscribers: Int?

@@ -7,7 +7,7 @@ package enum Verb: Hashable, Sendable {
     case extend(milliseconds: Int64)
     /// If the key is missing, set it. If it holds our owner ID, raise its expiry to the TTL. Answers: `granted`, `refused`.
     case repair(milliseconds: Int64)
-    /// If the key holds our owner ID, accept the fencing number if it is higher than the node's. Answers: `granted`, `tooLow`,
+    /// If the key holds our owner ID, accept the fencing token if it is higher than the node's. Answers: `granted`, `tooLow`,
     /// `refused`, `missing`.
     case raise(to: Int64)
     /// If the key holds our owner ID, delete it, or replace it by the kept key. Answers: `released`, `missing`; with a kept key
@@ -20,7 +20,7 @@ package enum Verb: Hashable, Sendable {
         case plain
         /// It heeds the ``WaitQueue``, and a refusal says who has the key and for how long.
         case contended
-        /// The same. With a grant it accepts this fencing number, if that is higher than every number that it accepted.
+        /// The same. With a grant it accepts this fencing token, if that is higher than every number that it accepted.
         case numbered(Int64)
 
         package var number: Int64? { if case .numbered(let number) = self { number } else { nil } }
@@ -61,6 +61,6 @@ package enum Question: Hashable, Sendable {
     case clock
     /// The ``NodeFacts`` of the handshake. To ask for them again on an open connection is a probe.
     case identity
-    /// The holders of the key, its expiry, its fencing number and its subscribers.
+    /// The holders of the key, its expiry, its fencing token and its subscribers.
     case key
 }

@@ -67,7 +67,7 @@ extension Attempt {
         case refused(Refusal.Reason)
         /// Refused, and another attempt is useless.
         case refusedPermanently(Refusal.Reason)
-        /// Offer a higher fencing number.
+        /// Offer a higher fencing token.
         case raise(Raise)
     }
 
@@ -98,7 +98,7 @@ extension Attempt {
         return changeFencing { $0.nextRaise(&$1, policy.quorum) }.map { .raise($0) }
     }
 
-    /// Changes the fencing numbers together with the tally; nil for a lock without fencing.
+    /// Changes the fencing tokens together with the tally; nil for a lock without fencing.
     private mutating func changeFencing<R>(_ body: (inout Fencing, inout Tally) -> R?) -> R? {
         guard var fencing else { return nil }
         defer { self.fencing = fencing }

@@ -15,7 +15,7 @@ struct Raise: Hashable, Sendable {
     var nodes: NodeSet
 }
 
-/// The fencing numbers that an attempt has proposed, and those that nodes have reported.
+/// The fencing tokens that an attempt has proposed, and those that nodes have reported.
 struct Fencing: Sendable {
     /// The number proposed now. Acceptances of earlier numbers do not count.
     private(set) var number: Int64
@@ -27,11 +27,11 @@ struct Fencing: Sendable {
     private var beyondClocks: [(node: Int, number: Int64)] = []
 
     init(proposing number: Int64) {
-        precondition((1...Limits.fencingNumber).contains(number), "a proposal is a number that nodes store")
+        precondition((1...Limits.highestFencingToken).contains(number), "a proposal is a number that nodes store")
         self.number = number
     }
 
-    var mayRaise: Bool { raises < Limits.fencingRaises && max(highestReported, number) < Limits.fencingNumber }
+    var mayRaise: Bool { raises < Limits.fencingRaises && max(highestReported, number) < Limits.highestFencingToken }
 
     /// Returns a failed vote if the reported number is not plausible. Nothing else in that vote counts.
     ///
@@ -46,7 +46,7 @@ struct Fencing: Sendable {
 
     private func isPlausible(_ reported: Int64, _ policy: Policy) -> Bool {
         var witnesses = NodeSet()
-        for (node, number) in beyondClocks where number >= reported - Limits.fencingNumbersMissed {
+        for (node, number) in beyondClocks where number >= reported - Limits.fencingCountersMissed {
             witnesses.insert(node)
         }
         return policy.rules.isPlausible(
@@ -116,7 +116,7 @@ struct Fencing: Sendable {
 /// The highest number that this client has proposed or seen, by key.
 ///
 /// Forgetting a number is safe, because the nodes refuse a number that is too low. It costs a second round trip.
-struct FencingNumbers: Sendable {
+struct FencingCounters: Sendable {
     private var recent: [[UInt8]: Int64] = [:]
     private var older: [[UInt8]: Int64] = [:]
 
@@ -135,9 +135,9 @@ struct FencingNumbers: Sendable {
     }
 
     mutating func remember(_ number: Int64, of key: [UInt8]) {
-        precondition(number <= Limits.fencingNumber, "no number above the limit is remembered")
+        precondition(number <= Limits.highestFencingToken, "no number above the limit is remembered")
         let highest = max(number, highest(of: key))
-        if recent[key] == nil, recent.count >= Limits.fencingNumbersRemembered / 2 {
+        if recent[key] == nil, recent.count >= Limits.fencingCountersRemembered / 2 {
             older = recent
             recent = [:]
         }

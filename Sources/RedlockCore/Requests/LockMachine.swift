@@ -177,7 +177,7 @@ extension LockMachine {
     /// The number of the last attempt, counted from 1; 0 before the first.
     var attemptNumber: UInt32 { readAttempt(\.number) ?? 0 }
 
-    /// The fencing number that the last attempt proposes; nil if it proposes none.
+    /// The fencing token that the last attempt proposes; nil if it proposes none.
     var fencingNumber: Int64? { readAttempt { $0.fencing?.number } ?? nil }
 
     /// The command for a verb, with the key and the owner ID of the last attempt. It is the only way of a request to a node.
@@ -322,7 +322,7 @@ extension LockMachine {
     enum AcquireStep: Hashable, Sendable {
         /// A quorum granted in time.
         case granted(Grant)
-        /// Offer a higher fencing number.
+        /// Offer a higher fencing token.
         case raise(Raise)
         /// Release what was set, and try again.
         case retry(because: Refusal)

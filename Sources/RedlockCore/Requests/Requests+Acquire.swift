@@ -178,7 +178,7 @@ extension Requests {
     }
 }
 
-// MARK: - Fencing numbers
+// MARK: - Fencing tokens
 
 extension Requests {
     /// Returns the vote of a node that has this number: a failed one if the number is not plausible. Otherwise the next

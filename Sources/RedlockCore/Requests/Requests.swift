@@ -7,7 +7,7 @@ struct Requests: Sendable {
     var locks = LockTable()
     var deadlines = DeadlineQueue()
     var backlog = Backlog()
-    var numbers = FencingNumbers()
+    var numbers = FencingCounters()
     var lostLeases = LostLeases()
     /// Times at which this process did not run.
     var pauses = Pauses()

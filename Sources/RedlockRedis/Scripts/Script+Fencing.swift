@@ -22,13 +22,13 @@ extension Script {
                     return {err = 'FENCING the key of ' .. name .. ': ' .. text.err}
                 end
                 local counter = tonumber(string.match(text, '^%d+$'))
-                if not counter or counter >= \(Limits.fencingNumber) then
+                if not counter or counter >= \(Limits.highestFencingToken) then
                     local advice = '. Mend it: redlock doctor --resource'
-                    return {err = 'FENCING the key of ' .. name .. ' holds no whole number below \(Limits.fencingNumber)' .. advice}
+                    return {err = 'FENCING the key of ' .. name .. ' holds no whole number below \(Limits.highestFencingToken)' .. advice}
                 end
                 highest = math.max(highest, counter)
             end
-            if tonumber(proposal) > \(Limits.fencingNumber) then
+            if tonumber(proposal) > \(Limits.highestFencingToken) then
                 return {err = 'FENCING the number offered is too high'}
             end
             return highest
@@ -64,12 +64,12 @@ extension Script {
         return type(highest) == 'table' and highest or propose(count, count, ARGV[2], highest)
         """)
 
-    /// Does one step of deleting old numbers: raises the floor, and deletes the given numbers that are not above the cutoff. Each
-    /// step is atomic, so a number is deleted only after the floor has replaced it. A higher floor deletes nothing more, because it
-    /// may be a wrong one that an operator will lower. A floor that clients may refuse is an error.
+    /// Does one step of deleting old numbers: raises the low-water mark, and deletes the given numbers that are not above the cutoff. Each
+    /// step is atomic, so a number is deleted only after the low-water mark has replaced it. A higher low-water mark deletes nothing more, because it
+    /// may be a wrong one that an operator will lower. A low-water mark that clients may refuse is an error.
     ///
-    /// KEYS: the floor's key, and the keys of numbers. ARGV: the cutoff in µs since 1970, its age in µs, and `1` for a dry run. The
-    /// cutoff is limited to the node's own time minus the age. Returns the floor, and how many numbers were found, were deleted,
+    /// KEYS: the low-water mark's key, and the keys of numbers. ARGV: the cutoff in µs since 1970, its age in µs, and `1` for a dry run. The
+    /// cutoff is limited to the node's own time minus the age. Returns the low-water mark, and how many numbers were found, were deleted,
     /// are implausibly high, and could not be read.
     package static let forgetNumbers = Script(
         """
@@ -85,8 +85,8 @@ extension Script {
         end
 
         local floor = numberAt(KEYS[1])
-        if floor == false or (floor or 0) > \(FencingFloor.highest) then
-            return {err = 'FENCING \(FencingFloor.refusal)'}
+        if floor == false or (floor or 0) > \(LowWaterMark.highest) then
+            return {err = 'FENCING \(LowWaterMark.refusal)'}
         end
         floor = string.format('%.0f', math.max(floor or 0, cutoff))
         if not isDry then redis.call('set', KEYS[1], floor) end

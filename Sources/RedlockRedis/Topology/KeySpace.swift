@@ -35,7 +35,7 @@ package struct KeySpace: Hashable, Sendable {
     /// The key of the low-water mark of the fencing counters.
     package var lowWaterMark: [UInt8] {
         let ownTag = isOnCluster ? HashSlot.tag(of: record).map { [UInt8]("{".utf8) + $0 + "}".utf8 } : nil
-        return (ownTag ?? []) + Command.floorKey.utf8
+        return (ownTag ?? []) + Command.lowWaterMarkKey.utf8
     }
 
     /// The key that has the number of partitions. It is the same for any number.

@@ -154,7 +154,7 @@ struct PostgreSQLStatements {
         """
     }
 
-    /// The fencing number of a row, or the floor if it has none.
+    /// The fencing token of a row, or the low-water mark if it has none.
     private var highest: String {
         """
         CASE WHEN number > 0 THEN number
@@ -279,7 +279,7 @@ struct PostgreSQLStatements {
             AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')
             """
         let old = "SELECT resource \(numbers) AND number <= \(horizon) AND expires < clock_timestamp()"
-        // The floor is read again, because a pooler may have chosen another server since it was raised.
+        // The low-water mark is read again, because a pooler may have chosen another server since it was raised.
         let deletion = """
             DELETE FROM \(table) WHERE resource = ANY (ARRAY (
             \(old) AND number <= (SELECT number FROM \(table) WHERE resource = '') FOR UPDATE SKIP LOCKED)) RETURNING 1

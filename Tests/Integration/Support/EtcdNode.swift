@@ -64,8 +64,8 @@ extension EtcdServer: StoreServer {
         setNumber(EtcdKeys.number([UInt8](key.utf8)), number)
     }
 
-    func setFloor(to number: Int64) { setNumber(EtcdKeys.floor, number) }
-    func setFloor(text: String) { change([EtcdRequest.put(EtcdKeys.floor, [UInt8](text.utf8))]) }
+    func setLowWaterMark(to number: Int64) { setNumber(EtcdKeys.lowWaterMark, number) }
+    func setLowWaterMark(text: String) { change([EtcdRequest.put(EtcdKeys.lowWaterMark, [UInt8](text.utf8))]) }
 
     private func setNumber(_ key: [UInt8], _ number: Int64) {
         let text = String(number)

@@ -61,7 +61,7 @@ protocol TestNode: Sendable {
     func delete(_ key: String)
     func deleteAll()
 
-    /// The fencing number of a lock; nil if there is none.
+    /// The fencing token of a lock; nil if there is none.
     func fencingNumber(of key: String) -> Int64?
     func setFencingNumber(of key: String, to number: Int64)
     func forgetScripts()
@@ -82,8 +82,8 @@ protocol TestNode: Sendable {
 protocol StoreServer: LocalServer, TestNode {
     /// The number of transactions that changed something so far; nil if the server does not say it.
     func transactionCount() throws -> Int64?
-    /// Sets the lower bound for the fencing numbers of locks that have none.
-    func setFloor(to number: Int64)
+    /// Sets the lower bound for the fencing tokens of locks that have none.
+    func setLowWaterMark(to number: Int64)
 }
 
 /// Why a server sets no key.

@@ -31,30 +31,30 @@ import Testing
     }
 
     @Test("The floor replaces a missing number")
-    func floorReplacesNumber() throws {
+    func lowWaterMarkReplacesNumber() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
-        node.command("SET", Command.floorKey, "500")
+        node.command("SET", Command.lowWaterMarkKey, "500")
         #expect(acquire(cluster, 500) == .tooLow(500))
         #expect(run(cluster, .verb(.raise(to: 500))) == .tooLow(500))
         #expect(node.command("EXISTS", "{k}:fencing") == .integer(0))
         #expect(run(cluster, .verb(.raise(to: 501))) == .granted)
-        // An existing number counts, whatever the floor is.
-        node.command("SET", Command.floorKey, "900")
+        // An existing number counts, whatever the low-water mark is.
+        node.command("SET", Command.lowWaterMarkKey, "900")
         #expect(run(cluster, .verb(.raise(to: 502))) == .granted)
-        #expect(node.command("GET", Command.floorKey) == .string("900"))
+        #expect(node.command("GET", Command.lowWaterMarkKey) == .string("900"))
     }
 
     @Test("A floor that is not a number is an error, and nothing is set", arguments: ["x", "-1", "6755399441055744"])
-    func invalidFloorCases(value: String) throws {
+    func invalidLowWaterMarkCases(value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
-        cluster.nodes[0].command("SET", Command.floorKey, value)
+        cluster.nodes[0].command("SET", Command.lowWaterMarkKey, value)
         guard case .failed(let error) = acquire(cluster, 100), case let text = error.text else {
             throw CancellationError()
         }
         #expect(text.hasPrefix("FENCING the key of the floor (redlock:fencing-floor) holds no whole number below"))
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
-        // The script reads the floor only if the number is missing.
+        // The script reads the low-water mark only if the number is missing.
         cluster.nodes[0].command("SET", "{k}:fencing", "99")
         #expect(acquire(cluster, 100) == .granted)
     }
@@ -64,7 +64,7 @@ import Testing
     private func forget(
         _ cluster: LocalCluster, cutoff: Int64, age: Int64 = 0, dry: Bool = false
     ) -> [BlockingClient.Answer] {
-        let keys = [Command.floorKey] + ["a", "b", "c", "d", "e", "g"].map { "\($0):fencing" }
+        let keys = [Command.lowWaterMarkKey] + ["a", "b", "c", "d", "e", "g"].map { "\($0):fencing" }
         let answer = cluster.nodes[0].command(
             ["EVAL", Script.forgetNumbers.source, "7"] + keys + [String(cutoff), String(age), dry ? "1" : "0"])
         guard case .array(let elements) = answer else {
@@ -75,9 +75,9 @@ import Testing
     }
 
     private func counts(
-        floor: Int64, _ seen: Int64, _ deleted: Int64, _ bad: Int64 = 0, _ others: Int64 = 0
+        lowWaterMark: Int64, _ seen: Int64, _ deleted: Int64, _ bad: Int64 = 0, _ others: Int64 = 0
     ) -> [BlockingClient.Answer] {
-        [.string(String(floor))]
+        [.string(String(lowWaterMark))]
             + [seen, deleted, bad, others].map { BlockingClient.Answer.integer($0) }
     }
 
@@ -90,16 +90,16 @@ import Testing
             ("e:fencing", "word"), ("f", "1"),
         ] { node.command("SET", key, value) }
         node.command("RPUSH", "g:fencing", "1")
-        #expect(forget(cluster, cutoff: 100, dry: true) == counts(floor: 100, 4, 2, 1, 2))
+        #expect(forget(cluster, cutoff: 100, dry: true) == counts(lowWaterMark: 100, 4, 2, 1, 2))
         #expect(node.command("DBSIZE") == .integer(7))
-        #expect(forget(cluster, cutoff: 100) == counts(floor: 100, 4, 2, 1, 2))
-        #expect(node.command("GET", Command.floorKey) == .string("100"))
-        #expect(node.command("PTTL", Command.floorKey) == .integer(-1))
+        #expect(forget(cluster, cutoff: 100) == counts(lowWaterMark: 100, 4, 2, 1, 2))
+        #expect(node.command("GET", Command.lowWaterMarkKey) == .string("100"))
+        #expect(node.command("PTTL", Command.lowWaterMarkKey) == .integer(-1))
         #expect(node.command("EXISTS", "a:fencing", "b:fencing") == .integer(0))
         #expect(node.command("EXISTS", "c:fencing", "d:fencing", "e:fencing", "f", "g:fencing") == .integer(5))
-        // A second run with a lower cutoff deletes nothing more, and never lowers the floor.
-        #expect(forget(cluster, cutoff: 50) == counts(floor: 100, 2, 0, 1, 2))
-        #expect(node.command("GET", Command.floorKey) == .string("100"))
+        // A second run with a lower cutoff deletes nothing more, and never lowers the low-water mark.
+        #expect(forget(cluster, cutoff: 50) == counts(lowWaterMark: 100, 2, 0, 1, 2))
+        #expect(node.command("GET", Command.lowWaterMarkKey) == .string("100"))
     }
 
     @Test("Forgetting is limited by the node's clock")
@@ -109,21 +109,21 @@ import Testing
         // The caller's clock is far ahead.
         let day: Int64 = 86_400_000_000
         guard case .string(let text)? = forget(cluster, cutoff: Limits.fencingProposal, age: day).first,
-            let floor = Int64(text), case .array(let time) = node.command("TIME"), case .string(let seconds) = time[0]
+            let lowWaterMark = Int64(text), case .array(let time) = node.command("TIME"), case .string(let seconds) = time[0]
         else { throw CancellationError() }
-        #expect(floor <= (Int64(seconds) ?? 0) * 1_000_000 + 1_000_000 - day)
+        #expect(lowWaterMark <= (Int64(seconds) ?? 0) * 1_000_000 + 1_000_000 - day)
     }
 
     @Test(
         "A floor that clients may refuse stops forgetting",
         arguments: [("SET", "word"), ("SET", "4503599627370497"), ("RPUSH", "1")])
-    func invalidFloor(verb: String, value: String) throws {
+    func invalidLowWaterMark(verb: String, value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
-        cluster.nodes[0].command(verb, Command.floorKey, value)
+        cluster.nodes[0].command(verb, Command.lowWaterMarkKey, value)
         cluster.nodes[0].command("SET", "a:fencing", "1")
         guard
             case .error(let text) = cluster.nodes[0].command(
-                "EVAL", Script.forgetNumbers.source, "1", Command.floorKey, "100", "0", "0")
+                "EVAL", Script.forgetNumbers.source, "1", Command.lowWaterMarkKey, "100", "0", "0")
         else { throw CancellationError() }
         #expect(text.hasPrefix("FENCING the floor of the fencing numbers is not a whole number"))
         #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))
@@ -198,15 +198,15 @@ import Testing
     @Test("Numbers up to the highest are stored exactly, and higher ones are refused")
     func highestNumber() throws {
         let cluster = try LocalCluster(nodes: 1)
-        #expect(acquire(cluster, Limits.fencingNumber - 2) == .granted)
-        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .granted)
+        #expect(acquire(cluster, Limits.highestFencingToken - 2) == .granted)
+        #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken - 1))) == .granted)
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("6755399441055743"))
-        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber - 1))) == .tooLow(Limits.fencingNumber - 1))
+        #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken - 1))) == .tooLow(Limits.highestFencingToken - 1))
         let error = Answer.failed(.other, "FENCING the number offered is too high")
-        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber + 1))) == error)
-        #expect(run(cluster, .verb(.raise(to: Limits.fencingNumber))) == .granted)
+        #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken + 1))) == error)
+        #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken))) == .granted)
         cluster.nodes[0].command("DEL", "k", "{k}:fencing")
-        #expect(acquire(cluster, Limits.fencingNumber + 1) == error)
+        #expect(acquire(cluster, Limits.highestFencingToken + 1) == error)
         #expect(cluster.nodes[0].command("EXISTS", "k", "{k}:fencing") == .integer(0))
     }
 }

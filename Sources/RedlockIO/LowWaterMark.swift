@@ -1,8 +1,8 @@
 internal import RedlockCore
 
-/// What all stores check before they forget fencing numbers.
-package enum FencingFloor {
-    /// The highest floor that may take the place of numbers. Clients refuse a higher one that other nodes do not confirm, so the
+/// What all stores check before they forget fencing tokens.
+package enum LowWaterMark {
+    /// The highest low-water mark that may take the place of numbers. Clients refuse a higher one that other nodes do not confirm, so the
     /// node would lose its vote for each resource whose number is deleted.
     package static let highest = Limits.fencingProposal
 
