@@ -6,7 +6,7 @@ extension Redlock {
     /// Most resources that one call of ``statuses(of:)`` takes.
     package static let resourcesPerStatus = 1_000
 
-    /// Asks all nodes who holds a lock. It changes nothing, and needs the right to read.
+    /// Asks all nodes who holds a lock. It changes nothing, and needs permission to read.
     ///
     /// It takes one round trip to the slowest node, at most the node timeout. A node that does not answer is a ``LockStatus/Node``
     /// with a failure.

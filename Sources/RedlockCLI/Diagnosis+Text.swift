@@ -16,7 +16,7 @@ extension Diagnosis {
 
     private var table: String {
         let header = [
-            "node", "state", "round trip", "server", "role", "up", "on disk", "memory", "clock", "rights", "loop",
+            "node", "state", "round trip", "server", "role", "up", "on disk", "memory", "clock", "permissions", "loop",
         ]
         let rows = Columns.padded([header] + reports.map { [$0.node, state($0.node)] + $0.cells }, left: header.count)
         return rows.enumerated().map { index, row in
@@ -66,7 +66,7 @@ extension NodeReport {
         return [
             server.roundTrip.median.text, server.version?.text ?? "-", server.roleText,
             server.uptime.map { $0 < .seconds(120) ? $0.secondsText : $0.text } ?? "-",
-            server.persistence.text, server.memory.text, server.clock?.text ?? "-", server.rightsText,
+            server.persistence.text, server.memory.text, server.clock?.text ?? "-", server.permissionsText,
             server.loop.map { ($0.isRecent ? "" : "~") + $0.share.percent } ?? "-",
         ]
     }
@@ -78,8 +78,8 @@ extension ServerReport {
         return isReplica.map { $0 ? "replica" : "master" } ?? "-"
     }
 
-    fileprivate var rightsText: String {
-        let missing = missingRights
+    fileprivate var permissionsText: String {
+        let missing = missingPermissions
         return missing.isEmpty ? "all" : missing.count == 1 ? "no \(missing[0].right.rule)" : "\(missing.count) missing"
     }
 }

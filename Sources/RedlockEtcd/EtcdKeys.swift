@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// Where the library keeps what it stores. A user needs the right to read and write all keys that begin with ``prefix``.
+/// Where the library keeps what it stores. A user needs permission to read and write all keys that begin with ``prefix``.
 enum EtcdKeys {
     static let prefix = "redlock/"
 

@@ -86,11 +86,11 @@ struct FindingTests {
         },
         Case(.clockOff, .warning, "5 s ahead of ours") { $0.clockOffset = 5_000_000 },
         Case(.clockOff, .warning, "60 s behind ours") { $0.clockOffset = -60_000_500 },
-        Case(.rightsMissing, .problem, costsVote: true, "acquire (+set)") { $0.refusals["+set"] = noPermission },
-        Case(.rightsMissing, .problem, costsVote: true, "extend (+pexpire)") {
+        Case(.permissionsMissing, .problem, costsVote: true, "acquire (+set)") { $0.refusals["+set"] = noPermission },
+        Case(.permissionsMissing, .problem, costsVote: true, "extend (+pexpire)") {
             $0.refusals["+pexpire"] = "ERR unknown command 'PEXPIRE', with args beginning with: "
         },
-        Case(.rightsWanted, .warning, "notify a waiter (+publish) and subscribe to releases (+subscribe)") {
+        Case(.permissionsWanted, .warning, "notify a waiter (+publish) and subscribe to releases (+subscribe)") {
             $0.refusals["+publish"] = noPermission
             $0.refusals["+subscribe"] = noPermission
         },
@@ -162,7 +162,7 @@ struct FindingTests {
             $0.hasPassword = false
             $0.refusals["+del"] = Self.noPermission
         }
-        #expect(harmless.codes == [.rightsMissing])
+        #expect(harmless.codes == [.permissionsMissing])
     }
 
     @Test("A clock offset within the measuring uncertainty is not reported as off")
@@ -250,7 +250,7 @@ struct FindingTests {
         var answers = Answers().made
         answers.facts = answers.facts.map { _ in reply }
         answers.info = []
-        answers.rights = [reply]
+        answers.permissions = [reply]
         answers.clock = []
         let report = NodeReport(node: "a:1", host: nil, outcome: .success(ServerReport(answers, Parameters(nodes: 1))))
         #expect(Diagnosis([report], Expectations()).findings.isEmpty == false)

@@ -54,7 +54,7 @@ struct Answers {
             answeredAt: Instant(nanoseconds: 1_000_001_000_000),
             facts: [info(server), info(replication), time, record, info(memory), info(stats), info([:])],
             info: [info(cpu), info(persistence), .list(settings)],
-            rights: Right.all.map { refusals[$0.rule].map { .error($0) } ?? .integer(0) },
+            permissions: Permission.all.map { refusals[$0.rule].map { .error($0) } ?? .integer(0) },
             clock: roundTrips.enumerated().map { index, trip in
                 let sentAt = Self.wall + Int64(index) * 1_000_000
                 // The node reads its clock halfway through the round trip.

@@ -3,8 +3,8 @@ import RedlockPlatform
 import RedlockServers
 import Testing
 
-/// The rights that docs/operations.md recommends: they are enough, and each one is needed.
-@Suite("Access rights")
+/// The permissions that docs/operations.md recommends: they are enough, and each one is needed.
+@Suite("Access permissions")
 struct AccessTests {
     /// The line of an ACL file, as the page shows it: `user redlock on >PASSWORD …`.
     private static let rules: [String] = {
@@ -13,8 +13,8 @@ struct AccessTests {
         return line.split(separator: " ").dropFirst().map { $0 == ">PASSWORD" ? ">secret" : String($0) }
     }()
 
-    private static let rights = rules.filter { $0.hasPrefix("+") }
-    /// The rights behind the announcements that wake waiters. Without them, waiters depend on the fallback delay.
+    private static let permissions = rules.filter { $0.hasPrefix("+") }
+    /// The permissions behind the announcements that wake waiters. Without them, waiters depend on the fallback delay.
     private static let notifications = ["+publish", "+subscribe", "+unsubscribe", "+pubsub|numsub"]
 
     private func cluster(_ rules: [String]) async throws -> (cluster: LocalCluster, urls: [String]) {
@@ -70,7 +70,7 @@ struct AccessTests {
 
     @Test("The rules of the page are enough, also with fencing", arguments: [false, true])
     func enough(fencing: Bool) async throws {
-        #expect(Self.rights.count > 5)
+        #expect(Self.permissions.count > 5)
         let (cluster, urls) = try await cluster(Self.rules)
         #expect(try await works(cluster, urls, fencing: fencing))
         #expect(try await wakes(cluster, urls))
@@ -96,8 +96,8 @@ struct AccessTests {
 
     /// Without PING and CLIENT SETNAME a node still counts as connected. Refused commands would only fill the node's log.
     @Test(
-        "Each of the rights is needed",
-        arguments: rights.filter {
+        "Each of the permissions is needed",
+        arguments: permissions.filter {
             !["+ping", "+client|setname", "+config|get", "+scan", "+mget", "+exists"].contains($0)
                 && !$0.hasPrefix("+@")
                 && !notifications.contains($0)

@@ -48,19 +48,19 @@ struct CommandEndingTests {
         try await eventually("it is gone") { hasEnded(process) }
     }
 
-    private static let canDropRights = getuid() == 0
+    private static let canDropPermissions = getuid() == 0
 
-    /// Runs without the right to signal the processes of other users.
-    private static let withoutRights = ["setpriv", "--bounding-set=-kill", "--inh-caps=-kill"]
+    /// Runs without permission to signal the processes of other users.
+    private static let withoutPermissions = ["setpriv", "--bounding-set=-kill", "--inh-caps=-kill"]
     private static let asAnotherUser = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "sh", "-c"]
 
     @Test(
         "A command that may not be signalled gets a warning at once, and its real end is reported",
-        .enabled(if: canDropRights, "rights have to be given up"))
+        .enabled(if: canDropPermissions, "permissions have to be given up"))
     func notPermitted() async throws {
         let cluster = try await startCluster(nodes: 3)
         let program = try Conversation(
-            Self.withoutRights + words(cluster, ["--ttl", "3s", "r", "--"]) + Self.asAnotherUser
+            Self.withoutPermissions + words(cluster, ["--ttl", "3s", "r", "--"]) + Self.asAnotherUser
                 + ["echo ready; read line; exit 5"])
         await program.expect("ready")
         takeAway("r", cluster)
@@ -75,11 +75,11 @@ struct CommandEndingTests {
     }
 
     @Test(
-        "A signal that may not be passed on is reported", .enabled(if: canDropRights, "rights have to be given up"))
+        "A signal that may not be passed on is reported", .enabled(if: canDropPermissions, "permissions have to be given up"))
     func signalNotPermitted() async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try Conversation(
-            Self.withoutRights + words(cluster, ["r", "--"]) + Self.asAnotherUser + ["echo ready; read line; exit 5"])
+            Self.withoutPermissions + words(cluster, ["r", "--"]) + Self.asAnotherUser + ["echo ready; read line; exit 5"])
         await program.expect("ready")
         program.process.signal(SIGTERM)
         #expect(await program.readLine()?.contains("signal 15 was not passed on") == true)

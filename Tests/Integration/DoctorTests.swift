@@ -34,7 +34,7 @@ struct DoctorTests {
             let run_id: String?
             let role: String?
             let quarantine_left_us: Int?
-            let missing_rights: [String]?
+            let missing_permissions: [String]?
             let tls: Security?
         }
         struct Finding: Decodable {
@@ -159,7 +159,7 @@ struct DoctorTests {
     }
 }
 
-// MARK: - Rights
+// MARK: - Permissions
 
 extension DoctorTests {
     /// The rules that docs/operations.md shows.
@@ -168,20 +168,20 @@ extension DoctorTests {
         return line.split(separator: " ").dropFirst().map { $0 == ">PASSWORD" ? ">secret" : String($0) }
     }()
 
-    @Test("The doctor tries the same rights as the page lists, in its ACL rule and its table")
-    func sameRights() {
+    @Test("The doctor tries the same permissions as the page lists, in its ACL rule and its table")
+    func samePermissions() {
         #expect(
-            Set(Right.all.map(\.rule))
+            Set(Permission.all.map(\.rule))
                 == Set(Self.rules.filter { $0.hasPrefix("+") && $0 != "+config|get" && $0 != "+scan" }))
         let rows = TextFile.lines(of: "docs/operations.md").filter { $0.hasPrefix("| `+") }
-        for right in Right.all {
+        for right in Permission.all {
             let rule = right.rule.split(separator: "|").joined(separator: "\\|")
             #expect(rows.contains { $0.contains("`\(rule)`") }, "\(right.rule) has no row")
         }
     }
 
-    @Test("The user from the page has all rights, and its probes fill no log")
-    func allRights() async throws {
+    @Test("The user from the page has all permissions, and its probes fill no log")
+    func allPermissions() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
         node.command(["ACL", "SETUSER"] + Self.rules)
@@ -189,7 +189,7 @@ extension DoctorTests {
         try Self.closeToStrangers(node)
         let report = try await report(urls, ["--key-prefix", "lock:"])
         #expect(report.codes == [])
-        #expect(report.nodes[0].missing_rights == [])
+        #expect(report.nodes[0].missing_permissions == [])
         #expect(try Self.asAdministrator(node, "ACL", "LOG") == .array([]))
         // Without the prefix of the names, the finding says which option to give.
         let unknown = try await self.report(urls)
@@ -199,7 +199,7 @@ extension DoctorTests {
         #expect(others.codes == ["otherNames", "noQuorum"])
     }
 
-    @Test("The rights are tried on a key with the bytes of --key-prefix")
+    @Test("The permissions are tried on a key with the bytes of --key-prefix")
     func prefixBytes() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -237,7 +237,7 @@ extension DoctorTests {
         return client.command(words)
     }
 
-    @Test("A password that is not needed is reported until the default user is off or has no rights")
+    @Test("A password that is not needed is reported until the default user is off or has no permissions")
     func unneededPassword() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -268,7 +268,7 @@ extension DoctorTests {
         #expect(report.findings[0].severity == "note")
     }
 
-    @Test("Each right that is taken away is reported as missing", arguments: Right.all.map { $0.rule })
+    @Test("Each right that is taken away is reported as missing", arguments: Permission.all.map { $0.rule })
     func missing(_ rule: String) async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -276,8 +276,8 @@ extension DoctorTests {
         // Even if this test waits long for its turn, the server started less than a day ago.
         let report = try await report(
             ["redis://redlock:secret@127.0.0.1:\(node.port)"], ["--key-prefix", "lock:", "--max-ttl", "24h"])
-        #expect(report.nodes[0].missing_rights == [rule])
-        let right = Right.all.first { $0.rule == rule }!
+        #expect(report.nodes[0].missing_permissions == [rule])
+        let right = Permission.all.first { $0.rule == rule }!
         #expect(report.exit_code == (right.need == .vote ? 69 : 1))
         #expect(report.findings.contains { $0.change.contains("Grant \(rule) ") })
     }

@@ -69,7 +69,7 @@ struct EtcdTests {
         await redlock.shutdown()
     }
 
-    @Test("A client signs in, again if its token is over, and needs the right to its keys alone")
+    @Test("A client signs in, again if its token is over, and needs permission to its keys alone")
     func users() async throws {
         let server = try await EtcdServer.start(settings: ["--bcrypt-cost=4"])
         func ask(_ path: String, _ members: KeyValuePairs<String, JSON?>, token: String? = nil) throws -> JSON {

@@ -117,8 +117,8 @@ struct StatusTests {
         await redlock.shutdown()
     }
 
-    @Test("the right to read is enough, and nothing is written")
-    func rights() async throws {
+    @Test("permission to read is enough, and nothing is written")
+    func permissions() async throws {
         let cluster = try await startCluster(nodes: 1)
         let node = cluster.nodes[0]
         node.command("SET", "lock:r", "somebody", "PX", "60000")

@@ -53,7 +53,7 @@ struct SQLCommandTests {
         #expect(other.text.contains("another version"), "\(other.text)")
     }
 
-    @Test("redlock doctor reports a node's durability, its rights and its settings", arguments: SQLStore.allCases)
+    @Test("redlock doctor reports a node's durability, its permissions and its settings", arguments: SQLStore.allCases)
     func doctor(on store: SQLStore) async throws {
         let server = try await store.start()
         func examine(_ user: String = "client:secret") async throws -> Outcome {

@@ -403,7 +403,7 @@ struct SQLFailureTests {
                 words: [store(postgreSQL: "\"other\" does not exist", mariaDB: "to database 'other'")]),
             Case(store: store, name: "missing table", change: "DROP TABLE redlock", words: ["redlock init"]),
             Case(
-                store: store, name: "missing rights", user: "poor:secret",
+                store: store, name: "missing permissions", user: "poor:secret",
                 words: [store(postgreSQL: "permission denied", mariaDB: "Access denied"), "GRANT SELECT"]),
             Case(
                 store: store, name: "missing right to write",

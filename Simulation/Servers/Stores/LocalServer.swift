@@ -23,7 +23,7 @@ extension LocalServer {
 }
 
 #if PostgreSQL || MySQL
-/// Its user `client` may use the table and no more, `poor` has no rights, and `admin` may create tables. Their password is `secret`.
+/// Its user `client` may use the table and no more, `poor` has no permissions, and `admin` may create tables. Their password is `secret`.
 package protocol LocalSQLServer: LocalServer {
     /// The expression for the server's time.
     static var now: String { get }

@@ -2,7 +2,7 @@ internal import RedlockHost
 internal import RedlockPlatform
 
 /// A server of another store than Redis, on a free port of the loopback interface, with its data in a temporary folder. It
-/// runs as a user without rights, and ends with this process.
+/// runs as a user without permissions, and ends with this process.
 package final class ServerProcess: Sendable {
     package struct Failure: Error, CustomStringConvertible {
         package let description: String

@@ -28,8 +28,8 @@ package struct Finding: Hashable, Sendable {
         case evicts, wouldEvict, evicted, memoryNearlyFull, refusesWrites
         // Its speed and its clock.
         case slow, slowForTimeout, busy, clockOff, clockUnclear
-        // The rights of the lock's user.
-        case rightsMissing, rightsWanted, otherNames
+        // The permissions of the lock's user.
+        case permissionsMissing, permissionsWanted, otherNames
         // What another store than Redis remarks about itself.
         case storeRemark
         // The access of other clients.
@@ -85,7 +85,7 @@ package struct Expectations: Sendable {
     package var quarantines = true
     /// How long a node had for all of its answers.
     package var timeout = Nanoseconds.seconds(3)
-    /// The key that the rights were tried on, for display.
+    /// The key that the permissions were tried on, for display.
     package var key = ""
     /// Whether the clients' prefix was given. If so, the key starts with it.
     package var knowsPrefix = false
@@ -103,7 +103,7 @@ package struct Expectations: Sendable {
     package static let memoryShare = 0.9
     /// If a certificate expires within this time, it is to be renewed.
     package static let certificateLeft = Nanoseconds.seconds(30 * 86_400)
-    /// The oldest version with users that have rights of their own.
+    /// The oldest version with users that have permissions of their own.
     package static let oldestRedis = [6, 0]
 
     package init() {}

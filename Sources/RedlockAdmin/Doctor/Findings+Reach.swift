@@ -62,7 +62,7 @@ extension NodeFindings {
         case .givesNoLocks(let text):
             return finding(
                 .turnedAway, "{it gives|they give} this client no locks (\(text))",
-                "docs/stores.md has the table, the rights and the settings of each store.")
+                "docs/stores.md has the table, the permissions and the settings of each store.")
         case .noPrimary(let text):
             return finding(
                 .noPrimary, "{it has|they have} no primary that serves this client (\(text))",

@@ -99,7 +99,7 @@ extension NodeFindings {
                 .warning, .oldVersion, seen: "{it is|they are} \(version.text)",
                 risk:
                     "{It is|They are} older than the versions that the lock is tested with, and {has|have} no "
-                    + "users with separate rights.",
+                    + "users with separate permissions.",
                 change: "Upgrade {it|them} to 7 or later, one node at a time.")
         ]
     }

@@ -16,7 +16,7 @@ package enum NodeFindings {
                 + persistence(server, expected)
                 + quarantine(server, expected) + memory(server) + writing(server) + speed(server, expected)
                 + clock(server)
-                + rights(server, expected) + access(server, host: report.host) + certificates(server)
+                + permissions(server, expected) + access(server, host: report.host) + certificates(server)
                 + plainPort(server)
         }
         for index in findings.indices { findings[index].nodes = [report.node] }

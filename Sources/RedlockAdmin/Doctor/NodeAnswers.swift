@@ -50,8 +50,8 @@ package struct NodeAnswers: Sendable {
     package var facts: [Reply]
     /// The answers to ``questions``.
     package var info: [Reply]
-    /// The answers to the trials of ``Right/all``.
-    package var rights: [Reply]
+    /// The answers to the trials of ``Permission/all``.
+    package var permissions: [Reply]
     package var clock: [ClockSample]
     /// The fencing tokens of the named resources, and the low-water mark; empty if no resource was named.
     package var numbers: [Reply] = []
@@ -68,13 +68,13 @@ package struct NodeAnswers: Sendable {
     package var stranger: Reply?
 
     package init(
-        answeredAt: Instant, facts: [Reply], info: [Reply], rights: [Reply], clock: [ClockSample],
+        answeredAt: Instant, facts: [Reply], info: [Reply], permissions: [Reply], clock: [ClockSample],
         hasPassword: Bool = false, stranger: Reply? = nil
     ) {
         self.answeredAt = answeredAt
         self.facts = facts
         self.info = info
-        self.rights = rights
+        self.permissions = permissions
         self.clock = clock
         self.hasPassword = hasPassword
         self.stranger = stranger

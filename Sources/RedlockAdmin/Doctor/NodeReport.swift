@@ -122,8 +122,8 @@ package struct ServerReport: Sendable {
     package var loop: LoopUse?
     package var roundTrip = RoundTrip(median: .zero, longest: .zero)
     package var clock: ClockOffset?
-    /// The verdicts on the rights, in the order of ``Right/all``.
-    package var rights: [RightVerdict] = []
+    /// The verdicts on the permissions, in the order of ``Permission/all``.
+    package var permissions: [PermissionVerdict] = []
     /// Who may take and delete locks on the node.
     package var access: Access?
     /// The error for a command that sets a key, if it is not about a missing right.
@@ -149,8 +149,8 @@ package struct ServerReport: Sendable {
 
     package init() {}
 
-    /// The rights that the user lacks.
-    package var missingRights: [(right: Right, verdict: RightVerdict)] {
-        zip(Right.all, rights).filter { $0.1 != .granted }.map { (right: $0.0, verdict: $0.1) }
+    /// The permissions that the user lacks.
+    package var missingPermissions: [(right: Permission, verdict: PermissionVerdict)] {
+        zip(Permission.all, permissions).filter { $0.1 != .granted }.map { (right: $0.0, verdict: $0.1) }
     }
 }

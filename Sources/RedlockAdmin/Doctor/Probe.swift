@@ -35,7 +35,7 @@ enum Probe {
     }
 
     /// - Parameters:
-    ///   - key: A key that no client uses, for the trials of the rights.
+    ///   - key: A key that no client uses, for the trials of the permissions.
     ///   - resources: Keys of locks that are read, with their fencing tokens.
     ///   - deadline: A time on ``BootClock``. It limits everything except the name lookup.
     private static func ask(
@@ -91,9 +91,9 @@ enum Probe {
         let numbers = resources.isEmpty ? [] : try ask(counters.map { ["GET"].words + [$0] }, &connection)
         let questions = resources.flatMap(CommandFormatter.questions)
         let locks = questions.isEmpty ? [] : try ask(questions, &connection)
-        let rights = try ask(Right.all.map { $0.trial(on: key) }, &connection)
+        let permissions = try ask(Permission.all.map { $0.trial(on: key) }, &connection)
         var answers = NodeAnswers(
-            answeredAt: answeredAt, facts: facts, info: info, rights: rights, clock: samples,
+            answeredAt: answeredAt, facts: facts, info: info, permissions: permissions, clock: samples,
             hasPassword: address.password != nil,
             stranger: address.password == nil ? nil : askAsStranger(address, key: key, until: deadline))
         answers.numbers = numbers

@@ -20,7 +20,7 @@ extension ServerReport {
         loop = LoopUse(info)
         roundTrip = RoundTrip(answers.clock)
         clock = ClockOffset(answers.clock)
-        rights = answers.rights.map { RightVerdict($0) }
+        permissions = answers.permissions.map { PermissionVerdict($0) }
         refusal = Self.refusal(answers)
         access = Self.access(answers)
         readNumbers(answers.numbers)
@@ -75,25 +75,25 @@ extension ServerReport {
     /// user may delete nothing either.
     private static func access(_ answers: NodeAnswers) -> Access? {
         guard answers.hasPassword else {
-            guard let index = Right.all.firstIndex(where: { $0.rule == "+del" }), answers.rights.indices.contains(index)
+            guard let index = Permission.all.firstIndex(where: { $0.rule == "+del" }), answers.permissions.indices.contains(index)
             else { return nil }
-            return RightVerdict(answers.rights[index]) == .granted ? .noPassword : nil
+            return PermissionVerdict(answers.permissions[index]) == .granted ? .noPassword : nil
         }
         switch answers.stranger {
         case nil: return nil
         case .error(let text)?:
-            // Other errors come after the check of the rights. But a client that was turned away was not checked at
+            // Other errors come after the check of the permissions. But a client that was turned away was not checked at
             // all.
             if Reply.error(text).turnsAway { return nil }
-            let isLetIn = !text.hasPrefix("NOAUTH") && RightVerdict(.error(text)) == .granted
+            let isLetIn = !text.hasPrefix("NOAUTH") && PermissionVerdict(.error(text)) == .granted
             return isLetIn ? .withoutPassword : .withPassword
         default: return .withoutPassword
         }
     }
 
     private static func refusal(_ answers: NodeAnswers) -> String? {
-        guard let index = Right.all.firstIndex(where: { $0.rule == "+set" }), answers.rights.indices.contains(index),
-            case .error(let text) = answers.rights[index], RightVerdict(answers.rights[index]) == .granted
+        guard let index = Permission.all.firstIndex(where: { $0.rule == "+set" }), answers.permissions.indices.contains(index),
+            case .error(let text) = answers.permissions[index], PermissionVerdict(answers.permissions[index]) == .granted
         else { return nil }
         return text
     }

@@ -11,7 +11,7 @@ internal import RedlockIO
 @safe final class MySQLConnection: SQLConnection {
     private enum Phase {
         case dialling
-        /// The session gets its settings, and the rights of its user are checked.
+        /// The session gets its settings, and the permissions of its user are checked.
         case preparing
         case idle
         case running
@@ -108,7 +108,7 @@ extension MySQLConnection {
             return end(error.description, .unreachable)
         }
         dialect.isMariaDB = unsafe libmariadb.mariadb_connection(handle.pointer) != 0
-        let texts = MySQLStatements.settings + MySQLStatements.rights
+        let texts = MySQLStatements.settings + MySQLStatements.permissions
         query(texts, owners: texts.map { _ in nil })
     }
 }

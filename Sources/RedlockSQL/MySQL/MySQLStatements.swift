@@ -19,7 +19,7 @@ enum MySQLStatements {
     ]
 
     /// They change nothing, and fail if the user lacks a right or the table is missing.
-    static let rights = [
+    static let permissions = [
         "EXPLAIN UPDATE redlock SET token = token WHERE FALSE", "EXPLAIN DELETE FROM redlock WHERE FALSE",
         "EXPLAIN INSERT INTO redlock SELECT * FROM redlock WHERE FALSE",
     ]
@@ -38,7 +38,7 @@ enum MySQLStatements {
     /// What to do if the user lacks a right.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
-    /// Makes the table. Users need the right to use it.
+    /// Makes the table. Users need permission to use it.
     static let table = """
         CREATE TABLE redlock (
             resource VARBINARY(1024) NOT NULL PRIMARY KEY,

@@ -292,7 +292,7 @@ struct PostgreSQLStatements {
             """
     }
 
-    /// Makes the table. Roles need the right to use it.
+    /// Makes the table. Roles need permission to use it.
     var creation: String {
         """
         CREATE TABLE \(table) (

@@ -112,7 +112,7 @@ import Testing
         // The key expired between two answers.
         #expect(try report([.text("x"), .integer(-2), .null, waiting]) == KeyReport(subscribers: 2))
         #expect(try report([.null, .integer(900), .null, waiting]) == KeyReport(subscribers: 2))
-        // Numbers and waiters are no secret of the lock: without the right to read them, the rest is there.
+        // Numbers and waiters are no secret of the lock: without permission to read them, the rest is there.
         let denied = Reply.error("NOPERM no")
         #expect(try report([.null, .integer(-2), denied, denied]) == KeyReport())
         #expect(throws: Vote.Failure.errorReply("NOPERM no")) {

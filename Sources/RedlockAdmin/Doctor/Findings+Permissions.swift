@@ -1,29 +1,29 @@
 import RedlockCore
 
 extension NodeFindings {
-    /// The rights on the node that the user of the URL lacks.
-    package static func rights(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
+    /// The permissions on the node that the user of the URL lacks.
+    package static func permissions(_ server: ServerReport, _ expected: Expectations) -> [Finding] {
         // A Sentinel lacks most commands. The finding about its kind covers that.
         guard server.mode != .sentinel else { return [] }
         var findings: [Finding] = []
-        let missing = server.missingRights
-        func refused(_ need: Right.Need) -> [Right] {
-            missing.compactMap { right, verdict in
-                if case .missing = verdict, right.need == need { right } else { nil }
+        let missing = server.missingPermissions
+        func refused(_ need: Permission.Need) -> [Permission] {
+            missing.compactMap { permission, verdict in
+                if case .missing = verdict, permission.need == need { permission } else { nil }
             }
         }
         let needed = refused(.vote)
         if !needed.isEmpty {
             findings.append(
                 Finding(
-                    .problem, .rightsMissing, seen: "{its user|their users} may not \(uses(of: needed))",
+                    .problem, .permissionsMissing, seen: "{its user|their users} may not \(uses(of: needed))",
                     risk: needed[0].loss,
                     change: grant(needed), costsVote: true))
         }
         for group in grouped(refused(.comfort)) {
             findings.append(
                 Finding(
-                    .warning, .rightsWanted,
+                    .warning, .permissionsWanted,
                     seen: "{its user|their users} may not \(uses(of: group))",
                     risk: group[0].loss, change: grant(group)))
         }
@@ -34,10 +34,10 @@ extension NodeFindings {
     }
 
     private static func otherNames(
-        _ missing: [(right: Right, verdict: RightVerdict)], _ expected: Expectations
+        _ missing: [(permission: Permission, verdict: PermissionVerdict)], _ expected: Expectations
     ) -> Finding {
-        let isOfKeys = missing.contains { right, verdict in
-            if case .otherNames = verdict { right.need == .vote } else { false }
+        let isOfKeys = missing.contains { permission, verdict in
+            if case .otherNames = verdict { permission.need == .vote } else { false }
         }
         let names = isOfKeys ? "the key '\(expected.key)'" : "the channel '\(Channel.prefix)\(expected.key)'"
         guard expected.knowsPrefix else {
@@ -58,23 +58,23 @@ extension NodeFindings {
                 change: "Grant the channels: `&redlock:PREFIX*`.")
     }
 
-    private static func uses(of rights: [Right]) -> String {
-        rights.map { "\($0.use) (\($0.rule))" }.enumeration
+    private static func uses(of permissions: [Permission]) -> String {
+        permissions.map { "\($0.use) (\($0.rule))" }.enumeration
     }
 
-    private static func grant(_ rights: [Right]) -> Wording {
-        "Grant \(rights.map(\.rule).joined(separator: " ")) to {its user|their users} (ACL SETUSER). "
+    private static func grant(_ permissions: [Permission]) -> Wording {
+        "Grant \(permissions.map(\.rule).joined(separator: " ")) to {its user|their users} (ACL SETUSER). "
             + "docs/operations.md has the whole rule."
     }
 
-    /// The rights, grouped by the loss that their absence causes.
-    private static func grouped(_ rights: [Right]) -> [[Right]] {
-        var groups: [[Right]] = []
-        for right in rights {
-            if let index = groups.firstIndex(where: { $0[0].loss == right.loss }) {
-                groups[index].append(right)
+    /// The permissions, grouped by the loss that their absence causes.
+    private static func grouped(_ permissions: [Permission]) -> [[Permission]] {
+        var groups: [[Permission]] = []
+        for permission in permissions {
+            if let index = groups.firstIndex(where: { $0[0].loss == permission.loss }) {
+                groups[index].append(permission)
             } else {
-                groups.append([right])
+                groups.append([permission])
             }
         }
         return groups

@@ -1,9 +1,9 @@
 import RedlockCore
 import RedlockRedis
 
-/// A right that the lock's user needs on a node. docs/operations.md has the same list as a line of an ACL file; a
+/// A permission that the lock's user needs on a node. docs/operations.md has the same list as a line of an ACL file; a
 /// test compares the two.
-package struct Right: Hashable, Sendable {
+package struct Permission: Hashable, Sendable {
     package enum Need: Hashable, Sendable {
         /// Without it, the node is useless for the lock.
         case vote
@@ -14,52 +14,52 @@ package struct Right: Hashable, Sendable {
     /// The rule in an ACL.
     package let rule: String
     package let need: Need
-    /// What the lock uses the right for, to follow "may not".
+    /// What the lock uses the permission for, to follow "may not".
     package let use: String
-    /// The consequence if the right is missing.
+    /// The consequence if the permission is missing.
     package let loss: Wording
-    /// A command that needs the right and changes nothing, on a key that does not exist.
+    /// A command that needs the permission and changes nothing, on a key that does not exist.
     let trial: [String]
 
     /// Placeholders in a trial, for the key and for its channel.
     private static let key = "KEY"
     private static let channel = "CHANNEL"
 
-    /// All rights except `+select`, which only a URL with a database needs. Signing in tries that one.
+    /// All permissions except `+select`, which only a URL with a database needs. Signing in tries that one.
     package static let all = [
-        Right("+ping", .comfort, "ping the node", "Each connection adds an entry to ACL LOG.", ["PING"]),
-        Right(
+        Permission("+ping", .comfort, "ping the node", "Each connection adds an entry to ACL LOG.", ["PING"]),
+        Permission(
             "+client|setname", .comfort, "name a connection",
             "CLIENT LIST does not say whose connections {it has|they have}. Each connection adds an entry to ACL LOG.",
             ["CLIENT", "SETNAME", "redlock-doctor"]),
-        Right(
+        Permission(
             "+info", .comfort, "ask for the server's state",
             "Clients do not notice a failover or a restart that keeps the node's record.", ["INFO", "server"]),
-        Right(
+        Permission(
             "+time", .comfort, "read the clock",
             "If the clock jumps and ends locks early, clients do not notice. Clients share no quarantine. Waiters can starve, and readers and permits fail.",
             ["TIME"]),
         // With XX, the command sets nothing.
-        Right("+set", .vote, "acquire", failedVote, ["SET", key, "doctor", "XX", "PX", "1"]),
-        Right("+get", .vote, "check a lock's owner", failedVote, ["GET", key]),
-        Right("+del", .vote, "release", failedVote, ["DEL", key]),
-        Right("+pttl", .vote, "read a lock's remaining time", failedVote, ["PTTL", key]),
-        Right("+pexpire", .vote, "extend", failedVote, ["PEXPIRE", key, "1"]),
-        Right("+mget", .comfort, "check the owners of many locks at once", oneByOne, ["MGET", key]),
-        Right("+exists", .comfort, "look for the wait queues of many locks at once", oneByOne, ["EXISTS", key]),
-        Right("+eval", .vote, "send a new script", failedVote, ["EVAL", script, "1", key]),
-        Right("+evalsha", .vote, "run a script by its digest", failedVote, ["EVALSHA", scriptDigest, "1", key]),
-        Right(
+        Permission("+set", .vote, "acquire", failedVote, ["SET", key, "doctor", "XX", "PX", "1"]),
+        Permission("+get", .vote, "check a lock's owner", failedVote, ["GET", key]),
+        Permission("+del", .vote, "release", failedVote, ["DEL", key]),
+        Permission("+pttl", .vote, "read a lock's remaining time", failedVote, ["PTTL", key]),
+        Permission("+pexpire", .vote, "extend", failedVote, ["PEXPIRE", key, "1"]),
+        Permission("+mget", .comfort, "check the owners of many locks at once", oneByOne, ["MGET", key]),
+        Permission("+exists", .comfort, "look for the wait queues of many locks at once", oneByOne, ["EXISTS", key]),
+        Permission("+eval", .vote, "send a new script", failedVote, ["EVAL", script, "1", key]),
+        Permission("+evalsha", .vote, "run a script by its digest", failedVote, ["EVALSHA", scriptDigest, "1", key]),
+        Permission(
             "+@sortedset", .comfort, "keep the wait queues, and the readers and holders of permits",
             "Clients get locks in no order and can starve, and readers and permits fail.", ["ZCARD", key]),
-        Right("+publish", .comfort, "notify a waiter", byTheClock, ["PUBLISH", channel, "0"]),
-        Right(
+        Permission("+publish", .comfort, "notify a waiter", byTheClock, ["PUBLISH", channel, "0"]),
+        Permission(
             "+pubsub|numsub", .comfort, "ask whether clients wait",
             "The status of a lock does not count them.",
             ["PUBSUB", "NUMSUB", channel]),
         // Subscribing must come last: between the next two commands, the server refuses other commands.
-        Right("+subscribe", .comfort, "subscribe to releases", byTheClock, ["SUBSCRIBE", channel]),
-        Right("+unsubscribe", .comfort, "unsubscribe from them", byTheClock, ["UNSUBSCRIBE", channel]),
+        Permission("+subscribe", .comfort, "subscribe to releases", byTheClock, ["SUBSCRIBE", channel]),
+        Permission("+unsubscribe", .comfort, "unsubscribe from them", byTheClock, ["UNSUBSCRIBE", channel]),
     ]
 
     private static let script = "return 0"
@@ -79,7 +79,7 @@ package struct Right: Hashable, Sendable {
         self.trial = trial
     }
 
-    /// The command that tries the right on a key.
+    /// The command that tries the permission on a key.
     func trial(on key: [UInt8]) -> [[UInt8]] {
         trial.map { word in
             switch word {
@@ -91,16 +91,16 @@ package struct Right: Hashable, Sendable {
     }
 }
 
-/// A node's verdict on a right, from its trial.
-package enum RightVerdict: Hashable, Sendable {
+/// A node's verdict on a permission, from its trial.
+package enum PermissionVerdict: Hashable, Sendable {
     case granted
     /// The user may not run the command, or the server does not have it.
     case missing(String)
     /// The user may run the command, but not on this key or channel.
     case otherNames(String)
 
-    /// Reads the answer to a trial. Any other error means that the right is there, because the server checks the
-    /// rights first.
+    /// Reads the answer to a trial. Any other error means that the permission is there, because the server checks the
+    /// permissions first.
     init(_ reply: Reply) {
         guard case .error(let text) = reply else {
             self = .granted
