@@ -12,8 +12,8 @@ enum LiveCommand {
             .init("scenario", .text("NAME"), "run this scenario; `scenario list` has the names"),
             .init("schedule", .input("FILE"), "run a saved schedule"), .profile,
             .init("duration", .text("TIME"), "with a profile: length of the run (60s)"),
-            .init("clients", .text("N"), "with a profile: client processes (\(WorldOptions.soak.clients))"),
-            .init("resources", .text("N"), "with a profile: locks (\(WorldOptions.soak.resources))"),
+            .init("clients", .text("N"), "with a profile: client processes (\(SimulationOptions.soak.clients))"),
+            .init("resources", .text("N"), "with a profile: locks (\(SimulationOptions.soak.resources))"),
             .init("seed", .text("N"), "with a profile: seed (1)"),
             .init("fault", .text("KEY=VALUE"), "with a profile: change a setting; repeatable"),
             .init(
@@ -37,7 +37,7 @@ enum LiveCommand {
         if cluster != nil, !arguments.has("scenario"), !arguments.has("schedule") {
             schedule = schedule.forContainers
         }
-        Console.say("seed \(schedule.seed): \(Explanation.world(schedule.options))")
+        Console.say("seed \(schedule.seed): \(Explanation.simulation(schedule.options))")
         Console.say(
             "\(schedule.faults.count) faults until \(Format.seconds(max(schedule.healAt, schedule.lastFaultEnd))), on real "
                 + "servers")
@@ -67,7 +67,7 @@ enum LiveCommand {
             if arguments.has("stretch") { schedule = schedule.stretched(by: stretch) }
         } else {
             let seed = UInt64(try arguments.number("seed", 0...Int.max, otherwise: 1))
-            var options = WorldOptions.soak
+            var options = SimulationOptions.soak
             options.clients = try arguments.number("clients", 1...64, otherwise: options.clients)
             options.fencedClients = options.clients
             try setStores(arguments.values("store"), in: &options)
@@ -87,7 +87,7 @@ enum LiveCommand {
 }
 
 extension LiveCommand {
-    private static func setStores(_ names: [String], in options: inout WorldOptions) throws {
+    private static func setStores(_ names: [String], in options: inout SimulationOptions) throws {
         options.stores = try names.map { name in
             guard let store = NodeStore(rawValue: name) else {
                 let known = NodeStore.allCases.map(\.rawValue).joined(separator: ", ")

@@ -71,8 +71,8 @@ enum LiveScenarioCommand {
         Console.say(row(["scenario", "simulated", "live", "reproduced"]))
         var code = ExitCode.asExpected
         for (index, scenario) in scenarios.enumerated() {
-            var world = World(scenario.schedule)
-            let simulated = world.run().verdict
+            var simulation = Simulation(scenario.schedule)
+            let simulated = simulation.run().verdict
             let counted = trials[index].filter { $0.verdict != nil && (!$0.isUntimely || $0.faults.isEmpty) }
             let good = counted.filter { $0.faults.isEmpty }
             let verdicts = Set(counted.compactMap { $0.verdict?.rawValue }).sorted().joined(separator: "/")

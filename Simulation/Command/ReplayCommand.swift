@@ -40,8 +40,8 @@ enum ReplayCommand {
     private static func explain(_ arguments: Arguments) throws -> ExitCode {
         let schedule = try RedlockSim.schedule(at: try file(arguments))
         for line in Explanation.lines(schedule) { Console.say(line) }
-        var world = World(schedule)
-        for line in Explanation.verdict(world.run(), of: schedule) { Console.say(line) }
+        var simulation = Simulation(schedule)
+        for line in Explanation.verdict(simulation.run(), of: schedule) { Console.say(line) }
         return .asExpected
     }
 

@@ -2,7 +2,7 @@ import RedlockCommandSupport
 internal import RedlockJSON
 import RedlockSimulation
 
-/// `run`: runs one world, from a seed or from a file.
+/// `run`: runs one run, from a seed or from a file.
 enum RunCommand {
     static let subcommand = Subcommand(
         "run", summary: "runs one simulation, from a seed or a file",
@@ -37,12 +37,12 @@ enum RunCommand {
 
     /// Runs the schedule, prints the result, and writes the requested files.
     static func run(_ schedule: Schedule, _ arguments: Arguments) throws -> ExitCode {
-        Console.say("seed \(schedule.seed): \(Explanation.world(schedule.options))")
+        Console.say("seed \(schedule.seed): \(Explanation.simulation(schedule.options))")
         Console.say("\(Format.count(schedule.faults.count, "fault")) until \(Format.seconds(schedule.healAt))")
         if let mutant = schedule.mutant { Console.say("broken on purpose: \(mutant)") }
         let wantsTrace = arguments.has("trace") || arguments.has("html")
-        var world = World(schedule, tracing: wantsTrace)
-        let outcome = world.run()
+        var simulation = Simulation(schedule, tracing: wantsTrace)
+        let outcome = simulation.run()
         for line in Explanation.verdict(outcome, of: schedule) {
             Console.say(Console.styled(line, outcome.verdict))
         }
@@ -53,8 +53,8 @@ enum RunCommand {
                 + "\(Format.seconds(outcome.duration)); least margin \(outcome.leastMargin.map { String($0) } ?? "none"); "
                 + "hash \(String(outcome.hash, radix: 16))")
         Console.say("grants by client: \(outcome.grantsPerClient.map { String($0) }.joined(separator: ", "))")
-        // First, because it can take minutes to shrink a large world.
-        try RunOutputs.write(schedule, outcome, world.trace, for: arguments)
+        // First, because it can take minutes to shrink a large run.
+        try RunOutputs.write(schedule, outcome, simulation.trace, for: arguments)
         if outcome.verdict != .held { printFailure(schedule, outcome) }
         return RedlockSim.exitCode(outcome)
     }
@@ -68,14 +68,14 @@ enum RunCommand {
         Console.say("To keep it: --save FILE; then: redlock-sim shrink FILE -o SMALL && redlock-sim replay SMALL")
     }
 
-    /// Sets a knob of the world. Its name is the one in a schedule's JSON.
+    /// Sets a knob of the run. Its name is the one in a schedule's JSON.
     static func set(_ setting: String, in schedule: inout Schedule) throws {
         let parts = setting.split(separator: "=", maxSplits: 1).map { String($0) }
         guard parts.count == 2, case .object(var members) = schedule.json else {
             throw UsageError("--fault \(setting): it must be KEY=VALUE")
         }
-        guard let world = members.firstIndex(where: { $0.key == "world" }),
-            case .object(var knobs) = members[world].value
+        guard let simulation = members.firstIndex(where: { $0.key == "options" }),
+            case .object(var knobs) = members[simulation].value
         else { return }
         let value = (try? JSON(parsing: parts[1])) ?? .string(parts[1])
         if let place = knobs.firstIndex(where: { $0.key == parts[0] }) {
@@ -83,7 +83,7 @@ enum RunCommand {
         } else {
             knobs.append(JSON.Member(parts[0], value))
         }
-        members[world].value = .object(knobs)
+        members[simulation].value = .object(knobs)
         do throws(ScheduleError) {
             schedule = try Schedule(json: .object(members))
         } catch {

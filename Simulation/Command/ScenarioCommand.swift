@@ -54,8 +54,8 @@ enum ScenarioCommand {
         }
         var unexpected = 0
         for scenario in scenarios {
-            var world = World(scenario.schedule, tracing: scenarios.count == 1)
-            let outcome = world.run()
+            var simulation = Simulation(scenario.schedule, tracing: scenarios.count == 1)
+            let outcome = simulation.run()
             let faults = scenario.check(outcome)
             unexpected += faults.isEmpty ? 0 : 1
             let verdict =
@@ -66,7 +66,7 @@ enum ScenarioCommand {
             for line in Explanation.lines(scenario.schedule) + Explanation.verdict(outcome, of: scenario.schedule) {
                 Console.say("  " + line)
             }
-            try RunOutputs.writeScheduleAndTrace(scenario.schedule, outcome, world.trace, for: arguments)
+            try RunOutputs.writeScheduleAndTrace(scenario.schedule, outcome, simulation.trace, for: arguments)
         }
         Console.say("\(scenarios.count - unexpected) of \(scenarios.count) as expected")
         return unexpected == 0 ? .asExpected : .safety

@@ -1,7 +1,7 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// The arguments that `sweep` and `search` share: the seeds, their worlds, the number of threads, and the time limit.
+/// The arguments that `sweep` and `search` share: the seeds, their runs, the number of threads, and the time limit.
 struct SeedArguments {
     let count: Int
     let first: UInt64

@@ -2,7 +2,7 @@ import RedlockCommandSupport
 internal import RedlockJSON
 import RedlockSimulation
 
-/// `sweep` and `determinism`: run many worlds on all cores.
+/// `sweep` and `determinism`: run many runs on all cores.
 enum SweepCommand {
     static let sweep = Subcommand(
         "sweep", summary: "runs many seeds on all cores, after all known failures",

@@ -23,8 +23,8 @@ struct ClientConfiguration: Hashable, Sendable {
     /// Zero for no limit.
     var maximumAttempts = 0
 
-    /// Makes the configuration of one client of a world.
-    init(_ options: WorldOptions, client: Int) {
+    /// Makes the configuration of one client of a run.
+    init(_ options: SimulationOptions, client: Int) {
         nodeTimeout = options.nodeTimeout(of: client)
         connectTimeout = options.connectTimeout
         retryDelay = options.retryDelay

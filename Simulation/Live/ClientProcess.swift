@@ -15,10 +15,10 @@ package enum ClientProcess {
     /// Runs until an order to stop, or until the process that started it is gone.
     package static func run(_ text: String) async throws {
         guard let json = try? JSON(parsing: text), case .array(let urls)? = json["nodes"],
-            case .number(let seed)? = json["seed"], let world = json["world"],
+            case .number(let seed)? = json["seed"], let simulation = json["options"],
             let configuration = json["configuration"].flatMap(ClientConfiguration.init)
         else { throw BadConfiguration() }
-        let options = try WorldOptions(json: world)
+        let options = try SimulationOptions(json: simulation)
         let output = Output()
         let lookout = Lookout(nodes: urls.count, output)
         var settings = configuration.redlock
@@ -80,11 +80,11 @@ package enum ClientProcess {
 
     /// The argument with which a client process starts.
     static func configuration(
-        nodes: [String], seed: UInt64, options: WorldOptions, _ client: ClientConfiguration
+        nodes: [String], seed: UInt64, options: SimulationOptions, _ client: ClientConfiguration
     ) -> String {
         JSON.record([
             "nodes": .array(nodes.map { .string($0) }), "seed": .number(Int64(bitPattern: seed)),
-            "world": options.json, "configuration": client.json,
+            "options": options.json, "configuration": client.json,
         ]).text
     }
 }

@@ -5,7 +5,7 @@ internal import RedlockSimulation
 /// A worker of a client process. It locks, works, writes, extends, unlocks, thinks, and starts again; or it follows
 /// orders.
 ///
-/// The simulated world has the same worker in `Worker` and `Clients+Workers`.
+/// The simulated run has the same worker in `Worker` and `Clients+Workers`.
 final class Contender: Sendable {
     /// A lease that the worker holds, by its number in this process.
     private struct Holding {
@@ -30,11 +30,11 @@ final class Contender: Sendable {
 
     private let number: Int
     private let redlock: Redlock
-    private let options: WorldOptions
+    private let options: SimulationOptions
     private let output: Output
     private let state: Locked<State>
 
-    init(_ number: Int, _ redlock: Redlock, _ options: WorldOptions, _ random: Randomness, _ output: Output) {
+    init(_ number: Int, _ redlock: Redlock, _ options: SimulationOptions, _ random: Randomness, _ output: Output) {
         self.number = number
         self.redlock = redlock
         self.options = options
@@ -226,7 +226,7 @@ final class Contender: Sendable {
         state.withLock { state in
             let resource = Int(state.random.below(Int64(options.resources)))
             let shorter = state.random.chance(perMille: 100)
-            let ttl = shorter ? max(options.ttl / 2, WorldOptions.milliseconds(10)) : options.ttl
+            let ttl = shorter ? max(options.ttl / 2, SimulationOptions.milliseconds(10)) : options.ttl
             let wait = state.random.below(options.wait + 1)
             let autoRenew = state.random.chance(perMille: options.autoRenewing)
             let givesUp = state.random.chance(perMille: options.cancelled)
@@ -254,7 +254,7 @@ final class Contender: Sendable {
     /// The usual TTL, or sometimes a random one.
     private func extensionTTL(_ random: inout Randomness) -> Int64 {
         guard options.otherExtensions > 0, random.chance(perMille: options.otherExtensions) else { return options.ttl }
-        let least = min(max(options.ttl / 4, WorldOptions.milliseconds(10)), options.ttl)
+        let least = min(max(options.ttl / 4, SimulationOptions.milliseconds(10)), options.ttl)
         return random.within(least...options.ttl)
     }
 

@@ -10,7 +10,7 @@ final class KeyWatch: Sendable {
     private static let expiryPeriod = 25
 
     private let node: LiveNode
-    private let options: WorldOptions
+    private let options: SimulationOptions
     private let history: LiveHistory
     private let isStopped = Locked(false)
     private let finished = Signal()
@@ -19,7 +19,7 @@ final class KeyWatch: Sendable {
     /// second. A busy server syncs when the second is over, and the scenarios with a loss of power need this.
     private let keepsBusy: Bool
 
-    init(_ node: LiveNode, _ options: WorldOptions, _ history: LiveHistory) {
+    init(_ node: LiveNode, _ options: SimulationOptions, _ history: LiveHistory) {
         self.node = node
         self.options = options
         keepsBusy = options.persistence == .aofEverySecond

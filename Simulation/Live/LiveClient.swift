@@ -14,7 +14,7 @@ final class LiveClient: @unchecked Sendable {
     /// Controls the wall clock of the process; nil without the shim.
     let clock: ClockControl?
     private let program: String
-    private let options: WorldOptions
+    private let options: SimulationOptions
     private let clientConfiguration: ClientConfiguration
     private let seed: UInt64
     private let view: [Int]

@@ -20,14 +20,14 @@ enum LiveKeys {
     }
 
     /// The longest time for which the library sets a key with this value, in nanoseconds.
-    static func longestLife(of value: String, _ options: WorldOptions) -> Int64 {
+    static func longestLife(of value: String, _ options: SimulationOptions) -> Int64 {
         isReservation(value) ? longestReservation(options) : options.ttl
     }
 
     /// A reservation lasts as long as a place in the line, whatever the TTL is: docs/algorithm.md, "The line". Nodes round it
     /// up to milliseconds.
-    static func longestReservation(_ options: WorldOptions) -> Int64 {
-        2 * options.fallbackDelay + 4 * options.nodeTimeout + WorldOptions.milliseconds(1)
+    static func longestReservation(_ options: SimulationOptions) -> Int64 {
+        2 * options.fallbackDelay + 4 * options.nodeTimeout + SimulationOptions.milliseconds(1)
     }
 
     private static func isReservation(_ value: String) -> Bool { StoredValue([UInt8](value.utf8)) == .reserved }

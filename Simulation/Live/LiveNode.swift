@@ -5,7 +5,7 @@ internal import RedlockRedis
 internal import RedlockServers
 internal import RedlockSimulation
 
-/// A real server, and the faults that affect it. Faults may overlap, as in the simulated world: each kind is
+/// A real server, and the faults that affect it. Faults may overlap, as in the simulated run: each kind is
 /// counted.
 ///
 /// Only one thread at a time uses it, except for ``port``, ``hasDiedByItself`` and ``clockWasSetBack``.
@@ -14,8 +14,8 @@ final class LiveNode: @unchecked Sendable {
     let server: any LiveServer
     let clock: ClockControl?
     private let folder: String
-    private var persistence: WorldOptions.Persistence
-    private var persistenceAtStop: WorldOptions.Persistence
+    private var persistence: SimulationOptions.Persistence
+    private var persistenceAtStop: SimulationOptions.Persistence
 
     private var stops = 0
     private var pauses = 0
@@ -40,7 +40,7 @@ final class LiveNode: @unchecked Sendable {
 
     /// Makes a node with its own server, which is not started yet.
     init(
-        index: Int, folder: String, options: WorldOptions, withShim: Bool, reaper: Reaper
+        index: Int, folder: String, options: SimulationOptions, withShim: Bool, reaper: Reaper
     ) throws {
         self.index = index
         self.folder = folder
@@ -71,7 +71,7 @@ final class LiveNode: @unchecked Sendable {
     /// The rate of a node's wall clock at the start, in parts per billion. Only the rate between a node's clock and the
     /// clients' matters. A client's monotonic clock cannot be changed from outside, so the node's wall clock gets both
     /// rates.
-    static func baseRate(of index: Int, _ options: WorldOptions) -> Int64 {
+    static func baseRate(of index: Int, _ options: SimulationOptions) -> Int64 {
         let own = index < options.nodeRates.count ? options.nodeRates[index] : 0
         return own - (options.clientRates.min() ?? 0)
     }
@@ -223,7 +223,7 @@ final class LiveNode: @unchecked Sendable {
     }
 
     /// Changes how the server persists its keys: at once if it runs, otherwise at its next start.
-    func setPersistence(_ persistence: WorldOptions.Persistence) {
+    func setPersistence(_ persistence: SimulationOptions.Persistence) {
         self.persistence = persistence
         guard stops == 0 else {
             (server as? LocalNode)?.setPersistence(.init(persistence))
@@ -376,11 +376,11 @@ final class LiveNode: @unchecked Sendable {
 }
 
 extension LocalNode.Persistence {
-    init(_ options: WorldOptions) {
+    init(_ options: SimulationOptions) {
         self.init(options.persistence, snapshotPeriod: options.snapshotPeriod)
     }
 
-    init(_ persistence: WorldOptions.Persistence, snapshotPeriod: Int64 = WorldOptions().snapshotPeriod) {
+    init(_ persistence: SimulationOptions.Persistence, snapshotPeriod: Int64 = SimulationOptions().snapshotPeriod) {
         self =
             switch persistence {
             case .aofAlways: .everyWrite

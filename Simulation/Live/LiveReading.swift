@@ -6,7 +6,7 @@ internal import RedlockSimulation
 /// Times of different processes can be compared, because all processes use one clock.
 struct LiveReading {
     private let schedule: Schedule
-    private let options: WorldOptions
+    private let options: SimulationOptions
     private let start: Int64
     private let finish: Int64
     /// The machine's wall clock at the start, in nanoseconds since 1970.

@@ -19,7 +19,7 @@ extension LiveRun {
             actions.append(Action(at: fault.at) { $0.begin(index) })
             if fault.duration > 0 { actions.append(Action(at: fault.end) { $0.end(index) }) }
             if fault.kind == .nodeClockStrobe {
-                // To and fro, eight times, as in the simulated world.
+                // To and fro, eight times, as in the simulated run.
                 for count in 1..<8 {
                     let amount = count % 2 == 0 ? fault.amount : -fault.amount
                     actions.append(
@@ -136,7 +136,7 @@ extension LiveRun {
             for client in clients { client.proxy.change(node) { $0.port = port } }
             trace(node, "a replica took its place")
         case .nodeSettings:
-            nodes[node].setPersistence(WorldOptions.Persistence(rawValue: fault.text) ?? .none)
+            nodes[node].setPersistence(SimulationOptions.Persistence(rawValue: fault.text) ?? .none)
             trace(node, "keeps keys as \(fault.text) does")
         case .nodeInfoDenied: nodes[node].setInfoDenied(true)
         case .nodeMemory:

@@ -122,7 +122,7 @@ extension LiveRun {
         let links = (0..<options.nodes).map { node in
             var link = LinkSettings(port: nodes[node].port)
             link.serverSpeaksFirst = options.store(ofNode: node) == .mariadb
-            // The same distances as in the simulated world.
+            // The same distances as in the simulated run.
             let isNear = (node < (options.nodes + client % 2) / 2) == (client % 2 == 0)
             let spread = options.delay + random.below(options.delay + 1)
             link.delay = options.twoSites ? options.delay * (isNear ? 1 : 3) : spread

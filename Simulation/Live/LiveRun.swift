@@ -49,7 +49,7 @@ package final class LiveRun {
 
     let setup: Setup
     let schedule: Schedule
-    let options: WorldOptions
+    let options: SimulationOptions
     let history: LiveHistory
     let tally: LiveTally
     let folder: String

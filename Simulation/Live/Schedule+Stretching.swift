@@ -13,7 +13,7 @@ extension Schedule {
     /// they grow with the delays of the network instead.
     package func stretched(by factor: Int64) -> Schedule {
         var schedule = self
-        let millisecond = WorldOptions.milliseconds(1)
+        let millisecond = SimulationOptions.milliseconds(1)
         let delays = options.scripted ? max(Self.delayStretch, factor) : factor
         func moment(_ time: Int64) -> Int64 {
             time / millisecond * millisecond * factor + time % millisecond * delays
@@ -88,7 +88,7 @@ extension Fault {
     }
 }
 
-extension WorldOptions {
+extension SimulationOptions {
     fileprivate mutating func stretch(by factor: Int64, delays: Int64) {
         snapshotPeriod *= factor
         ttl *= factor

@@ -11,7 +11,7 @@ struct CommandTests {
         try ChildProcess([program] + words).wait()
     }
 
-    /// Slow in a debug build: its commands run and shrink whole worlds.
+    /// Slow in a debug build: its commands run and shrink whole runs.
     @Test(
         "returns the outcome as its exit code",
         arguments: [
@@ -60,7 +60,7 @@ struct CommandTests {
         "writes nothing if the input is invalid",
         arguments: [
             "", "{", "[]", #"{"schema": "redlock-sim/schedule", "version": 99}"#, "\u{0}\u{1}\u{2}",
-            #"{"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "world": {"nodes": 1000000, "clients": 2}, "#
+            #"{"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "options": {"nodes": 1000000, "clients": 2}, "#
                 + #""heal_us": 1, "end_us": 2, "faults": []}"#,
         ])
     func nothingWritten(content: String) throws {

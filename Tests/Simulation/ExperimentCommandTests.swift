@@ -18,7 +18,7 @@ struct ExperimentCommandTests {
         for experiment in Experiment.all { #expect(text.contains("\(experiment.name): \(experiment.question)\n")) }
     }
 
-    /// Slow in a debug build: a world for each cell and seed.
+    /// Slow in a debug build: a run for each cell and seed.
     @Test("prints tables", arguments: ["pause --seeds 2 --jobs 1", "outage --seeds 1 --first 3"])
     func tables(words: String) throws {
         let (status, text) = try Self.run(words)

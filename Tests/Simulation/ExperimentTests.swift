@@ -56,7 +56,7 @@ struct ExperimentTests {
         #expect(one.json == whole.json)
     }
 
-    @Test("show overlap and damage, and that the countermeasures prevent them", .slow("it runs 90 worlds"))
+    @Test("show overlap and damage, and that the countermeasures prevent them", .slow("it runs 90 runs"))
     func plausible() throws {
         func cell(_ name: String, _ point: String, _ series: String) throws -> ExperimentCell {
             let experiment = try #require(Experiment.named(name))
@@ -109,9 +109,9 @@ struct ExperimentTests {
         schedule.options.visitsFirst = true
         schedule.options.fencedClients = fenced
         func step(_ action: Schedule.Step.Action, _ milliseconds: Int64, worker: Int) -> Schedule.Step {
-            var step = Schedule.Step(action, at: WorldOptions.milliseconds(milliseconds), worker: worker)
-            step.wait = WorldOptions.milliseconds(8_000)
-            step.delay = WorldOptions.milliseconds(20)
+            var step = Schedule.Step(action, at: SimulationOptions.milliseconds(milliseconds), worker: worker)
+            step.wait = SimulationOptions.milliseconds(8_000)
+            step.delay = SimulationOptions.milliseconds(20)
             return step
         }
         schedule.script = [
@@ -120,12 +120,12 @@ struct ExperimentTests {
         ]
         schedule.faults = [
             Fault(
-                .clientPause, at: WorldOptions.milliseconds(1_010), clients: [0],
-                for: WorldOptions.milliseconds(milliseconds))
+                .clientPause, at: SimulationOptions.milliseconds(1_010), clients: [0],
+                for: SimulationOptions.milliseconds(milliseconds))
         ]
-        schedule.healAt = WorldOptions.milliseconds(9_000)
-        schedule.endAt = WorldOptions.milliseconds(9_000)
-        var world = World(schedule, stopsAtViolation: false)
-        return world.run().damages
+        schedule.healAt = SimulationOptions.milliseconds(9_000)
+        schedule.endAt = SimulationOptions.milliseconds(9_000)
+        var simulation = Simulation(schedule, stopsAtViolation: false)
+        return simulation.run().damages
     }
 }

@@ -2,13 +2,13 @@ import RedlockJSON
 import RedlockSimulation
 import Testing
 
-@Suite("Exploration of small worlds")
+@Suite("Exploration of small runs")
 struct ExplorationTests {
     private func root(_ name: String, mutant: String? = nil) throws -> Branch {
-        Branch(try #require(SmallWorld.all.first { $0.name == name }), mutant: mutant)
+        Branch(try #require(SmallSimulation.all.first { $0.name == name }), mutant: mutant)
     }
 
-    @Test("each world does what its name says, without a deviation", arguments: SmallWorld.all.map(\.name))
+    @Test("each run does what its name says, without a deviation", arguments: SmallSimulation.all.map(\.name))
     func natural(name: String) throws {
         let outcome = try root(name).run()
         #expect(outcome.verdict == .held)
@@ -43,7 +43,7 @@ struct ExplorationTests {
         exploration.explore(broken, depth: 1)
         let failure = try #require(exploration.failure)
         #expect(failure.schedule.faults.count == 1)
-        var world = World(try Schedule(json: JSON(parsing: failure.schedule.json.pretty)))
-        #expect(world.run().worst?.at == failure.violation.at)
+        var simulation = Simulation(try Schedule(json: JSON(parsing: failure.schedule.json.pretty)))
+        #expect(simulation.run().worst?.at == failure.violation.at)
     }
 }

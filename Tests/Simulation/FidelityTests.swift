@@ -66,8 +66,8 @@ struct FidelityTests {
     func limits() {
         let schedules = (0..<60).map { Schedule(random: $0, .tolerated) }
         func marks(_ schedule: Schedule) -> Marks {
-            var world = World(schedule)
-            return world.run().marks
+            var simulation = Simulation(schedule)
+            return simulation.run().marks
         }
         #expect(schedules.contains { $0.options.maximumHolds > 0 && marks($0).contains(.lossByMaximumHold) })
         #expect(schedules.contains { $0.options.maximumAttempts > 0 && marks($0).contains(.attemptsSpent) })
@@ -88,14 +88,14 @@ struct FidelityTests {
     @Test("a schedule without the newer members keeps its meaning")
     func defaults() throws {
         let text = """
-            {"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "world": {"nodes": 3, "clients": 2},
+            {"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "options": {"nodes": 3, "clients": 2},
              "heal_us": 1000, "end_us": 2000, "faults": []}
             """
         let options = try Schedule(json: JSON(parsing: text)).options
         #expect(
             options
                 == {
-                    var plain = WorldOptions(); plain.nodes = 3; plain.clients = 2; return plain
+                    var plain = SimulationOptions(); plain.nodes = 3; plain.clients = 2; return plain
                 }())
         #expect(options.maximumHolds + options.maximumAttempts + options.otherExtensions + options.bodies == 0)
         #expect(options.clientSettings.isEmpty && options.logTime == 0)

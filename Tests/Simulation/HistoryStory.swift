@@ -126,7 +126,7 @@ struct HistoryStory {
         add(.replied(client: client, node: node, count: 1), at: milliseconds)
     }
 
-    // MARK: The world
+    // MARK: The run
 
     mutating func jump(_ node: Int, by amount: Int64, at milliseconds: Int64) {
         var clock = Clock(reading: 0)

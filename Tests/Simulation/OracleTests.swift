@@ -13,7 +13,7 @@ struct OracleTests {
         "extensions-first", "extensions-never-urgent", "timeout-from-decision",
     ]
 
-    /// Slow in a debug build: up to 20 worlds for each mutant.
+    /// Slow in a debug build: up to 20 runs for each mutant.
     @Test("each mutant is killed by one of its expected oracles", arguments: quick)
     func mutant(name: String) throws {
         let mutant = try #require(Mutant.named(name))
@@ -27,8 +27,8 @@ struct OracleTests {
         for seed in 0..<5 as Range<UInt64> {
             var schedule = Schedule(random: seed, .tolerated)
             schedule.mutant = "canary"
-            var world = World(schedule)
-            let outcome = world.run()
+            var simulation = Simulation(schedule)
+            let outcome = simulation.run()
             #expect(outcome.verdict == .violated)
             #expect(outcome.worst?.oracle == .canary)
         }
@@ -37,16 +37,16 @@ struct OracleTests {
     @Test("each scenario has its expected outcome", arguments: Scenario.all.map(\.name))
     func scenario(name: String) throws {
         let scenario = try #require(Scenario.named(name))
-        var world = World(scenario.schedule)
-        #expect(scenario.check(world.run()) == [])
+        var simulation = Simulation(scenario.schedule)
+        #expect(scenario.check(simulation.run()) == [])
     }
 
     @Test("a scenario with an unexpected outcome is reported")
     func scenarioMismatch() throws {
         let good = try #require(Scenario.named("happy-path"))
         let bad = try #require(Scenario.named("quarantine-off"))
-        var world = World(bad.schedule)
-        #expect(!good.check(world.run()).isEmpty)
+        var simulation = Simulation(bad.schedule)
+        #expect(!good.check(simulation.run()).isEmpty)
     }
 
     @Test("a free resource that is wanted but never granted is reported once all faults are over")
@@ -57,12 +57,12 @@ struct OracleTests {
         schedule.options.scripted = true
         schedule.acquire(0, at: 100, wait: 600_000)
         schedule.healAt = 0
-        schedule.endAt = WorldOptions.milliseconds(60_000)
-        schedule.options.nodeTimeout = WorldOptions.milliseconds(1)
+        schedule.endAt = SimulationOptions.milliseconds(60_000)
+        schedule.options.nodeTimeout = SimulationOptions.milliseconds(1)
         // Slower than the node timeout, so no vote ever counts.
-        schedule.options.delay = WorldOptions.milliseconds(20)
-        var world = World(schedule)
-        let worst = world.run().worst
+        schedule.options.delay = SimulationOptions.milliseconds(20)
+        var simulation = Simulation(schedule)
+        let worst = simulation.run().worst
         #expect(worst?.oracle == .liveness || worst?.oracle == .livelock)
         #expect(worst?.violatedAssumption == nil)
     }
@@ -83,8 +83,8 @@ struct OracleTests {
 @Suite("Metamorphic")
 struct MetamorphicTests {
     private func verdict(_ schedule: Schedule) -> (Verdict, Set<Oracle>) {
-        var world = World(schedule, stopsAtViolation: false)
-        let outcome = world.run()
+        var simulation = Simulation(schedule, stopsAtViolation: false)
+        let outcome = simulation.run()
         return (outcome.verdict, Set(outcome.violations.map(\.oracle)))
     }
 

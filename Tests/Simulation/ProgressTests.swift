@@ -11,23 +11,23 @@ struct ProgressTests {
         let hunt = MutantHunt(try #require(Mutant.named("stale-deadline")))
         let kill = try #require(hunt.run(budget: 300).kill)
         #expect(kill.oracle == .progress)
-        var world = World(hunt.schedule(kill.seed, isBroken: true))
-        let outcome = world.run()
+        var simulation = Simulation(hunt.schedule(kill.seed, isBroken: true))
+        let outcome = simulation.run()
         let violation = try #require(outcome.violations.first { $0.oracle == .progress })
         #expect(violation.message.contains("seed \(kill.seed)"))
         #expect(violation.message.contains("a lock"))
         #expect(violation.message.contains("The last directives: "))
         #expect(!violation.message.hasSuffix("The last directives: none"))
         #expect(outcome.duration == violation.at, "nothing runs after it")
-        #expect(outcome.events < world.stepLimit)
+        #expect(outcome.events < simulation.stepLimit)
     }
 
     @Test("such an engine also ends a run that does not stop at violations")
     func staleDeadlineInAnExperiment() throws {
         let hunt = MutantHunt(try #require(Mutant.named("stale-deadline")))
         let kill = try #require(hunt.run(budget: 300).kill)
-        var world = World(hunt.schedule(kill.seed, isBroken: true), stopsAtViolation: false)
-        let outcome = world.run()
+        var simulation = Simulation(hunt.schedule(kill.seed, isBroken: true), stopsAtViolation: false)
+        let outcome = simulation.run()
         #expect(outcome.violations.last?.oracle == .progress)
         #expect(outcome.duration == outcome.violations.last?.at)
     }
@@ -35,25 +35,25 @@ struct ProgressTests {
     @Test("a run that exceeds its step limit is ended")
     func tooManySteps() throws {
         let schedule = Schedule(random: 3, .tolerated)
-        var whole = World(schedule)
+        var whole = Simulation(schedule)
         let steps = whole.run().events
         #expect(whole.outcome.verdict == .held)
-        var limited = World(schedule)
+        var limited = Simulation(schedule)
         limited.stepLimit = steps / 2
         let outcome = limited.run()
         #expect(outcome.events == steps / 2)
         #expect(outcome.verdict == .violated)
         #expect(outcome.worst?.oracle == .progress)
-        #expect(try #require(outcome.worst?.message).hasPrefix("seed 3: the world used "))
+        #expect(try #require(outcome.worst?.message).hasPrefix("seed 3: the run used "))
     }
 
-    /// Slow in a debug build: a world for each seed and profile.
+    /// Slow in a debug build: a run for each seed and profile.
     @Test("ordinary runs use less than a tenth of the limit", arguments: Profile.allCases)
-    func ordinaryWorlds(profile: Profile) {
+    func ordinarySimulations(profile: Profile) {
         for seed in seeds(500..<510, quick: 1) {
             let schedule = Schedule(random: seed, profile)
-            var world = World(schedule)
-            let outcome = world.run()
+            var simulation = Simulation(schedule)
+            let outcome = simulation.run()
             #expect(outcome.events * 10 <= schedule.stepLimit, "seed \(seed): \(outcome.events) steps")
         }
     }

@@ -17,7 +17,7 @@ struct RegressionTests {
         (Folder.names(in: folder) ?? []).filter { $0.hasSuffix(".json") }
     }
 
-    /// Slow in a debug build: a world for each file.
+    /// Slow in a debug build: a run for each file.
     @Test("stay fixed, and those of mutants are still noticed")
     func replay() throws {
         let files = Self.files()
@@ -53,9 +53,9 @@ struct RegressionTests {
         schedule.options.scripted = true
         schedule.acquire(0, at: 100, wait: 600_000)
         schedule.healAt = 0
-        schedule.endAt = WorldOptions.milliseconds(60_000)
-        schedule.options.nodeTimeout = WorldOptions.milliseconds(1)
-        schedule.options.delay = WorldOptions.milliseconds(20)
+        schedule.endAt = SimulationOptions.milliseconds(60_000)
+        schedule.options.nodeTimeout = SimulationOptions.milliseconds(1)
+        schedule.options.delay = SimulationOptions.milliseconds(20)
         guard case .failed = Regression(schedule).replay() else {
             Issue.record("a violation passes")
             return

@@ -30,10 +30,10 @@ struct ReportLabelTests {
     @Test("do not overlap", .enabled(if: hasNode, "Node.js is not installed"))
     func overlap() throws {
         let schedule = Schedule(random: 2, .clock)
-        var world = World(schedule, tracing: true)
-        let outcome = world.run()
+        var simulation = Simulation(schedule, tracing: true)
+        let outcome = simulation.run()
         let folder = try TemporaryFolder()
-        try folder.write(HTMLReport.page(schedule, outcome, world.trace), to: "report.html")
+        try folder.write(HTMLReport.page(schedule, outcome, simulation.trace), to: "report.html")
         #expect(try ChildProcess.run(["node", "-e", Self.check, "\(folder.path)/report.html"]).lines == [])
         withExtendedLifetime(folder) {}
     }

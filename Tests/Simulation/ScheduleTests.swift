@@ -26,7 +26,7 @@ struct ScheduleTests {
     }
 
     private static let good = """
-        {"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "world": {"nodes": 3, "clients": 2},
+        {"schema": "redlock-sim/schedule", "version": 1, "seed": 1, "options": {"nodes": 3, "clients": 2},
          "heal_us": 1000, "end_us": 2000, "faults": [FAULT]}
         """
 
@@ -150,8 +150,8 @@ struct ScheduleTests {
         let small = shrinker.schedule
         #expect(small.faults.count <= 1)
         #expect(small.options.clients <= 2)
-        var world = World(small)
-        #expect(world.run().worst?.oracle == shrinker.oracle)
+        var simulation = Simulation(small)
+        #expect(simulation.run().worst?.oracle == shrinker.oracle)
         #expect(try Schedule(json: JSON(parsing: small.json.text)) == small)
     }
 
@@ -175,9 +175,9 @@ struct ScheduleTests {
     @Test("a report is one file without external resources")
     func report() throws {
         let scenario = try #require(Scenario.named("quarantine-off"))
-        var world = World(scenario.schedule, tracing: true)
-        let outcome = world.run()
-        let page = HTMLReport.page(scenario.schedule, outcome, world.trace)
+        var simulation = Simulation(scenario.schedule, tracing: true)
+        let outcome = simulation.run()
+        let page = HTMLReport.page(scenario.schedule, outcome, simulation.trace)
         #expect(page.contains("overlap at"))
         #expect(
             page.contains("<h1>node 0 restarted without all of its data and voted for client 1"),
@@ -192,9 +192,9 @@ struct ScheduleTests {
         arguments: [("quarantine-off", true), ("happy-path", false)])
     func causes(name: String, isBroken: Bool) throws {
         let schedule = try #require(Scenario.named(name)).schedule
-        var world = World(schedule, tracing: true)
-        let outcome = world.run()
-        #expect(HTMLReport.page(schedule, outcome, world.trace).contains("What led to it") == isBroken)
+        var simulation = Simulation(schedule, tracing: true)
+        let outcome = simulation.run()
+        #expect(HTMLReport.page(schedule, outcome, simulation.trace).contains("What led to it") == isBroken)
     }
 
     @Test("a report explains outcomes in plain words, not with names from the source")
@@ -202,9 +202,9 @@ struct ScheduleTests {
         var seen: Set<String> = []
         for name in ["rolling-restart-without-repair", "clock-jump-forward", "split-vote"] {
             let schedule = try #require(Scenario.named(name)).schedule
-            var world = World(schedule, tracing: true)
-            let outcome = world.run()
-            let page = HTMLReport.page(schedule, outcome, world.trace)
+            var simulation = Simulation(schedule, tracing: true)
+            let outcome = simulation.run()
+            let page = HTMLReport.page(schedule, outcome, simulation.trace)
             for word in ["noSpareNode", "notExtended", "heldByAnother", "clockJumped", "shutDown"] {
                 #expect(!page.contains(word), "\(name): \(word)")
             }
@@ -222,9 +222,9 @@ struct ScheduleTests {
         ])
     func pauses(name: String, isNamed: Bool) throws {
         let schedule = try #require(Scenario.named(name)).schedule
-        var world = World(schedule, tracing: true)
-        let outcome = world.run()
-        let page = HTMLReport.page(schedule, outcome, world.trace)
+        var simulation = Simulation(schedule, tracing: true)
+        let outcome = simulation.run()
+        let page = HTMLReport.page(schedule, outcome, simulation.trace)
         #expect(page.contains("the client did not run for at least") == isNamed)
     }
 
@@ -238,7 +238,7 @@ struct ScheduleTests {
 
     @Test("an operator corrects a bad number only if it has been the same for the maximum TTL")
     func correction() {
-        let (options, bad) = (WorldOptions(), Schedule.badNumbers[0])
+        let (options, bad) = (SimulationOptions(), Schedule.badNumbers[0])
         var fault = Fault(.nodeBadNumber, at: 0, nodes: [0]).with(amount: bad)
         func correction(of number: Int64, also others: [Fault] = []) -> Int64? {
             fault.correction(on: 0, of: [number, 7, 7, 8, 0], among: [fault] + others, options)

@@ -1,4 +1,4 @@
-/// The algorithm's assumptions about the world in which it runs.
+/// The algorithm's assumptions about the run in which it runs.
 package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case memory = "a node keeps a lock until its expiry"
     /// If a client knew another server before, it relies on its own clock. Otherwise it relies on what the new server

@@ -91,7 +91,7 @@ extension Checker {
         }
     }
 
-    /// Checks a refusal or a loss in a world whose nodes can serve all requests.
+    /// Checks a refusal or a loss in a run whose nodes can serve all requests.
     private mutating func checkLoad(_ caller: Int, _ failure: String) {
         let client = callers[caller].client
         guard options.hasCapacity, !clients[client].isShuttingDown else { return }
@@ -159,7 +159,7 @@ extension Checker {
         // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause.
         let pauses = options.fallbackDelay(of: client) * Int64(attemptsOfCaller - 1)
         let bound = Nanoseconds(
-            connecting + options.nodeTimeout * 8 * Int64(attemptsOfCaller) + pauses + WorldOptions.milliseconds(10))
+            connecting + options.nodeTimeout * 8 * Int64(attemptsOfCaller) + pauses + SimulationOptions.milliseconds(10))
         guard late > bound else { return }
         violate(
             .answers,
@@ -171,7 +171,7 @@ extension Checker {
     private mutating func checkDuration(_ length: Nanoseconds, since start: Instant, _ caller: Int) {
         checked(.durations)
         let measured = clientTime(callers[caller].client) - start
-        guard abs((length - measured).count) > WorldOptions.milliseconds(1) else { return }
+        guard abs((length - measured).count) > SimulationOptions.milliseconds(1) else { return }
         violate(
             .durations,
             "an event of client \(callers[caller].client) says \(Format.length(length.count)), and a clock beside it measured "
@@ -210,7 +210,7 @@ extension Checker {
     mutating func checkAnswers() {
         let grace =
             (options.nodeTimeout + options.fallbackDelay) * Int64(Limits.splitVotes) + options.ttl
-            + WorldOptions.milliseconds(1_000)
+            + SimulationOptions.milliseconds(1_000)
         for caller in callers where clients[caller.client].isRunning {
             switch caller.phase {
             case .waiting where caller.request.deadline + Nanoseconds(grace) < clientTime(caller.client):

@@ -102,7 +102,7 @@ extension Checker {
     // MARK: Time
 
     /// How long the effects of a broken assumption can last: one hold, three TTLs and a second.
-    private var violatedAssumptionLength: Int64 { options.hold + 3 * maximumTTL + WorldOptions.milliseconds(1_000) }
+    private var violatedAssumptionLength: Int64 { options.hold + 3 * maximumTTL + SimulationOptions.milliseconds(1_000) }
 
     /// Whether the effects of a broken assumption can last until a moment, or were in force since then.
     private func isInForce(_ breach: Breach, since moment: Int64) -> Bool {

@@ -10,7 +10,7 @@ import RedlockCore
 // back in time, because no look shows it.
 
 extension Checker {
-    private var guardBound: Int64 { WorldOptions.milliseconds(1_100) + grace }
+    private var guardBound: Int64 { SimulationOptions.milliseconds(1_100) + grace }
 
     /// Schedules checks after a node's clock was set forward. Holders that lose their quorum by this must be notified
     /// after the next reading of the clocks.
@@ -141,7 +141,7 @@ extension Checker {
         // The client can see the jump only if it read the clock before it, and if the jump is larger than the clock
         // rates allow since then.
         guard before > -Clock.never, before < jump, jump < reading.readAt,
-            nodes[node].jumpedBy > WorldOptions.milliseconds(1_000) + (reading.readAt - before) / 4
+            nodes[node].jumpedBy > SimulationOptions.milliseconds(1_000) + (reading.readAt - before) / 4
         else { return }
         links[link].readings.knownJump = jump
     }

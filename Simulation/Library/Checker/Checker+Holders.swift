@@ -267,7 +267,7 @@ extension Checker {
         guard margin <= 0 else {
             return
         }
-        // A broken world may have thousands of these, so the message is made for only one of them.
+        // A broken run may have thousands of these, so the message is made for only one of them.
         let violatedAssumption = violatedAssumption(forMarginOf: index, without: gone, at: moment)
         guard !isKnown(.quorumMargin, isExplained: violatedAssumption != nil) else { return }
         keep(

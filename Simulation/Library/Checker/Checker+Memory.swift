@@ -47,7 +47,7 @@ extension Checker {
     private mutating func checkEvidence(_ facts: NodeFacts, _ client: Int, _ node: Int, isFirstSight: Bool) {
         guard isRecovering(node) else { return }
         let age = now - nodes[node].beganAt
-        let isTooOld = facts.uptime?.count ?? 0 > age + age / 10 + WorldOptions.milliseconds(1_000)
+        let isTooOld = facts.uptime?.count ?? 0 > age + age / 10 + SimulationOptions.milliseconds(1_000)
         if facts.ownRecord == nil ? isTooOld && isFirstSight : facts.incarnation == nil {
             breach(.uptime, "node \(node)")
         }
@@ -119,7 +119,7 @@ extension Checker {
         let onlyRestarts = faults.allSatisfy { fault in
             fault.at > now || fault.end < start - options.ttl || fault.kind == .nodeKill || fault.kind == .nodeFailover
         }
-        // In some worlds, a lease is too short to be renewed even without faults.
+        // In some runs, a lease is too short to be renewed even without faults.
         let hadTime = now - callers[caller].renewedAt > 4 * options.nodeTimeout + 8 * options.roundTrip
         guard isEntitled, onlyRestarts, hadTime, isPlain(hold.resource) || options.persistence == .none else { return }
         violate(

@@ -18,7 +18,7 @@ struct Turns: Sendable {
 }
 
 extension Checker {
-    /// Whether nothing in this world disturbs the queues.
+    /// Whether nothing in this run disturbs the queues.
     var isCalm: Bool {
         faults.isEmpty && evidence == .everything && options.rollout == nil && options.views.isEmpty
             && options.stores.isEmpty
@@ -28,9 +28,9 @@ extension Checker {
     }
 
     /// How long a hand-over may take, with the pauses after split votes.
-    private var handOverBound: Int64 { 64 * options.roundTrip + WorldOptions.milliseconds(100) }
+    private var handOverBound: Int64 { 64 * options.roundTrip + SimulationOptions.milliseconds(100) }
     /// How long a request may take to get its entries: a first attempt, the clocks, and a script that has to be sent again.
-    private var arrivalBound: Int64 { 16 * options.roundTrip + WorldOptions.milliseconds(10) }
+    private var arrivalBound: Int64 { 16 * options.roundTrip + SimulationOptions.milliseconds(10) }
 
     private func excludes(_ one: CallerScene, _ other: CallerScene) -> Bool {
         guard one.resource == other.resource, one.request.mode != .shared || other.request.mode != .shared else {
@@ -46,7 +46,7 @@ extension Checker {
 
     /// By how much the order of a waiting caller may be off: it is read over the network, and clocks drift.
     private func orderMargin(of caller: CallerScene) -> Int64 {
-        options.roundTrip + (now - caller.askedAt + WorldOptions.milliseconds(4_000)) / 50 + errorAtStart(caller)
+        options.roundTrip + (now - caller.askedAt + SimulationOptions.milliseconds(4_000)) / 50 + errorAtStart(caller)
     }
 
     /// A process that has just started reads the clocks of only the nodes that it has reached, and these may differ.

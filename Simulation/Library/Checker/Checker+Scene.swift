@@ -95,7 +95,7 @@ struct ClientRules: Sendable {
     let maximumTTL: Nanoseconds
     let driftPartsPerMillion: Int64
 
-    init(_ options: WorldOptions, client: Int) {
+    init(_ options: SimulationOptions, client: Int) {
         maximumTTL = Nanoseconds(options.maximumTTL(of: client))
         driftPartsPerMillion = options.drift(of: client)
     }
@@ -452,7 +452,7 @@ extension Checker {
     mutating func doubt(_ node: Int) {
         let longest = clients.reduce(options.ttl) { max($0, $1.rules.maximumTTL.count) }
         nodes[node].doubtfulUntil = max(
-            nodes[node].doubtfulUntil, now + 4 * longest + WorldOptions.milliseconds(2_000))
+            nodes[node].doubtfulUntil, now + 4 * longest + SimulationOptions.milliseconds(2_000))
     }
 
     // MARK: Clients

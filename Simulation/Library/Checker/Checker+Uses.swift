@@ -139,7 +139,7 @@ extension Checker {
         guard attempt >= 0 else { return }
         // Clocks may differ by the drift, and Redis counts whole milliseconds.
         let slack = (end - attempts[Int(attempt)].start) / 1_000_000 * options.driftPartsPerMillion
-        let until = end - slack - WorldOptions.milliseconds(5)
+        let until = end - slack - SimulationOptions.milliseconds(5)
         guard until > now else { return }
         let told = uses[resource].left
         uses[resource].reservations.append(

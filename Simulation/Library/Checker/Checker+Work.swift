@@ -16,7 +16,7 @@ extension Checker {
         switch step {
         case .choseSlot(let lead):
             checked(.work)
-            guard lead > Limits.clockSkew.count || lead <= -WorldOptions.slotPeriod else { return }
+            guard lead > Limits.clockSkew.count || lead <= -SimulationOptions.slotPeriod else { return }
             violate(.work, "client \(client) took a slot that is not due: its time is \(Format.length(abs(lead))) away")
         case .began: works[attempt] = WorkRecord()
         case .ended(let how):
@@ -26,7 +26,7 @@ extension Checker {
             checked(.work)
             guard let work = works[attempt], let end = work.end, !work.isRefused else { return }
             let time = (clientTime(client) - end.at).count
-            guard time < attempts[Int(attempt)].ttl - WorldOptions.milliseconds(1) else { return }
+            guard time < attempts[Int(attempt)].ttl - SimulationOptions.milliseconds(1) else { return }
             violate(
                 .work, "\(name(attempt)) gave up its completion record after \(Format.length(time)), so its work may be done again"
             )

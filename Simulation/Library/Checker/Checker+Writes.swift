@@ -19,7 +19,7 @@ struct WriteRecords: Sendable {
 
 extension Checker {
     /// How late a report of a write may be after its planned time, in nanoseconds.
-    private var writeTolerance: Int64 { evidence == .everything ? 0 : WorldOptions.milliseconds(5) }
+    private var writeTolerance: Int64 { evidence == .everything ? 0 : SimulationOptions.milliseconds(5) }
 
     /// Records that a write leaves its process. If the process paused since the check, the check is worth nothing.
     mutating func recordWriteSent(_ grant: Int, _ plannedAt: Int64, _ isHeldUp: Bool) {

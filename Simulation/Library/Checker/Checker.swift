@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// Checks a history: the answers to callers and their times, the messages on the wire, and the faults of the world.
+/// Checks a history: the answers to callers and their times, the messages on the wire, and the faults of the run.
 ///
 /// It has no access to the run that wrote the history. It derives what a client may know from the messages that reached
 /// the client's process, and the client's conclusions from a second implementation of the rules in docs/algorithm.md.
@@ -16,11 +16,11 @@ package struct Checker: Sendable {
     }
 
     /// The longest time from sending to seeing on a busy machine, in nanoseconds.
-    package static let sightDelay = WorldOptions.milliseconds(100)
+    package static let sightDelay = SimulationOptions.milliseconds(100)
 
-    let options: WorldOptions
+    let options: SimulationOptions
     let faults: [Fault]
-    /// The maximum TTL that a client of this world asks for, in nanoseconds.
+    /// The maximum TTL that a client of this run asks for, in nanoseconds.
     let maximumTTL: Int64
     let evidence: Evidence
     /// Checks that are scheduled.

@@ -8,7 +8,7 @@ package struct Outcome: Sendable {
     /// The time from request to grant, for each grant; and the number of refused requests.
     package var waits: [Int64] = []
     package var refusals = 0
-    /// Writes that the resource accepted from a holder after a later holder had accessed it. Only for worlds with
+    /// Writes that the resource accepted from a holder after a later holder had accessed it. Only for runs with
     /// visits.
     package var damages = 0
     package var attempts = 0

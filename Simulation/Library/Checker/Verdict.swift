@@ -68,7 +68,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case winner
     /// A request was refused, or a lease was lost, although the nodes could have served all in time.
     case load
-    /// An engine was due again and again and did nothing, or the world used too many steps. The run would not have
+    /// An engine was due again and again and did nothing, or the run used too many steps. The run would not have
     /// ended.
     case progress
     /// A client asked a node for a new lock, although it had seen that the node lost its data.

@@ -7,9 +7,9 @@ extension Clients {
     func chooseSlot(_ worker: Int, _ timeline: inout Timeline) {
         let delay = Int64(workers[worker].requests) * 7 * 60_000
         let now = wallClock(of: workers[worker].client, at: timeline.now) / 1_000 + delay
-        let times = DueTimes(every: WorldOptions.slotPeriod / 1_000_000, offset: 0, at: now)
+        let times = DueTimes(every: SimulationOptions.slotPeriod / 1_000_000, offset: 0, at: now)
         let due = times.startsEarly(at: now, skew: nil, Rules(mutant?.defect)) ? times.next : times.last
-        timeline.record(.work(caller: worker, .choseSlot(lead: WorldOptions.milliseconds(due - now))))
+        timeline.record(.work(caller: worker, .choseSlot(lead: SimulationOptions.milliseconds(due - now))))
     }
 
     /// Begins the work under a lease, unless it has begun. False if it never begins: the lease is lost, or it is one of every

@@ -37,7 +37,7 @@ extension Clients {
         let patience = 1 + workers[worker].random.below(options.nodeTimeout * 2)
         var limits = RequestLimits()
         if options.maximumHolds > 0, workers[worker].random.chance(perMille: options.maximumHolds) {
-            limits.hold = workers[worker].random.within(WorldOptions.milliseconds(5)...3 * ttl)
+            limits.hold = workers[worker].random.within(SimulationOptions.milliseconds(5)...3 * ttl)
         }
         if options.maximumAttempts > 0, workers[worker].random.chance(perMille: options.maximumAttempts) {
             limits.attempts = Int(workers[worker].random.within(1...3))
@@ -175,7 +175,7 @@ extension Clients {
             return usual
         }
         let longest = options.ttl(of: workers[worker].client)
-        return workers[worker].random.within(min(max(longest / 4, WorldOptions.milliseconds(5)), longest)...longest)
+        return workers[worker].random.within(min(max(longest / 4, SimulationOptions.milliseconds(5)), longest)...longest)
     }
 
     mutating func extend(_ worker: Int, ttl: Int64, _ network: inout Network, _ timeline: inout Timeline) {
@@ -386,7 +386,7 @@ extension Clients {
             .lost(caller: worker, byMaximumHold: loss.reason == .maximumHold, validUntil: loss.validUntil))
         guard !options.scripted else { return }
         // The holder stops its work, and releases.
-        plan(worker, in: 1 + workers[worker].random.below(WorldOptions.milliseconds(5)), &timeline)
+        plan(worker, in: 1 + workers[worker].random.below(SimulationOptions.milliseconds(5)), &timeline)
     }
 
     private mutating func recordPause(_ pause: Nanoseconds?, _ client: Int, _ timeline: inout Timeline) {

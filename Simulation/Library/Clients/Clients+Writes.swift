@@ -19,7 +19,7 @@ struct PendingWrite: Sendable {
 extension Clients {
     /// The longest time that a write takes to reach the resource. A holder writes only while its lease is valid for
     /// longer.
-    static let writeTime = WorldOptions.milliseconds(5)
+    static let writeTime = SimulationOptions.milliseconds(5)
 
     private func write(of worker: Int, checkedAt: Int64, sendAt: Int64) -> PendingWrite {
         PendingWrite(

@@ -15,7 +15,7 @@ struct Clients {
     /// All writes of workers, planned, under way or arrived.
     var writes: [PendingWrite] = []
     let schedule: Schedule
-    let options: WorldOptions
+    let options: SimulationOptions
     let mutant: Mutant?
     private let isTracing: Bool
 

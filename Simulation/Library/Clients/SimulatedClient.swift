@@ -20,7 +20,7 @@ struct SimulatedClient {
     var timerNumber: UInt32 = 0
     /// Watches the current engine.
     var progress = ProgressWatch()
-    /// The world's node numbers, in the order of the client's own list.
+    /// The run's node numbers, in the order of the client's own list.
     var view: [Int]
     var engine: Engine
     /// The random numbers of the engine, and of its shell.

@@ -20,7 +20,7 @@ extension Cluster {
             if command.verb != nil { sharedHolders.append(SimulatedNode.resource(of: command)) }
         }
         for row in sharedHolders { begins = max(begins, nodes[node].sharedHoldersLockedUntil[row]) }
-        let end = begins + WorldOptions.transactionTime + nodes[node].serviceTime + nodes[node].fsyncTime
+        let end = begins + SimulationOptions.transactionTime + nodes[node].serviceTime + nodes[node].fsyncTime
         for row in sharedHolders { nodes[node].sharedHoldersLockedUntil[row] = end }
         network.connections[index].transaction = (end, count)
         return end
@@ -29,7 +29,7 @@ extension Cluster {
     /// The command with the time for which the store keeps the key.
     mutating func lasting(_ command: Command, on node: Int) -> Command {
         guard nodes[node].store == .etcd else { return command }
-        let overtime = nodes[node].memoryRandom.within(0...WorldOptions.overtimeInEtcd / 1_000_000)
+        let overtime = nodes[node].memoryRandom.within(0...SimulationOptions.overtimeInEtcd / 1_000_000)
         var command = command
         switch command.verb {
         case .acquire(let time, let take): command.operation = .verb(.acquire(milliseconds: time + overtime, take))
@@ -47,7 +47,7 @@ extension Cluster {
         let isFree = message == .free
         switch nodes[node].store {
         case .redis, .postgresql: return 0
-        case .mariadb: return isFree ? nodes[node].memoryRandom.below(WorldOptions.pollingTime) : nil
+        case .mariadb: return isFree ? nodes[node].memoryRandom.below(SimulationOptions.pollingTime) : nil
         case .etcd: return isFree ? 0 : nil
         }
     }

@@ -17,7 +17,7 @@ struct Cluster: Sendable {
     var nodes: [SimulatedNode] = []
     /// The old primary of each node, while it goes on answering.
     var deposed: [SimulatedNode?]
-    let options: WorldOptions
+    let options: SimulationOptions
 
     init(_ schedule: Schedule, _ mutant: Mutant?) {
         options = schedule.options

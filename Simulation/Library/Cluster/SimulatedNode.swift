@@ -26,8 +26,8 @@ package struct SimulatedNode: Sendable {
     private(set) var startReading: Int64
     private(set) var beganAt = -Clock.never
     /// How the node persists its keys now, and how it did when it last stopped.
-    var persistence = WorldOptions.Persistence.aofAlways
-    var persistenceAtStop = WorldOptions.Persistence.aofAlways
+    var persistence = SimulationOptions.Persistence.aofAlways
+    var persistenceAtStop = SimulationOptions.Persistence.aofAlways
     /// When the log that was switched on last is completely written; may be in the future.
     var logReadyAt = -Clock.never
     /// When its log was switched off. Later writes are not in it.
@@ -69,7 +69,7 @@ package struct SimulatedNode: Sendable {
         sharedHoldersLockedUntil = Array(repeating: 0, count: resources)
     }
 
-    fileprivate static let longAgo = WorldOptions.milliseconds(10 * 86_400_000)
+    fileprivate static let longAgo = SimulationOptions.milliseconds(10 * 86_400_000)
 
     /// Starts the process at this time. A replica that takes over has been running for long.
     mutating func began(at time: Int64, longAgo isOld: Bool = false) {
@@ -79,7 +79,7 @@ package struct SimulatedNode: Sendable {
 
     /// The uptime as Redis reports it: the difference of two readings of its wall clock, each in whole seconds.
     func uptime(at time: Int64) -> Nanoseconds {
-        let second = WorldOptions.milliseconds(1_000)
+        let second = SimulationOptions.milliseconds(1_000)
         return .seconds(clock.reading(at: time) / second - startReading / second)
     }
 
@@ -173,7 +173,7 @@ extension SimulatedNode {
         case (.snapshot, _): return asOf(every: snapshotPeriod)
         case (_, .aofAlways): return .whole
         // A process that dies has handed its log to the kernel. A loss of power loses everything that was not synced.
-        case (_, .aofEverySecond): return losingPower ? asOf(every: WorldOptions.milliseconds(1_000)) : .whole
+        case (_, .aofEverySecond): return losingPower ? asOf(every: SimulationOptions.milliseconds(1_000)) : .whole
         case (_, .snapshot), (_, .none): return logEndedAt >= 0 ? .asOf(logEndedAt) : .nothing
         }
     }

@@ -6,9 +6,9 @@ extension Experiment {
     }
 }
 
-extension WorldOptions {
+extension SimulationOptions {
     /// Five nodes, and three clients that want one lock all the time, with leases of 2 s that are renewed. In
-    /// such a world, every failure of a lease shows soon. All safeguards are off.
+    /// such a run, every failure of a lease shows soon. All safeguards are off.
     init(hardLife: Void) {
         self.init()
         quarantine = 0
@@ -41,7 +41,7 @@ extension Experiment.Series {
 
 extension Schedule {
     /// The time until which faults begin.
-    static let life = WorldOptions.milliseconds(20_000)
+    static let life = SimulationOptions.milliseconds(20_000)
 
     /// Adds faults at random times, every `pause` on average.
     mutating func again(
@@ -59,8 +59,8 @@ extension Schedule {
     mutating func cutNodesOff(_ random: inout Randomness) {
         for node in 0..<options.nodes {
             let clients = Array(0..<options.clients)
-            again(every: WorldOptions.milliseconds(12_000), &random) { time, _ in
-                Fault(.partition, at: time, nodes: [node], clients: clients, for: WorldOptions.milliseconds(4_000))
+            again(every: SimulationOptions.milliseconds(12_000), &random) { time, _ in
+                Fault(.partition, at: time, nodes: [node], clients: clients, for: SimulationOptions.milliseconds(4_000))
             }
         }
     }
@@ -68,8 +68,8 @@ extension Schedule {
     /// Lets each node lose power for 200 ms, every 10 s on average.
     mutating func losePower(_ random: inout Randomness) {
         for node in 0..<options.nodes {
-            again(every: WorldOptions.milliseconds(10_000), &random) { time, _ in
-                Fault(.nodePowerLoss, at: time, nodes: [node], for: WorldOptions.milliseconds(200))
+            again(every: SimulationOptions.milliseconds(10_000), &random) { time, _ in
+                Fault(.nodePowerLoss, at: time, nodes: [node], for: SimulationOptions.milliseconds(200))
             }
         }
     }
@@ -77,7 +77,7 @@ extension Schedule {
     /// Sets the wall clock of each node forward, every 10 s on average.
     mutating func setClocks(by amount: Int64, _ random: inout Randomness) {
         for node in 0..<options.nodes {
-            again(every: WorldOptions.milliseconds(10_000), &random) { time, _ in
+            again(every: SimulationOptions.milliseconds(10_000), &random) { time, _ in
                 Fault(.nodeClockJump, at: time, nodes: [node]).with(amount: amount)
             }
         }
@@ -88,7 +88,7 @@ extension Schedule {
         _ random: inout Randomness, for length: (inout Randomness) -> Int64
     ) {
         for client in 0..<options.clients {
-            again(every: WorldOptions.milliseconds(9_000), &random) { time, random in
+            again(every: SimulationOptions.milliseconds(9_000), &random) { time, random in
                 Fault(.clientPause, at: time, clients: [client], for: length(&random) / 1_000 * 1_000)
             }
         }

@@ -14,7 +14,7 @@ extension Experiment {
         series: [.plain, .clockGuard, .fencing, .everything], measure: .safety
     ) { schedule, amount, random in
         schedule.cutNodesOff(&random)
-        schedule.setClocks(by: WorldOptions.milliseconds(amount), &random)
+        schedule.setClocks(by: SimulationOptions.milliseconds(amount), &random)
     }
 
     static let clockRate = Experiment(
@@ -32,9 +32,9 @@ extension Experiment {
             .plain, Series("no loss margin") { $0.lossMargin = 0 }, .clockGuard, .fencing,
             Series("renewed") { $0.autoRenewing = 1_000 },
         ], measure: .safety,
-        world: { world, amount in
-            world.autoRenewing = 0
-            world.nodeRates = Array(repeating: amount * 1_000_000, count: world.nodes)
+        simulation: { simulation, amount in
+            simulation.autoRenewing = 0
+            simulation.nodeRates = Array(repeating: amount * 1_000_000, count: simulation.nodes)
         }
     ) { schedule, _, random in
         schedule.cutNodesOff(&random)

@@ -13,7 +13,7 @@ extension Experiment {
         ],
         series: [.plain, .fencing], measure: .safety
     ) { schedule, amount, random in
-        schedule.stopClients(&random) { _ in WorldOptions.milliseconds(amount) }
+        schedule.stopClients(&random) { _ in SimulationOptions.milliseconds(amount) }
     }
 
     static let ttl = Experiment(
@@ -28,16 +28,16 @@ extension Experiment {
             Point("500 ms", 500), Point("1 s", 1_000), Point("2 s", 2_000), Point("5 s", 5_000), Point("10 s", 10_000),
         ],
         series: [.plain, .quarantine, .clockGuard, .fencing, .everything], measure: .safety,
-        world: { world, amount in
-            world.ttl = WorldOptions.milliseconds(amount)
-            world.persistence = .none
+        simulation: { simulation, amount in
+            simulation.ttl = SimulationOptions.milliseconds(amount)
+            simulation.persistence = .none
         }
     ) { schedule, _, random in
         schedule.cutNodesOff(&random)
         schedule.losePower(&random)
-        schedule.setClocks(by: WorldOptions.milliseconds(1_000), &random)
+        schedule.setClocks(by: SimulationOptions.milliseconds(1_000), &random)
         schedule.stopClients(&random) {
-            $0.logarithmic(WorldOptions.milliseconds(1)...WorldOptions.milliseconds(8_000))
+            $0.logarithmic(SimulationOptions.milliseconds(1)...SimulationOptions.milliseconds(8_000))
         }
     }
 }

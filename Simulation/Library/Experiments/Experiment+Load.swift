@@ -9,14 +9,14 @@ extension Experiment {
             + "Its in-flight limits begin at one command, or are too large to matter.",
         axis: "offered load", points: [3, 6, 12, 24].map { Point("\($0 * 10) %", $0) },
         series: [Series("with in-flight limits") { $0.inFlightLimit = 1 }, Series("without") { $0.inFlightLimit = 64 }], measure: .goodput,
-        world: { world, workers in
-            world.clients = 1
-            world.workersPerClient = Int(workers)
-            world.resources = Int(workers)
-            world.nodeTimeout = WorldOptions.milliseconds(200)
-            world.ttl = WorldOptions.milliseconds(6_000)
-            world.visitsFirst = false
-            world.scripted = true
+        simulation: { simulation, workers in
+            simulation.clients = 1
+            simulation.workersPerClient = Int(workers)
+            simulation.resources = Int(workers)
+            simulation.nodeTimeout = SimulationOptions.milliseconds(200)
+            simulation.ttl = SimulationOptions.milliseconds(6_000)
+            simulation.visitsFirst = false
+            simulation.scripted = true
         }
     ) { schedule, workers, random in
         schedule.fault(.nodeSlow, at: 0, nodes: Array(0..<schedule.options.nodes), for: 20_000, amount: 60)

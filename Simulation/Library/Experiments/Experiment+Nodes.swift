@@ -11,7 +11,7 @@ extension Experiment {
             Point("AOF, always", 0), Point("AOF, every second", 1), Point("snapshots", 2), Point("none", 3),
         ],
         series: [.plain, .quarantine, .fencing], measure: .safety,
-        world: { $0.persistence = WorldOptions.Persistence.allCases[Int($1)] }
+        simulation: { $0.persistence = SimulationOptions.Persistence.allCases[Int($1)] }
     ) { schedule, _, random in
         schedule.cutNodesOff(&random)
         schedule.losePower(&random)
@@ -24,13 +24,13 @@ extension Experiment {
             + "500 ms, and a deposed primary answers for 5 s more. Three clients, ttl 2 s, renewed leases.",
         axis: "event", points: [Point("restart", 0), Point("failover", 1), Point("deposed primary", 2)],
         series: [.plain, .quarantine], measure: .retention,
-        world: { world, _ in (world.nodes, world.persistence) = (1, .none) }
+        simulation: { simulation, _ in (simulation.nodes, simulation.persistence) = (1, .none) }
     ) { schedule, amount, random in
         let (kind, duration, lag): (Fault.Kind, Int64, Int64) =
             [(.nodeKill, 200, 0), (.nodeFailover, 0, 500), (.nodeDeposed, 5_000, 500)][Int(amount)]
-        schedule.again(every: WorldOptions.milliseconds(10_000), &random) { time, _ in
-            Fault(kind, at: time, nodes: [0], for: WorldOptions.milliseconds(duration)).with(
-                amount: WorldOptions.milliseconds(lag))
+        schedule.again(every: SimulationOptions.milliseconds(10_000), &random) { time, _ in
+            Fault(kind, at: time, nodes: [0], for: SimulationOptions.milliseconds(duration)).with(
+                amount: SimulationOptions.milliseconds(lag))
         }
     }
 
@@ -41,9 +41,9 @@ extension Experiment {
             + "s every 12 s, whatever the number of nodes. Three clients, ttl 2 s, renewed leases.",
         axis: "nodes", points: [1, 2, 3, 4, 5, 7, 9].map { Point("\($0)", $0) },
         series: [.plain, .quarantine, .fencing], measure: .safety,
-        world: { world, amount in
-            world.nodes = Int(amount)
-            world.persistence = .none
+        simulation: { simulation, amount in
+            simulation.nodes = Int(amount)
+            simulation.persistence = .none
         }
     ) { schedule, _, random in
         schedule.cutNodesOff(&random)
@@ -63,14 +63,14 @@ extension Experiment {
                 $0.quarantine = -1_000
             }
         ], measure: .service,
-        world: { world, _ in
-            world.clients = 1
-            world.hold = WorldOptions.milliseconds(100)
-            world.wait = WorldOptions.milliseconds(1_000)
-            world.autoRenewing = 0
+        simulation: { simulation, _ in
+            simulation.clients = 1
+            simulation.hold = SimulationOptions.milliseconds(100)
+            simulation.wait = SimulationOptions.milliseconds(1_000)
+            simulation.autoRenewing = 0
         }
     ) { schedule, amount, random in
-        let turn = WorldOptions.milliseconds(2_000)
+        let turn = SimulationOptions.milliseconds(2_000)
         for time in stride(from: 0, to: Schedule.life, by: Int(turn)) {
             var up = Array(0..<schedule.options.nodes)
             var down: [Int] = []

@@ -1,4 +1,4 @@
-/// A question about the lock. To answer it, many worlds are run at each of several points.
+/// A question about the lock. To answer it, many runs are run at each of several points.
 package struct Experiment: Sendable {
     /// A point on the horizontal axis, for example the size of a fault or a number of nodes.
     package struct Point: Sendable {
@@ -14,9 +14,9 @@ package struct Experiment: Sendable {
     /// A way to configure the lock, compared with the others at the same points.
     package struct Series: Sendable {
         package let name: String
-        let apply: @Sendable (inout WorldOptions) -> Void
+        let apply: @Sendable (inout SimulationOptions) -> Void
 
-        init(_ name: String, _ apply: @escaping @Sendable (inout WorldOptions) -> Void = { _ in }) {
+        init(_ name: String, _ apply: @escaping @Sendable (inout SimulationOptions) -> Void = { _ in }) {
             self.name = name
             self.apply = apply
         }
@@ -38,7 +38,7 @@ package struct Experiment: Sendable {
 
     package let name: String
     package let question: String
-    /// A description of the worlds.
+    /// A description of the runs.
     package let setting: String
     package let axis: String
     package let points: [Point]
@@ -46,8 +46,8 @@ package struct Experiment: Sendable {
     package let measure: Measure
     /// The page in docs that has its results.
     package var page = "experiments.md"
-    /// Configures the world for an amount.
-    var world: @Sendable (inout WorldOptions, Int64) -> Void = { _, _ in }
+    /// Configures the run for an amount.
+    var simulation: @Sendable (inout SimulationOptions, Int64) -> Void = { _, _ in }
     /// Adds the faults for an amount.
     let faults: @Sendable (inout Schedule, Int64, inout Randomness) -> Void
 
@@ -57,16 +57,16 @@ package struct Experiment: Sendable {
     /// point, so that only the examined parameter differs.
     package func schedule(_ seed: UInt64, point: Int, series index: Int) -> Schedule {
         var schedule = Schedule(seed: seed)
-        schedule.options = WorldOptions(hardLife: ())
+        schedule.options = SimulationOptions(hardLife: ())
         let amount = points[point].amount
-        world(&schedule.options, amount)
+        simulation(&schedule.options, amount)
         series[index].apply(&schedule.options)
         var random = Randomness(seed: seed, .experiment)
         faults(&schedule, amount, &random)
         schedule.faults.sort { $0.at < $1.at }
         // There is no healing, and progress is not checked, because the measure is whether clients get the lock.
         // After the last pause, a client gets one more second in which it can do harm.
-        let rest = WorldOptions.milliseconds(measure == .safety ? 1_000 : 0)
+        let rest = SimulationOptions.milliseconds(measure == .safety ? 1_000 : 0)
         schedule.endAt = max(Schedule.life, schedule.lastFaultEnd) + rest
         schedule.healAt = schedule.endAt
         return schedule
@@ -74,7 +74,7 @@ package struct Experiment: Sendable {
 
     package func run(_ seed: UInt64, point: Int, series: Int, into cell: inout ExperimentCell) {
         let schedule = schedule(seed, point: point, series: series)
-        var world = World(schedule, stopsAtViolation: false)
-        cell.add(schedule, world.run())
+        var simulation = Simulation(schedule, stopsAtViolation: false)
+        cell.add(schedule, simulation.run())
     }
 }

@@ -1,4 +1,4 @@
-/// A schedule of a ``SmallWorld`` with some deviations from the natural run.
+/// A schedule of a ``SmallSimulation`` with some deviations from the natural run.
 ///
 /// Each message of the run is a point at which the next deviation can happen. A bound on the number of deviations keeps the tree
 /// finite (delay bounding: Emmi, Qadeer and Rakamarić 2011). A deviation is an ordinary fault or step, so each branch can be replayed.
@@ -7,8 +7,8 @@ package struct Branch: Sendable {
     /// The time of the last deviation. Later ones are not before it, so no set of them is tried in two orders.
     private var last: Int64 = 0
 
-    package init(_ world: SmallWorld, mutant: String? = nil) {
-        schedule = world.schedule
+    package init(_ simulation: SmallSimulation, mutant: String? = nil) {
+        schedule = simulation.schedule
         schedule.mutant = mutant
     }
 
@@ -22,16 +22,16 @@ package struct Branch: Sendable {
 
     /// Runs a branch at the greatest depth. That needs no trace, which takes most of the time.
     package func run() -> Outcome {
-        var world = World(schedule)
-        return world.run()
+        var simulation = Simulation(schedule)
+        return simulation.run()
     }
 
     package func visit() -> Visit {
-        var world = World(schedule, tracing: true)
-        let outcome = world.run()
+        var simulation = Simulation(schedule, tracing: true)
+        let outcome = simulation.run()
         var history = Hasher()
         var deviations: [Deviation] = []
-        for record in world.trace where record.kind != .fault && record.kind != .faultEnd {
+        for record in simulation.trace where record.kind != .fault && record.kind != .faultEnd {
             history.combine(record)
             // Schedules have whole microseconds.
             let time = record.at / 1_000 * 1_000
@@ -63,7 +63,7 @@ package struct Branch: Sendable {
     /// The deviations that begin just before a message is sent, executed or read.
     private static func deviations(at record: TraceRecord, _ time: Int64) -> [Deviation] {
         func fault(_ kind: Fault.Kind, for length: Int64 = 0, _ direction: Fault.Direction = .both) -> Fault {
-            var fault = Fault(kind, at: time, for: WorldOptions.milliseconds(length))
+            var fault = Fault(kind, at: time, for: SimulationOptions.milliseconds(length))
             if kind.target != .client { fault.nodes = [record.node] }
             if kind.target != .node { fault.clients = [record.client] }
             fault.direction = direction
@@ -76,12 +76,12 @@ package struct Branch: Sendable {
         switch record.kind {
         case .send:
             // Others overtake it, within the node timeout.
-            return [.fault(fault(.linkDelay, for: 1).with(amount: WorldOptions.milliseconds(SmallWorld.nodeTimeout)))]
+            return [.fault(fault(.linkDelay, for: 1).with(amount: SimulationOptions.milliseconds(SmallSimulation.nodeTimeout)))]
         case .execute:
             return (late(.toNode) + [fault(.nodeKill, for: 10), fault(.nodePowerLoss, for: 10)]).map(Deviation.fault)
         case .reply:
             // After a pause, timers and answers are due together.
-            let pauses = [SmallWorld.nodeTimeout * 2, SmallWorld.ttl].map { fault(.clientPause, for: $0) }
+            let pauses = [SmallSimulation.nodeTimeout * 2, SmallSimulation.ttl].map { fault(.clientPause, for: $0) }
             let steps = [Schedule.Step.Action.cancel, .extend, .release].map {
                 Schedule.Step($0, at: time, worker: record.client)
             }

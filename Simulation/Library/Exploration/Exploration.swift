@@ -1,4 +1,4 @@
-/// A walk through the branches of a ``SmallWorld``, depth first, and its totals.
+/// A walk through the branches of a ``SmallSimulation``, depth first, and its totals.
 package struct Exploration: Sendable {
     package private(set) var runs = 0
     package private(set) var steps = 0

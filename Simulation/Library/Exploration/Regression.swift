@@ -40,7 +40,7 @@ package struct Regression {
     }
 
     private func run(_ schedule: Schedule) -> Outcome {
-        var world = World(schedule)
-        return world.run()
+        var simulation = Simulation(schedule)
+        return simulation.run()
     }
 }

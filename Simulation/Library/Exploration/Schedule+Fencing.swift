@@ -1,10 +1,10 @@
 import RedlockCore
 
-// Worlds in which the foundations of fencing tokens fail again and again: those of the hunts for mutants, and those of
+// Runs in which the foundations of fencing tokens fail again and again: those of the hunts for mutants, and those of
 // the profile `fencing`.
 
-/// The faults in a world of the profile `fencing`.
-enum FencingWorld: Int, CaseIterable {
+/// The faults in a run of the profile `fencing`.
+enum FencingSimulation: Int, CaseIterable {
     case clientClocks
     case equalProposals
     case lateWrites
@@ -22,10 +22,10 @@ enum FencingWorld: Int, CaseIterable {
 }
 
 extension Schedule {
-    mutating func fence(as world: FencingWorld) {
-        // As in a hunt, these worlds add such faults themselves.
-        if world != .mixed { removeFaultsOfNumbers() }
-        switch world {
+    mutating func fence(as simulation: FencingSimulation) {
+        // As in a hunt, these runs add such faults themselves.
+        if simulation != .mixed { removeFaultsOfNumbers() }
+        switch simulation {
         case .clientClocks: fence()
         case .equalProposals: fence(equalProposals: true)
         case .lateWrites: fence(writingLate: true)
@@ -72,7 +72,7 @@ extension Schedule {
         fenceAll()
         options.resources = 1
         options.hold = min(options.hold, options.ttl / 2)
-        options.think = WorldOptions.milliseconds(20)
+        options.think = SimulationOptions.milliseconds(20)
         if writingLate { options.lateWrites = 300 }
         for client in 0..<options.clients {
             var time = random.below(options.ttl)
@@ -80,7 +80,7 @@ extension Schedule {
                 // Far behind earlier grants, so that proposals come from memory and may be equal.
                 let amount =
                     equalProposals && time > options.ttl * 2
-                    ? -WorldOptions.milliseconds(3_600_000)
+                    ? -SimulationOptions.milliseconds(3_600_000)
                     : random.within(-2 * options.ttl...2 * options.ttl) / 1_000 * 1_000
                 faults.append(Fault(.clientClockJump, at: time / 1_000 * 1_000, clients: [client]).with(amount: amount))
                 time += options.ttl + random.below(options.ttl * 2)
@@ -104,11 +104,11 @@ extension Schedule {
                     // About a month, in jumps that are short enough for a schedule.
                     for step in 0..<Int64(5) {
                         let fault = Fault(.nodeClockJump, at: (time / 1_000 + step) * 1_000, nodes: [node])
-                        faults.append(fault.with(amount: WorldOptions.milliseconds(6 * 86_400_000)))
+                        faults.append(fault.with(amount: SimulationOptions.milliseconds(6 * 86_400_000)))
                     }
                 } else {
                     let fault = Fault(.nodeForgetCounters, at: time / 1_000 * 1_000, nodes: [node])
-                    faults.append(fault.with(amount: WorldOptions.milliseconds(1)))
+                    faults.append(fault.with(amount: SimulationOptions.milliseconds(1)))
                 }
                 time += options.ttl + random.below(options.ttl * 2)
             }

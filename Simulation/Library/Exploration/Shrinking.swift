@@ -10,8 +10,8 @@ package struct Shrinker {
 
     /// Nil if the schedule does not fail at all.
     package init?(_ schedule: Schedule, budget: Int = 3_000) {
-        var world = World(schedule)
-        guard let worst = world.run().worst else { return nil }
+        var simulation = Simulation(schedule)
+        guard let worst = simulation.run().worst else { return nil }
         self.schedule = schedule
         oracle = worst.oracle
         isExplained = worst.violatedAssumption != nil
@@ -35,9 +35,9 @@ package struct Shrinker {
     private mutating func keep(_ candidate: Schedule) -> Bool {
         guard runs < budget, candidate != schedule else { return false }
         runs += 1
-        var world = World(candidate)
+        var simulation = Simulation(candidate)
         // The first failure, not one that follows from it.
-        guard let worst = world.run().worst, worst.oracle == oracle, (worst.violatedAssumption != nil) == isExplained else {
+        guard let worst = simulation.run().worst, worst.oracle == oracle, (worst.violatedAssumption != nil) == isExplained else {
             return false
         }
         schedule = candidate
@@ -46,14 +46,14 @@ package struct Shrinker {
 
     /// Ends the run at the failure.
     private mutating func truncate() {
-        var world = World(schedule)
-        guard let failure = world.run().violations.first(where: { $0.oracle == oracle }) else { return }
+        var simulation = Simulation(schedule)
+        guard let failure = simulation.run().violations.first(where: { $0.oracle == oracle }) else { return }
         var candidate = schedule
         candidate.faults.removeAll { $0.at > failure.at }
         candidate.script.removeAll { $0.at > failure.at }
         _ = keep(candidate)
         candidate = schedule
-        candidate.endAt = min((world.outcome.duration / 1_000 + 1) * 1_000, schedule.endAt)
+        candidate.endAt = min((simulation.outcome.duration / 1_000 + 1) * 1_000, schedule.endAt)
         candidate.healAt = min(candidate.healAt, candidate.endAt)
         _ = keep(candidate)
     }
@@ -160,7 +160,7 @@ package struct Shrinker {
         tryOptions { $0.bodies = 0 }
     }
 
-    private mutating func tryOptions(_ change: (inout WorldOptions) -> Void) {
+    private mutating func tryOptions(_ change: (inout SimulationOptions) -> Void) {
         var candidate = schedule
         change(&candidate.options)
         guard candidate.faults.allSatisfy({ $0.kind.unit != .resource || $0.amount < candidate.options.resources }),

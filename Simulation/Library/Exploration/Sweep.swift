@@ -4,11 +4,11 @@ package enum Sweep {
     package static let repeated: UInt64 = 64
 
     package static func run(_ schedule: Schedule, repeating: Bool = false, into tally: inout Tally) {
-        var world = World(schedule)
-        let outcome = world.run()
+        var simulation = Simulation(schedule)
+        let outcome = simulation.run()
         tally.add(schedule, outcome)
         guard repeating else { return }
-        var again = World(schedule)
+        var again = Simulation(schedule)
         if again.run().hash != outcome.hash { tally.nondeterministic.append(schedule.seed) }
     }
 }

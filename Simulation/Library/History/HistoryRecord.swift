@@ -5,7 +5,7 @@ package import RedlockCore
 ///
 /// Virtual and live runs write the same records; a live run writes those that it can see. The ``Checker`` reads nothing
 /// else. Grants are numbered from zero in the order of the history. Tokens are numbered the same way: an *attempt* is
-/// the number of a token by its first appearance. Callers are numbered like the workers of a ``WorldOptions``.
+/// the number of a token by its first appearance. Callers are numbered like the workers of a ``SimulationOptions``.
 package struct HistoryRecord: Sendable {
     /// Nanoseconds of true time since the start of the run.
     package var at: Int64
@@ -80,7 +80,7 @@ package struct HistoryRecord: Sendable {
         /// The client's connection ended, or the client closed it.
         case connectionEnded(client: Int, node: Int)
 
-        // MARK: Changes of the world
+        // MARK: Changes of the run
 
         /// The key of a resource on a node changed, not by a command.
         case key(node: Int, resource: Int, Key?, Cause)

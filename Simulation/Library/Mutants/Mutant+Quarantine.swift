@@ -1,6 +1,6 @@
 import RedlockCore
 
-// One mutant for each condition of the quarantine, of the reclaim and of the confirmation, and the worlds that show them.
+// One mutant for each condition of the quarantine, of the reclaim and of the confirmation, and the runs that show them.
 
 extension Mutant {
     static var quarantineMutants: [Mutant] {
@@ -50,12 +50,12 @@ extension Mutant {
 }
 
 extension Schedule {
-    /// Replaces the world by that of a scenario: two scripted clients, a TTL of 6 s, and nodes that persist nothing.
+    /// Replaces the run by that of a scenario: two scripted clients, a TTL of 6 s, and nodes that persist nothing.
     private mutating func script(nodes: Int = 1) {
         self = Schedule(seed: seed)
         (options.nodes, options.clients, options.scripted, options.persistence) = (nodes, 2, true, .none)
-        options.ttl = WorldOptions.milliseconds(6_000)
-        (healAt, endAt) = (0, WorldOptions.milliseconds(30_000))
+        options.ttl = SimulationOptions.milliseconds(6_000)
+        (healAt, endAt) = (0, SimulationOptions.milliseconds(30_000))
     }
 
     /// A time in milliseconds that differs from seed to seed, so that a fault meets every phase of the renewals.
@@ -117,7 +117,7 @@ extension Schedule {
     /// Promotes a replica, under a client whose processes live for half a second.
     mutating func failOverUnderFleet() {
         script()
-        options.processLifetime = WorldOptions.milliseconds(500)
+        options.processLifetime = SimulationOptions.milliseconds(500)
         fault(.nodeFailover, at: 1_000, nodes: [0], amount: 100)
         for time in stride(from: 1_100.0, to: 15_000, by: 500) {
             acquire(1, at: time)
@@ -129,7 +129,7 @@ extension Schedule {
     mutating func disagreeOnMaximumTTL() {
         script()
         var short = ClientSettings()
-        (short.ttl, short.maximumTTL) = (WorldOptions.milliseconds(1_000), WorldOptions.milliseconds(1_000))
+        (short.ttl, short.maximumTTL) = (SimulationOptions.milliseconds(1_000), SimulationOptions.milliseconds(1_000))
         options.clientSettings = [ClientSettings(), short]
         fault(.clientCrash, at: 0, clients: [1], for: 1_500)
         acquire(0, at: 1_000)
@@ -143,7 +143,7 @@ extension Schedule {
     mutating func restartTheNodeOfARival() {
         script(nodes: 3)
         (options.nodeTimeout, options.connectTimeout) = (
-            WorldOptions.milliseconds(5_000), WorldOptions.milliseconds(5_000)
+            SimulationOptions.milliseconds(5_000), SimulationOptions.milliseconds(5_000)
         )
         options.guardsClocks = false
         fault(.nodeErrors, at: 0, nodes: [2], for: 2_000, text: Self.errors[0])

@@ -42,7 +42,7 @@ extension Mutant {
         return mutant
     }
 
-    /// Variants for comparisons: not broken, but without a part of the library, or in the worlds of another mutant. No
+    /// Variants for comparisons: not broken, but without a part of the library, or in the runs of another mutant. No
     /// oracle should fail.
     package static var variants: [Mutant] {
         [

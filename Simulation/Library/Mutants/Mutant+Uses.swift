@@ -129,7 +129,7 @@ extension Schedule {
         // With a client that does not join the queues, most seeds show a reader that passes a writer.
         options.foreignClients = 1
         options.think = 1_000
-        options.fallbackDelay = min(options.fallbackDelay, WorldOptions.milliseconds(1_000))
+        options.fallbackDelay = min(options.fallbackDelay, SimulationOptions.milliseconds(1_000))
         options.wait = max(options.wait, options.livenessBound * 8)
         healAt = options.livenessBound * 8
         endAt = healAt
@@ -140,13 +140,13 @@ extension Schedule {
         if use == .several { lockTogether() } else { self.use(as: use) }
         faults = []
         (options.clients, options.workersPerClient, options.foreignClients, options.maximumAttempts) = (6, 1, 0, 0)
-        (options.delay, options.jitter) = (WorldOptions.milliseconds(1), 0)
-        (options.ttl, options.nodeTimeout) = (WorldOptions.milliseconds(5_000), WorldOptions.milliseconds(1_000))
-        (options.retryDelay, options.retryJitter) = (WorldOptions.milliseconds(20), WorldOptions.milliseconds(20))
+        (options.delay, options.jitter) = (SimulationOptions.milliseconds(1), 0)
+        (options.ttl, options.nodeTimeout) = (SimulationOptions.milliseconds(5_000), SimulationOptions.milliseconds(1_000))
+        (options.retryDelay, options.retryJitter) = (SimulationOptions.milliseconds(20), SimulationOptions.milliseconds(20))
         (options.autoRenewing, options.maximumHolds, options.lossMargin) = (1_000, 0, -1_000)
-        (options.hold, options.wait) = (WorldOptions.milliseconds(2_000), WorldOptions.milliseconds(60_000))
-        (options.fallbackDelay, options.think) = (WorldOptions.milliseconds(3_000), WorldOptions.milliseconds(2_000))
-        healAt = WorldOptions.milliseconds(60_000)
+        (options.hold, options.wait) = (SimulationOptions.milliseconds(2_000), SimulationOptions.milliseconds(60_000))
+        (options.fallbackDelay, options.think) = (SimulationOptions.milliseconds(3_000), SimulationOptions.milliseconds(2_000))
+        healAt = SimulationOptions.milliseconds(60_000)
         endAt = healAt
     }
 
@@ -173,7 +173,7 @@ extension Schedule {
         options.resources = 1
         options.uses = [use]
         options.clients = max(options.clients, 3)
-        options.think = min(options.think, WorldOptions.milliseconds(20))
+        options.think = min(options.think, SimulationOptions.milliseconds(20))
         options.hold = min(options.hold, options.ttl / 2)
     }
 }

@@ -32,7 +32,7 @@ package struct Mutant: Sendable {
     var ignoresLateWrites = false
     /// The mistake with which the list of nodes is changed.
     var rollout: Rollout.Mistake?
-    /// Adapts the worlds of the hunt, which start from the tolerated profile.
+    /// Adapts the runs of the hunt, which start from the tolerated profile.
     package var hunt: @Sendable (inout Schedule) -> Void = { _ in }
 
     init(_ name: String, _ summary: String, killedBy oracles: [Oracle]) {

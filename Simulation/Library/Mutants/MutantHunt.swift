@@ -1,4 +1,4 @@
-/// Searches for a seed whose world shows a mutant.
+/// Searches for a seed whose run shows a mutant.
 package struct MutantHunt: Sendable {
     package struct Result: Sendable {
         package var runs = 0
@@ -11,10 +11,10 @@ package struct MutantHunt: Sendable {
         self.mutant = mutant
     }
 
-    /// The seed's world, with the mutant or with the library as it ships.
+    /// The seed's run, with the mutant or with the library as it ships.
     package func schedule(_ seed: UInt64, isBroken: Bool) -> Schedule {
         var schedule = Schedule(random: seed, .tolerated)
-        // Mutants of fencing tokens add such faults themselves. In the worlds of other mutants, these faults would
+        // Mutants of fencing tokens add such faults themselves. In the runs of other mutants, these faults would
         // hide kills.
         schedule.removeFaultsOfNumbers()
         // Settings of single clients would undo the settings of the hunt.
@@ -27,16 +27,16 @@ package struct MutantHunt: Sendable {
     }
 
     /// Hunts for the mutant. It counts as killed if one of its oracles fails without a broken assumption, and the same
-    /// world holds with the right rule.
+    /// run holds with the right rule.
     package func run(budget: Int) -> Result {
         var result = Result()
         for seed in 0..<UInt64(budget) {
-            var world = World(schedule(seed, isBroken: true))
-            let outcome = world.run()
+            var simulation = Simulation(schedule(seed, isBroken: true))
+            let outcome = simulation.run()
             result.runs += 1
             guard let worst = outcome.worst, worst.violatedAssumption == nil, mutant.oracles.contains(worst.oracle)
             else { continue }
-            var right = World(schedule(seed, isBroken: false))
+            var right = Simulation(schedule(seed, isBroken: false))
             guard right.run().verdict != .violated else { continue }
             result.kill = (worst.oracle, seed)
             return result

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// The worlds of the hunts for mutants. All faults are tolerated ones, but more of those against which the rule
+// The runs of the hunts for mutants. All faults are tolerated ones, but more of those against which the rule
 // protects.
 
 extension Schedule {
@@ -133,24 +133,24 @@ extension Schedule {
         options.foreignClients = 0
         options.autoRenewing = 0
         options.cancelled = 0
-        options.ttl = WorldOptions.milliseconds(60_000)
-        options.wait = WorldOptions.milliseconds(50_000)
+        options.ttl = SimulationOptions.milliseconds(60_000)
+        options.wait = SimulationOptions.milliseconds(50_000)
         options.hold = 40 * options.roundTrip
-        options.retryDelay = WorldOptions.milliseconds(20_000)
-        options.fallbackDelay = WorldOptions.milliseconds(40_000)
+        options.retryDelay = SimulationOptions.milliseconds(20_000)
+        options.fallbackDelay = SimulationOptions.milliseconds(40_000)
         // Long enough for subscriptions to end in between.
-        options.think = WorldOptions.milliseconds(3_000)
-        healAt = WorldOptions.milliseconds(40_000)
+        options.think = SimulationOptions.milliseconds(3_000)
+        healAt = SimulationOptions.milliseconds(40_000)
         endAt = healAt + options.livenessBound
     }
 
     /// The same as ``waitInPeace()``, with clients that do not publish releases.
     mutating func waitForForeigners() {
         waitInPeace()
-        options.retryDelay = WorldOptions.milliseconds(100)
-        options.fallbackDelay = WorldOptions.milliseconds(1_000)
-        options.hold = WorldOptions.milliseconds(500)
-        options.think = WorldOptions.milliseconds(500)
+        options.retryDelay = SimulationOptions.milliseconds(100)
+        options.fallbackDelay = SimulationOptions.milliseconds(1_000)
+        options.hold = SimulationOptions.milliseconds(500)
+        options.think = SimulationOptions.milliseconds(500)
         options.foreignClients = options.clients
     }
 
@@ -165,7 +165,7 @@ extension Schedule {
         options.nodeRates = []
         options.clientRates = []
         options.cancelled = 0
-        options.wait = WorldOptions.milliseconds(120_000)
+        options.wait = SimulationOptions.milliseconds(120_000)
         options.think = 1_000
         faults = []
         healAt = 0
@@ -176,10 +176,10 @@ extension Schedule {
     mutating func jumpMajorities() {
         var random = Randomness(seed: seed, .test)
         options.guardsClocks = true
-        options.ttl = max(options.ttl, WorldOptions.milliseconds(4_000))
+        options.ttl = max(options.ttl, SimulationOptions.milliseconds(4_000))
         options.hold = options.ttl * 3
         faults = []
-        var time = WorldOptions.milliseconds(1_000)
+        var time = SimulationOptions.milliseconds(1_000)
         while time < healAt {
             let nodes = Array(0..<options.quorum)
             faults.append(
@@ -197,16 +197,16 @@ extension Schedule {
         options.nodes = max(options.nodes, 3)
         options.resources = 2
         options.workersPerClient = 4
-        options.ttl = WorldOptions.milliseconds(8_000)
-        options.nodeTimeout = WorldOptions.milliseconds(2_500)
-        options.hold = WorldOptions.milliseconds(3_000)
-        options.think = WorldOptions.milliseconds(20)
+        options.ttl = SimulationOptions.milliseconds(8_000)
+        options.nodeTimeout = SimulationOptions.milliseconds(2_500)
+        options.hold = SimulationOptions.milliseconds(3_000)
+        options.think = SimulationOptions.milliseconds(20)
         options.quarantine = -1_000
         faults = []
         var slow = Fault(.nodeSlow, at: 0, nodes: Array((options.quorum - 1)..<options.nodes), for: healAt)
-        slow.amount = WorldOptions.milliseconds(1_200)
+        slow.amount = SimulationOptions.milliseconds(1_200)
         faults.append(slow)
-        var time = WorldOptions.milliseconds(3_000) + random.below(options.ttl)
+        var time = SimulationOptions.milliseconds(3_000) + random.below(options.ttl)
         while time < healAt {
             faults.append(
                 Fault(.nodeClockJump, at: Self.microseconds(time), nodes: Array(0..<options.quorum))
@@ -235,7 +235,7 @@ extension Schedule {
         options.guardsClocks = true
         options.nodes = max(options.nodes, 3)
         options.views = []
-        options.ttl = max(options.ttl, WorldOptions.milliseconds(6_000))
+        options.ttl = max(options.ttl, SimulationOptions.milliseconds(6_000))
         options.hold = options.ttl * 3
         options.autoRenewing = 1_000
         faults = [
@@ -243,12 +243,12 @@ extension Schedule {
                 .partition, at: 0, nodes: Array(options.quorum..<options.nodes), clients: Array(0..<options.clients),
                 for: healAt)
         ]
-        var time = WorldOptions.milliseconds(1_000)
+        var time = SimulationOptions.milliseconds(1_000)
         while time < healAt {
             let at = Self.microseconds(time)
             faults.append(Fault(.nodeClockJump, at: at, nodes: [0]).with(amount: options.ttl * 2))
             faults.append(
-                Fault(.nodeClockJump, at: at + WorldOptions.milliseconds(150), nodes: [0])
+                Fault(.nodeClockJump, at: at + SimulationOptions.milliseconds(150), nodes: [0])
                     .with(amount: -options.ttl * 2))
             time += options.ttl * 2 + random.below(options.ttl * 2)
         }

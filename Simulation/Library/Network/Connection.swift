@@ -131,9 +131,9 @@ struct Link: Sendable {
 /// The times at which TCP sends again after a loss.
 enum Retransmission {
     /// Linux' shortest time-out. It doubles with every try.
-    static let first = WorldOptions.milliseconds(200)
+    static let first = SimulationOptions.milliseconds(200)
     /// Linux continues up to two minutes, but the library closes a silent connection long before.
-    static let last = WorldOptions.milliseconds(25_600)
+    static let last = SimulationOptions.milliseconds(25_600)
 
     /// The first try at or after `time`, for bytes first sent at `start`.
     static func next(after start: Int64, notBefore time: Int64) -> Int64 {

@@ -17,7 +17,7 @@ struct Network: Sendable {
     private let nodes: Int
     private let jitter: Int64
 
-    init(_ options: WorldOptions, seed: UInt64) {
+    init(_ options: SimulationOptions, seed: UInt64) {
         nodes = options.nodes
         jitter = options.jitter
         for client in 0..<options.clients {

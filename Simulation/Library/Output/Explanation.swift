@@ -1,7 +1,7 @@
 /// Describes schedules and failures in sentences.
 package enum Explanation {
-    /// Describes the world in one sentence, for the first lines of a run.
-    package static func world(_ options: WorldOptions) -> String {
+    /// Describes the run in one sentence, for the first lines of a run.
+    package static func simulation(_ options: SimulationOptions) -> String {
         "\(Format.count(options.nodes, "node")) (\(options.persistence.rawValue)), "
             + "\(Format.count(options.clients, "client")) with "
             + "\(Format.count(options.workersPerClient, "worker")) each, \(Format.count(options.resources, "resource")); "
@@ -13,7 +13,7 @@ package enum Explanation {
     }
 
     /// Describes unusual parameters of requests; empty if there are none.
-    private static func requests(_ options: WorldOptions) -> [String] {
+    private static func requests(_ options: SimulationOptions) -> [String] {
         let shares: [(perMille: Int64, all: String, some: String)] = [
             (options.maximumHolds, "requests", "have a maximum hold"),
             (options.maximumAttempts, "requests", "have a maximum of attempts"),
@@ -27,8 +27,8 @@ package enum Explanation {
         return lines
     }
 
-    /// Describes the settings of clients that differ from the world's.
-    private static func settings(_ options: WorldOptions) -> [String] {
+    /// Describes the settings of clients that differ from the run's.
+    private static func settings(_ options: SimulationOptions) -> [String] {
         options.clientSettings.enumerated().compactMap { client, settings in
             var parts: [String] = []
             if let ttl = settings.ttl { parts.append("a ttl of \(Format.length(ttl))") }
@@ -42,7 +42,7 @@ package enum Explanation {
 
     /// Describes the events of a schedule, one line each.
     package static func lines(_ schedule: Schedule) -> [String] {
-        var lines = ["The world: \(world(schedule.options))."]
+        var lines = ["The run: \(simulation(schedule.options))."]
         lines += requests(schedule.options) + settings(schedule.options)
         if let name = schedule.mutant, let mutant = Mutant.named(name) {
             lines.append("The library is broken on purpose (\(name)): \(mutant.summary).")
@@ -80,11 +80,11 @@ package enum Explanation {
                     + (schedule.mutant == nil ? "This is a bug." : "The library was broken on purpose."))
         }
         let missing = turnedOff(schedule)
-        if !missing.isEmpty { lines.append("Turned off in this world: \(missing.joined(separator: ", ")).") }
+        if !missing.isEmpty { lines.append("Turned off in this run: \(missing.joined(separator: ", ")).") }
         return lines
     }
 
-    /// The safeguards that are off in the world. A failure may be a consequence.
+    /// The safeguards that are off in the run. A failure may be a consequence.
     private static func turnedOff(_ schedule: Schedule) -> [String] {
         var words: [String] = []
         if schedule.options.quarantineLength == 0 { words.append("the quarantine") }

@@ -27,7 +27,7 @@ package enum HTMLReport {
             <header class="\(outcome.verdict.rawValue)">
             <h1>\(Markup.escaped(title))</h1>
             \(verdict)
-            <p class="world">Seed \(schedule.seed): \(Markup.escaped(Explanation.world(schedule.options))).</p>
+            <p class="options">Seed \(schedule.seed): \(Markup.escaped(Explanation.simulation(schedule.options))).</p>
             </header>
             <main>
             <h2>\(outcome.worst == nil ? "The last events of the run" : "What led to it")</h2>

@@ -114,7 +114,7 @@ extension Scenario {
                 .inconclusive([.fencingOvertaken], .clockSteps), grants: 3
             ) {
                 $0.fenceAll()
-                $0.options.nodeTimeout = WorldOptions.milliseconds(1_500)
+                $0.options.nodeTimeout = SimulationOptions.milliseconds(1_500)
                 // An earlier lock, so that the nodes know the scripts.
                 $0.acquire(1, at: 20)
                 $0.then(.release, 1, at: 50)

@@ -72,7 +72,7 @@ extension Mutant {
 extension Schedule {
     fileprivate static let crowd = 24
 
-    /// Replaces the world with that of a scenario, and keeps the seed.
+    /// Replaces the run with that of a scenario, and keeps the seed.
     fileprivate mutating func become(_ name: String) {
         guard var schedule = Scenario.named(name)?.schedule else { preconditionFailure("no scenario is named \(name)") }
         schedule.seed = seed
@@ -88,8 +88,8 @@ extension Schedule {
         options.resources = Self.crowd
         options.inFlightLimit = 2
         options.hasCapacity = true
-        options.nodeTimeout = WorldOptions.milliseconds(nodeTimeout)
-        options.ttl = WorldOptions.milliseconds(6_000)
+        options.nodeTimeout = SimulationOptions.milliseconds(nodeTimeout)
+        options.ttl = SimulationOptions.milliseconds(6_000)
         // A lease is lost when it would be at risk by default: 0.9 s after its extension is due.
         options.lossMargin = options.ttl / 2
         // At this scale each extension would have a reading of the clock for itself.
@@ -141,7 +141,7 @@ extension Schedule {
 
     fileprivate mutating func writeLate() {
         crowdNodes(service: 1, from: 50, nodeTimeout: 100)
-        options.writeDelay = WorldOptions.milliseconds(150)
+        options.writeDelay = SimulationOptions.milliseconds(150)
         options.lossMargin = options.ttl / 10
         acquireOwn(0..<Self.crowd, at: 200, wait: 5_000)
     }

@@ -151,7 +151,7 @@ extension Scenario {
                 grants: 1, marks: [.quarantined]
             ) {
                 $0.options.persistence = .none
-                $0.options.logTime = WorldOptions.milliseconds(5_000)
+                $0.options.logTime = SimulationOptions.milliseconds(5_000)
                 $0.fault(.nodeSettings, at: 50, nodes: [0, 1, 2], for: 60_000, text: "aof-always")
                 $0.holdBareMajority()
                 $0.fault(.nodeKill, at: 1_200, nodes: [0, 1, 2], for: 200)
@@ -166,8 +166,8 @@ extension Scenario {
                 "settings-differ", "two clients with different ttls and node timeouts",
                 grants: 2
             ) {
-                $0.clients { $0.ttl = WorldOptions.milliseconds(500) }
-                $0.options.clientSettings[0].nodeTimeout = WorldOptions.milliseconds(20)
+                $0.clients { $0.ttl = SimulationOptions.milliseconds(500) }
+                $0.options.clientSettings[0].nodeTimeout = SimulationOptions.milliseconds(20)
                 $0.options.clientSettings[0].driftPartsPerMillion = 50_000
                 $0.acquire(0, at: 100)
                 $0.acquire(1, at: 200, wait: 5_000)
@@ -178,12 +178,12 @@ extension Scenario {
                 .inconclusive(doubleGrant, .maximumTTL), grants: 2
             ) {
                 $0.crashAmnesia()
-                $0.options.ttl = WorldOptions.milliseconds(6_000)
+                $0.options.ttl = SimulationOptions.milliseconds(6_000)
                 $0.fault(.clientCrash, at: 1_200, clients: [1], for: 100)
                 $0.script.removeAll { $0.worker == 1 }
                 $0.clients {
-                    $0.ttl = WorldOptions.milliseconds(200)
-                    $0.maximumTTL = WorldOptions.milliseconds(200)
+                    $0.ttl = SimulationOptions.milliseconds(200)
+                    $0.maximumTTL = SimulationOptions.milliseconds(200)
                 }
                 $0.options.clientSettings.reverse()
                 $0.acquire(1, at: 3_000)
@@ -209,7 +209,7 @@ extension Scenario {
                 grants: 2, marks: [.extended]
             ) {
                 $0.acquire(0, at: 100)
-                $0.script[0].ttl = WorldOptions.milliseconds(1_000)
+                $0.script[0].ttl = SimulationOptions.milliseconds(1_000)
                 $0.then(.extend, 0, at: 300, ttl: 500)
                 $0.then(.write, 0, at: 850)
                 $0.then(.extend, 0, at: 900, ttl: 2_000)
@@ -229,7 +229,7 @@ extension Schedule {
         then(.write, 0, at: 4_450)
     }
 
-    /// Gives client 0 its own settings. All other clients have the world's.
+    /// Gives client 0 its own settings. All other clients have the run's.
     fileprivate mutating func clients(_ set: (inout ClientSettings) -> Void) {
         options.clientSettings = [ClientSettings(), ClientSettings()]
         set(&options.clientSettings[0])

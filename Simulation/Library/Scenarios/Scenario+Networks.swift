@@ -59,7 +59,7 @@ extension Scenario {
             Scenario("heal-liveness", "no client reaches a node for 3 s; then all continue") {
                 $0.options.scripted = false
                 $0.fault(.partition, at: 1_000, nodes: [0, 1, 2, 3, 4], clients: [0, 1], for: 3_000)
-                $0.healAt = WorldOptions.milliseconds(4_000)
+                $0.healAt = SimulationOptions.milliseconds(4_000)
                 $0.endAt = $0.healAt + 2 * $0.options.livenessBound
             },
             Scenario("error-replies", "three nodes answer with errors for a second", grants: 1, marks: [.errorReply]) {
@@ -197,7 +197,7 @@ extension Schedule {
     /// Client 0 gets both lists at 1 s and the new one at 7 s; client 1 gets them at 3 s and at 10 s. Each of them
     /// tries to get the lock while the other has it by another list.
     fileprivate mutating func changeList() {
-        func times(_ seconds: [Int64]) -> [Int64] { seconds.map { WorldOptions.milliseconds($0 * 1_000) } }
+        func times(_ seconds: [Int64]) -> [Int64] { seconds.map { SimulationOptions.milliseconds($0 * 1_000) } }
         options.rollout = Rollout(old: [0, 1, 2], new: [3, 4], bothAt: times([1, 3]), newAt: times([7, 10]))
         acquire(1, at: 1_500, autoRenew: true)
         acquire(0, at: 1_700, wait: 500)

@@ -48,7 +48,7 @@ extension Scenario {
                 grants: 2, marks: [.clientCrashedHolding]
             ) {
                 $0.options.stores = [.etcd]
-                $0.options.ttl = WorldOptions.shortestInEtcd
+                $0.options.ttl = SimulationOptions.shortestInEtcd
                 $0.acquire(0, at: 100)
                 $0.fault(.clientCrash, at: 300, clients: [0], for: 20_000)
                 $0.acquire(1, at: 600, wait: 12_000)

@@ -69,7 +69,7 @@ extension Scenario {
         schedule.options.clients = 2
         schedule.options.scripted = true
         schedule.healAt = 0
-        schedule.endAt = WorldOptions.milliseconds(seconds * 1_000)
+        schedule.endAt = SimulationOptions.milliseconds(seconds * 1_000)
         make(&schedule)
         schedule.faults.sort { $0.at < $1.at }
         self.name = name
@@ -92,17 +92,17 @@ extension Schedule {
         // A request that does not wait would repeat split votes for seconds, and meet another state than the script means.
         let maximumAttempts = maximumAttempts ?? (wait == 0 ? 2 : 0)
         var step = Step(.acquire, at: Self.time(time), worker: worker)
-        step.wait = WorldOptions.milliseconds(wait)
+        step.wait = SimulationOptions.milliseconds(wait)
         step.autoRenew = autoRenew
-        step.maximumHold = WorldOptions.milliseconds(maximumHold)
+        step.maximumHold = SimulationOptions.milliseconds(maximumHold)
         step.maximumAttempts = maximumAttempts
         script.append(step)
     }
 
     mutating func then(_ action: Step.Action, _ worker: Int, at time: Double, ttl: Int64 = 0, delay: Int64 = 0) {
         var step = Step(action, at: Self.time(time), worker: worker)
-        step.ttl = WorldOptions.milliseconds(ttl)
-        step.delay = WorldOptions.milliseconds(delay)
+        step.ttl = SimulationOptions.milliseconds(ttl)
+        step.delay = SimulationOptions.milliseconds(delay)
         script.append(step)
     }
 
@@ -111,8 +111,8 @@ extension Schedule {
         amount: Int64 = 0, text: String = "", direction: Fault.Direction = .both
     ) {
         var fault = Fault(kind, at: Self.time(time), nodes: nodes, clients: clients)
-        fault.duration = WorldOptions.milliseconds(duration)
-        fault.amount = kind.unit == .time ? WorldOptions.milliseconds(amount) : amount
+        fault.duration = SimulationOptions.milliseconds(duration)
+        fault.amount = kind.unit == .time ? SimulationOptions.milliseconds(amount) : amount
         fault.text = text
         fault.direction = direction
         faults.append(fault)

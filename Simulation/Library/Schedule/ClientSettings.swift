@@ -1,17 +1,17 @@
 internal import RedlockJSON
 
-/// The configuration of one client, as far as it differs from the world's.
+/// The configuration of one client, as far as it differs from the run's.
 ///
-/// The world's TTL, node timeout and fallback delay are the longest of all clients, because bounds are computed from
+/// The run's TTL, node timeout and fallback delay are the longest of all clients, because bounds are computed from
 /// them.
 package struct ClientSettings: Hashable, Sendable {
-    /// The TTL of its acquires, in nanoseconds; at most the world's.
+    /// The TTL of its acquires, in nanoseconds; at most the run's.
     package var ttl: Int64?
-    /// In nanoseconds; at most the world's.
+    /// In nanoseconds; at most the run's.
     package var nodeTimeout: Int64?
-    /// In nanoseconds; at most the world's.
+    /// In nanoseconds; at most the run's.
     package var fallbackDelay: Int64?
-    /// The maximum TTL that it expects, and its quarantine; in nanoseconds, at least its own TTL. If the world has no
+    /// The maximum TTL that it expects, and its quarantine; in nanoseconds, at least its own TTL. If the run has no
     /// quarantine, the client has none either.
     package var maximumTTL: Int64?
     package var driftPartsPerMillion: Int64?
@@ -19,7 +19,7 @@ package struct ClientSettings: Hashable, Sendable {
     package init() {}
 }
 
-extension WorldOptions {
+extension SimulationOptions {
     private func settings(of client: Int) -> ClientSettings? {
         client < clientSettings.count ? clientSettings[client] : nil
     }
@@ -58,8 +58,8 @@ extension WorldOptions {
     var shortestTTL: Int64 { clientSettings.reduce(ttl) { min($0, $1.ttl ?? ttl) } }
     var shortestFallback: Int64 { clientSettings.reduce(fallbackDelay) { min($0, $1.fallbackDelay ?? fallbackDelay) } }
 
-    /// The world's options with the settings of one client.
-    package func asSeen(by client: Int) -> WorldOptions {
+    /// The run's options with the settings of one client.
+    package func asSeen(by client: Int) -> SimulationOptions {
         var options = self
         options.ttl = ttl(of: client)
         options.nodeTimeout = nodeTimeout(of: client)
@@ -81,8 +81,8 @@ extension ClientSettings {
         ])
     }
 
-    /// - Parameter world: The limits for the client's numbers.
-    init(json: JSON, _ world: WorldOptions) throws(ScheduleError) {
+    /// - Parameter simulation: The limits for the client's numbers.
+    init(json: JSON, _ simulation: SimulationOptions) throws(ScheduleError) {
         let record = try JSONRecord(
             json, "a client's settings",
             keys: [
@@ -96,11 +96,11 @@ extension ClientSettings {
             }
             return time
         }
-        let millisecond = WorldOptions.milliseconds(1)
-        ttl = try time("ttl_us", 3 * millisecond, atMost: world.ttl)
-        nodeTimeout = try time("node_timeout_us", millisecond, atMost: world.nodeTimeout)
-        fallbackDelay = try time("fallback_delay_us", millisecond, atMost: world.fallbackDelay)
-        maximumTTL = try time("maximum_ttl_us", ttl ?? world.ttl, atMost: ScheduleError.longest * 1_000)
+        let millisecond = SimulationOptions.milliseconds(1)
+        ttl = try time("ttl_us", 3 * millisecond, atMost: simulation.ttl)
+        nodeTimeout = try time("node_timeout_us", millisecond, atMost: simulation.nodeTimeout)
+        fallbackDelay = try time("fallback_delay_us", millisecond, atMost: simulation.fallbackDelay)
+        maximumTTL = try time("maximum_ttl_us", ttl ?? simulation.ttl, atMost: ScheduleError.longest * 1_000)
         driftPartsPerMillion = try record.optionalNumber("drift_ppm", 0...500_000)
     }
 }

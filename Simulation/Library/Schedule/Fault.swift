@@ -49,7 +49,7 @@ package struct Fault: Hashable, Sendable {
         case nodeBadNumber = "node-bad-number"
         /// Fencing tokens that are older than `amount` are deleted, as `redlock admin forget-counters` does.
         case nodeForgetCounters = "node-forget-counters"
-        /// The node's persistence changes to `text`, a ``WorldOptions/Persistence``, and back after `duration`. If the
+        /// The node's persistence changes to `text`, a ``SimulationOptions/Persistence``, and back after `duration`. If the
         /// node is down, the change applies at its next start.
         case nodeSettings = "node-settings"
         /// The node's address leads to a replica that is `amount` behind. After `duration` the replica is promoted, and

@@ -112,7 +112,7 @@ struct JSONRecord {
         for element in try array(key, atMost: count) {
             guard case .number(let number) = element else { throw ScheduleError("\"\(key)\" must hold numbers") }
             guard number >= 0, number < count else {
-                throw ScheduleError("there is no \(noun) \(number): the world has \(count)")
+                throw ScheduleError("there is no \(noun) \(number): the run has \(count)")
             }
             guard !indices.contains(Int(number)) else { throw ScheduleError("\"\(key)\" names \(number) twice") }
             indices.append(Int(number))

@@ -6,7 +6,7 @@ package enum NodeStore: String, Hashable, Sendable, CaseIterable {
     case etcd
 }
 
-extension WorldOptions {
+extension SimulationOptions {
     /// The store of a node. ``stores`` are repeated until every node has one.
     package func store(ofNode node: Int) -> NodeStore { stores.isEmpty ? .redis : stores[node % stores.count] }
 

@@ -8,7 +8,7 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     case amnesia
     /// All faults.
     case chaos
-    /// Only faults that the algorithm must withstand, in worlds where every client asks for fencing tokens. The
+    /// Only faults that the algorithm must withstand, in runs where every client asks for fencing tokens. The
     /// foundations of the tokens fail again and again: clocks of clients and nodes, connections, and numbers.
     case fencing
     /// In addition to the faults that the algorithm must withstand, operators who take locks away.
@@ -16,11 +16,11 @@ package enum Profile: String, Hashable, Sendable, CaseIterable {
     /// In addition to the faults that the algorithm must withstand, a change of the list of nodes while the clients
     /// run.
     case rollout
-    /// Only faults that the algorithm must withstand, in worlds where resources are used in all ways, side by side.
+    /// Only faults that the algorithm must withstand, in runs where resources are used in all ways, side by side.
     case modes
-    /// Only faults that the algorithm must withstand, in worlds where some nodes are PostgreSQL, MariaDB or etcd.
+    /// Only faults that the algorithm must withstand, in runs where some nodes are PostgreSQL, MariaDB or etcd.
     case stores
-    /// Restarts, failovers and deposed primaries with the quarantine on. In half of the worlds, processes are short-lived.
+    /// Restarts, failovers and deposed primaries with the quarantine on. In half of the runs, processes are short-lived.
     case restarts
 
     /// The kinds of faults. A seed may leave out each of them.

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// How the clients of a world use a resource.
+/// How the clients of a run use a resource.
 package enum ResourceUse: String, Hashable, Sendable, CaseIterable {
     /// As an exclusive lock.
     case plain
@@ -8,13 +8,13 @@ package enum ResourceUse: String, Hashable, Sendable, CaseIterable {
     case kept
     /// By readers and writers.
     case shared
-    /// By holders of one of ``WorldOptions/permits`` permits.
+    /// By holders of one of ``SimulationOptions/permits`` permits.
     case permits
     /// Together with the other resources of this use: a lock has one or several of them.
     case several
 }
 
-extension WorldOptions {
+extension SimulationOptions {
     package func use(of resource: Int) -> ResourceUse { resource < uses.count ? uses[resource] : .plain }
 
     /// The resources that are locked together.
@@ -26,13 +26,13 @@ extension WorldOptions {
     /// The time from one slot of a job to the next, in nanoseconds.
     static let slotPeriod = milliseconds(3_600_000)
 
-    /// For how long nodes remember in this world that work is done, and the longest minimum hold; in nanoseconds.
+    /// For how long nodes remember in this run that work is done, and the longest minimum hold; in nanoseconds.
     var memory: Int64 { 2 * ttl }
 }
 
 extension Randomness {
     /// Draws the minimum hold and the mode of a request.
-    mutating func terms(on use: ResourceUse, _ options: WorldOptions) -> (mode: Mode, minimumHold: Nanoseconds?) {
+    mutating func terms(on use: ResourceUse, _ options: SimulationOptions) -> (mode: Mode, minimumHold: Nanoseconds?) {
         switch use {
         case .plain: return (.exclusive, nil)
         case .kept:

@@ -32,7 +32,7 @@ package struct Rollout: Hashable, Sendable {
     }
 }
 
-extension WorldOptions {
+extension SimulationOptions {
     /// The lists of nodes of a client's process that starts at this time: one, or the old and the new one.
     func lists(of client: Int, at time: Int64, _ mistake: Rollout.Mistake? = nil) -> [[Int]] {
         rollout?.lists(of: client, at: time, mistake) ?? [client < views.count ? views[client] : Array(0..<nodes)]
@@ -81,7 +81,7 @@ extension NodeSet {
 }
 
 extension Schedule {
-    /// Changes the list of nodes in a world without other faults. The lists share one node, or none.
+    /// Changes the list of nodes in a run without other faults. The lists share one node, or none.
     mutating func changeNodes() {
         var random = Randomness(seed: seed, .test)
         faults = []
@@ -114,15 +114,15 @@ extension Rollout {
         ])
     }
 
-    init(json: JSON, _ world: WorldOptions) throws(ScheduleError) {
+    init(json: JSON, _ simulation: SimulationOptions) throws(ScheduleError) {
         let record = try JSONRecord(json, "a rollout", keys: ["old", "new", "both_at_us", "new_at_us"])
-        old = try record.indices("old", of: "node", below: world.nodes)
-        new = try record.indices("new", of: "node", below: world.nodes)
+        old = try record.indices("old", of: "node", below: simulation.nodes)
+        new = try record.indices("new", of: "node", below: simulation.nodes)
         func times(_ key: String) throws(ScheduleError) -> [Int64] {
-            let times = try record.numbers(key, 0...ScheduleError.longest, atMost: world.clients)
-            guard times.count == world.clients else {
+            let times = try record.numbers(key, 0...ScheduleError.longest, atMost: simulation.clients)
+            guard times.count == simulation.clients else {
                 throw ScheduleError(
-                    "\"\(key)\" has \(times.count) times; each of the \(world.clients) clients needs one")
+                    "\"\(key)\" has \(times.count) times; each of the \(simulation.clients) clients needs one")
             }
             return times.map { $0 * 1_000 }
         }

@@ -12,7 +12,7 @@ extension Schedule {
             // Seeds above 2^63 are written as the negative number with the same bits.
             "seed": .number(Int64(bitPattern: seed)),
             "mutant": mutant.map { .string($0) },
-            "world": options.json,
+            "options": options.json,
             "heal_us": .number(healAt / 1_000), "end_us": .number(endAt / 1_000),
             "faults": .array(faults.map(\.json)),
             "script": script.isEmpty ? nil : .array(script.map(\.json)),
@@ -23,7 +23,7 @@ extension Schedule {
     package init(json: JSON) throws(ScheduleError) {
         let record = try JSONRecord(
             json, "the schedule",
-            keys: ["schema", "version", "seed", "mutant", "world", "heal_us", "end_us", "faults", "script"])
+            keys: ["schema", "version", "seed", "mutant", "options", "heal_us", "end_us", "faults", "script"])
         guard try record.string("schema") == Self.schema else {
             throw ScheduleError("the schema is not \"\(Self.schema)\"")
         }
@@ -36,7 +36,7 @@ extension Schedule {
             guard Mutant.named(name) != nil else { throw .unknown("mutant", name, among: Mutant.names) }
             mutant = name
         }
-        options = try WorldOptions(json: try record.value("world"))
+        options = try SimulationOptions(json: try record.value("options"))
         healAt = try record.time("heal_us")
         endAt = try record.time("end_us")
         for element in try record.array("faults", atMost: 10_000) { faults.append(try Fault(json: element, options)) }
@@ -67,7 +67,7 @@ extension Fault {
         ])
     }
 
-    init(json: JSON, _ options: WorldOptions) throws(ScheduleError) {
+    init(json: JSON, _ options: SimulationOptions) throws(ScheduleError) {
         let record = try JSONRecord(
             json, "a fault",
             keys: [
@@ -91,7 +91,7 @@ extension Fault {
         }
         if kind.hasText { text = try record.string("text") }
         if kind == .nodeMemory { let _: EvictionPolicy = try record.word("text", "eviction policy") }
-        if kind == .nodeSettings { let _: WorldOptions.Persistence = try record.word("text", "persistence") }
+        if kind == .nodeSettings { let _: SimulationOptions.Persistence = try record.word("text", "persistence") }
         if kind == .nodeHandshake {
             let defect: HandshakeDefect = try record.word("text", "defect of a handshake")
             guard defect == .longUptime || amount == 0 else {
@@ -115,7 +115,7 @@ extension Schedule.Step {
         ])
     }
 
-    init(json: JSON, _ options: WorldOptions) throws(ScheduleError) {
+    init(json: JSON, _ options: SimulationOptions) throws(ScheduleError) {
         let record = try JSONRecord(
             json, "a step",
             keys: [

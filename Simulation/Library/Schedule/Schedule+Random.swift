@@ -1,13 +1,13 @@
 import RedlockCore
 
 extension Schedule {
-    /// Draws a schedule from a seed: first the world's knobs, then its faults, one kind after the other.
+    /// Draws a schedule from a seed: first the run's knobs, then its faults, one kind after the other.
     ///
     /// - Parameter fit: Changes the knobs before the faults are drawn.
-    package init(random seed: UInt64, _ profile: Profile, fitting fit: (inout WorldOptions) -> Void = { _ in }) {
+    package init(random seed: UInt64, _ profile: Profile, fitting fit: (inout SimulationOptions) -> Void = { _ in }) {
         self.init(seed: seed)
         var random = Randomness(seed: seed, .options)
-        options = WorldOptions(random: &random, profile)
+        options = SimulationOptions(random: &random, profile)
         var fencing = Randomness(seed: seed, .fencing)
         options.drawFencing(&fencing)
         options.drawGuards(seed)
@@ -25,11 +25,11 @@ extension Schedule {
             addFaults(profile)
         }
         endAt = max(healAt, lastChange) + options.livenessBound + options.livenessBound / 2
-        if profile == .fencing { fence(as: FencingWorld(seed: seed)) }
+        if profile == .fencing { fence(as: FencingSimulation(seed: seed)) }
     }
 
-    private static let shortestRun = WorldOptions.milliseconds(4_000)
-    private static let longestRun = WorldOptions.milliseconds(25_000)
+    private static let shortestRun = SimulationOptions.milliseconds(4_000)
+    private static let longestRun = SimulationOptions.milliseconds(25_000)
 
     /// One of this many seeds has no faults.
     private static let seedsForOneQuiet: UInt64 = 64
@@ -43,10 +43,10 @@ extension Schedule {
             var random = Randomness(seed: seed, .faults, Fault.Kind.allCases.firstIndex(of: kind)!)
             guard !random.chance(perMille: Self.leftOut) else { continue }
             let pause = random.within(500...4_000)
-            var time = WorldOptions.milliseconds(random.within(0...pause))
+            var time = SimulationOptions.milliseconds(random.within(0...pause))
             while time < healAt {
                 add(kind, at: time, profile, &random)
-                time += WorldOptions.milliseconds(random.within(1...(2 * pause)))
+                time += SimulationOptions.milliseconds(random.within(1...(2 * pause)))
             }
         }
         faults.sort { $0.at < $1.at }
@@ -130,21 +130,21 @@ extension Schedule {
 
     /// Draws a duration from 1 ms to twice the TTL. Every order of magnitude is equally likely.
     func length(of kind: Fault.Kind, _ random: inout Randomness) -> Int64 {
-        random.logarithmic(WorldOptions.milliseconds(1)...max(options.ttl * 2, WorldOptions.milliseconds(2)))
+        random.logarithmic(SimulationOptions.milliseconds(1)...max(options.ttl * 2, SimulationOptions.milliseconds(2)))
     }
 
     func amount(of kind: Fault.Kind, _ profile: Profile, _ random: inout Randomness) -> Int64 {
         switch kind {
         case .nodeSlow, .fsyncStall, .linkDelay:
-            return random.logarithmic(WorldOptions.milliseconds(1) / 10...options.nodeTimeout * 4)
+            return random.logarithmic(SimulationOptions.milliseconds(1) / 10...options.nodeTimeout * 4)
         case .nodeClockJump, .nodeClockStrobe:
             // 1.5^6 to 1.5^31 ms is 11 ms to 80 hours. Only the TTL matters, so the size stays near it.
             let size = random.logarithmic(
-                WorldOptions.milliseconds(11)...max(options.ttl * 4, WorldOptions.milliseconds(100)))
+                SimulationOptions.milliseconds(11)...max(options.ttl * 4, SimulationOptions.milliseconds(100)))
             // A jump back costs only availability; a jump forward breaks an assumption.
             return profile.breaksClocks && random.chance(perMille: 700) ? size : -min(size, options.ttl)
         case .clientClockJump:
-            let size = random.logarithmic(WorldOptions.milliseconds(11)...WorldOptions.milliseconds(300_000_000))
+            let size = random.logarithmic(SimulationOptions.milliseconds(11)...SimulationOptions.milliseconds(300_000_000))
             return random.chance(perMille: 500) ? size : -size
         case .nodeClockRate, .clientClockRate:
             let beyond = profile.breaksClocks && random.chance(perMille: 300)
@@ -153,14 +153,14 @@ extension Schedule {
         case .nodeMemory: return random.chance(perMille: 400) ? 1_000 : random.within(50...900)
         case .nodeHandshake:
             return random.logarithmic(
-                WorldOptions.milliseconds(1_000)...options.ttl * 4 + WorldOptions.milliseconds(1_000))
+                SimulationOptions.milliseconds(1_000)...options.ttl * 4 + SimulationOptions.milliseconds(1_000))
         case .clientStop:
             // The wall clock is corrected at once, a moment later, or not in this run.
-            return random.choose([0, 0, 0, WorldOptions.milliseconds(random.within(1...2_000)), Self.neverPutRight])
+            return random.choose([0, 0, 0, SimulationOptions.milliseconds(random.within(1...2_000)), Self.neverPutRight])
         case .nodeFailover, .nodeReplica, .nodeRestore, .nodeDeposed:
-            return random.logarithmic(WorldOptions.milliseconds(1)...options.ttl * 2)
+            return random.logarithmic(SimulationOptions.milliseconds(1)...options.ttl * 2)
         case .nodeBadNumber: return random.choose(Self.badNumbers)
-        case .nodeForgetCounters: return random.logarithmic(WorldOptions.milliseconds(1)...options.ttl * 4)
+        case .nodeForgetCounters: return random.logarithmic(SimulationOptions.milliseconds(1)...options.ttl * 4)
         case .nodeEvict, .clientBreak: return random.below(Int64(options.resources))
         case .linkLoss: return random.within(5...400)
         default: return 0
@@ -177,7 +177,7 @@ extension Schedule {
         default: return
         }
         let setBack = faults.reduce(0) { $1.kind == .nodeClockJump ? $0 - min(0, $1.amount) : $0 }
-        faults[index].duration = options.ttl + options.ttl / 5 + WorldOptions.milliseconds(10) + setBack
+        faults[index].duration = options.ttl + options.ttl / 5 + SimulationOptions.milliseconds(10) + setBack
     }
 
     /// A number beyond all limits; the highest that a node reports; one beyond clocks; and the highest of a clock.
@@ -186,9 +186,9 @@ extension Schedule {
     ]
 
     /// Later than the end of any random run, in nanoseconds.
-    private static let neverPutRight = WorldOptions.milliseconds(86_400_000)
+    private static let neverPutRight = SimulationOptions.milliseconds(86_400_000)
 
-    private static let settings: [WorldOptions.Persistence] = [.none, .none, .aofAlways]
+    private static let settings: [SimulationOptions.Persistence] = [.none, .none, .aofAlways]
 
     static let errors = [
         "OOM command not allowed when used memory > 'maxmemory'.",
@@ -198,7 +198,7 @@ extension Schedule {
     ]
 }
 
-extension WorldOptions {
+extension SimulationOptions {
     /// Draws every knob, because some bugs show only with two nodes, short TTLs and long delays together.
     init(random: inout Randomness, _ profile: Profile) {
         self.init()
@@ -249,7 +249,7 @@ extension WorldOptions {
         guardsClocks = random.chance(perMille: 750)
     }
 
-    /// Draws the less usual parameters of requests. Half of the worlds leave out each of them.
+    /// Draws the less usual parameters of requests. Half of the runs leave out each of them.
     mutating func drawLimits(_ seed: UInt64) {
         var random = Randomness(seed: seed, .options, 2)
         maximumHolds = random.choose([0, 0, 200, 800])
@@ -260,7 +260,7 @@ extension WorldOptions {
         inFlightLimit = random.choose([0, 0, 0, 0, 1, 2])
     }
 
-    /// Draws few nodes, as most users have, and long holds. In half of the worlds, all clients but the first are short-lived.
+    /// Draws few nodes, as most users have, and long holds. In half of the runs, all clients but the first are short-lived.
     mutating func drawRestarts(_ seed: UInt64) {
         var random = Randomness(seed: seed, .options, 6)
         (nodes, quarantine) = (random.choose([1, 1, 3, 5]), -1_000)
@@ -279,7 +279,7 @@ extension WorldOptions {
         (clients, workersPerClient, permits) = (16, 1, 8)
     }
 
-    /// Draws separate settings for each client, in a third of the worlds.
+    /// Draws separate settings for each client, in a third of the runs.
     mutating func drawClients(_ seed: UInt64, _ profile: Profile) {
         var random = Randomness(seed: seed, .options, 3)
         guard random.chance(perMille: 333) else { return }
@@ -321,22 +321,22 @@ extension WorldOptions {
 }
 
 extension ClientSettings {
-    /// Draws settings: each number is the world's, or another valid one.
-    init(random: inout Randomness, _ world: WorldOptions) {
+    /// Draws settings: each number is the run's, or another valid one.
+    init(random: inout Randomness, _ simulation: SimulationOptions) {
         self.init()
-        let capacity = 8 * world.delay + 2 * world.jitter
-        let shortest = min(max(world.nodeTimeout * 3, WorldOptions.milliseconds(100)), world.ttl)
+        let capacity = 8 * simulation.delay + 2 * simulation.jitter
+        let shortest = min(max(simulation.nodeTimeout * 3, SimulationOptions.milliseconds(100)), simulation.ttl)
         func microseconds(_ nanoseconds: Int64) -> Int64 { nanoseconds / 1_000 * 1_000 }
-        if random.chance(perMille: 500) { ttl = microseconds(random.within(shortest...world.ttl)) }
+        if random.chance(perMille: 500) { ttl = microseconds(random.within(shortest...simulation.ttl)) }
         if random.chance(perMille: 300) {
-            nodeTimeout = microseconds(random.within(min(capacity + 1_000_000, world.nodeTimeout)...world.nodeTimeout))
+            nodeTimeout = microseconds(random.within(min(capacity + 1_000_000, simulation.nodeTimeout)...simulation.nodeTimeout))
         }
         if random.chance(perMille: 300) {
-            fallbackDelay = microseconds(random.within(world.fallbackDelay / 4...world.fallbackDelay))
+            fallbackDelay = microseconds(random.within(simulation.fallbackDelay / 4...simulation.fallbackDelay))
         }
         if random.chance(perMille: 300) {
-            maximumTTL = microseconds(random.choose([world.ttl / 2, world.ttl, world.ttl * 2]))
-            ttl = min(ttl ?? world.ttl, maximumTTL!)
+            maximumTTL = microseconds(random.choose([simulation.ttl / 2, simulation.ttl, simulation.ttl * 2]))
+            ttl = min(ttl ?? simulation.ttl, maximumTTL!)
         }
         if random.chance(perMille: 200) { driftPartsPerMillion = random.choose([1_000, 20_000, 50_000, 100_000]) }
     }

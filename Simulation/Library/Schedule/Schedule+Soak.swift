@@ -1,12 +1,12 @@
 extension Schedule {
     /// The length of the periods for which the faults of a soak are drawn, in nanoseconds.
-    private static let period = WorldOptions.milliseconds(20_000)
+    private static let period = SimulationOptions.milliseconds(20_000)
     /// In how many of 1000 periods a kind of fault is left out.
     private static let leftOutOfPeriod: Int64 = 500
 
-    /// Makes a long schedule for a given world. Every 20 s it has another choice of faults. There are few at a time, so
+    /// Makes a long schedule for a given run. Every 20 s it has another choice of faults. There are few at a time, so
     /// that work goes on between them and can be disturbed.
-    package init(soak seed: UInt64, _ options: WorldOptions, _ profile: Profile, lasting length: Int64) {
+    package init(soak seed: UInt64, _ options: SimulationOptions, _ profile: Profile, lasting length: Int64) {
         self.init(seed: seed)
         self.options = options
         healAt = length
@@ -18,10 +18,10 @@ extension Schedule {
                 var random = Randomness(seed: seed, .faults, Fault.Kind.allCases.firstIndex(of: kind)!, number)
                 guard !random.chance(perMille: Self.leftOutOfPeriod) else { continue }
                 let pause = random.within(3_000...12_000)
-                var time = begin + WorldOptions.milliseconds(random.within(0...pause))
+                var time = begin + SimulationOptions.milliseconds(random.within(0...pause))
                 while time < end {
                     add(kind, at: time, profile, &random)
-                    time += WorldOptions.milliseconds(random.within(1...(2 * pause)))
+                    time += SimulationOptions.milliseconds(random.within(1...(2 * pause)))
                 }
             }
             begin = end

@@ -1,14 +1,14 @@
-/// Everything that decides a run: the seed for the random numbers, the world, and the faults.
+/// Everything that decides a run: the seed for the random numbers, the run, and the faults.
 package struct Schedule: Hashable, Sendable {
     package var seed: UInt64
-    package var options = WorldOptions()
+    package var options = SimulationOptions()
     /// The faults, ordered by their beginning.
     package var faults: [Fault] = []
     package var script: [Step] = []
     /// The time after which no fault begins. A fault that has begun keeps its duration.
-    package var healAt = WorldOptions.milliseconds(20_000)
+    package var healAt = SimulationOptions.milliseconds(20_000)
     /// The end of the run.
-    package var endAt = WorldOptions.milliseconds(40_000)
+    package var endAt = SimulationOptions.milliseconds(40_000)
     /// The rule that is broken on purpose; nil for the library as it ships.
     package var mutant: String?
 
@@ -31,7 +31,7 @@ package struct Schedule: Hashable, Sendable {
         package var worker: Int
         package var action: Action
         package var resource = 0
-        /// The TTL of an acquire or an extension; zero for the world's.
+        /// The TTL of an acquire or an extension; zero for the run's.
         package var ttl: Int64 = 0
         /// How long an acquire waits.
         package var wait: Int64 = 0

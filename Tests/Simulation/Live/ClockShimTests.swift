@@ -17,11 +17,11 @@ struct ClockShimTests {
         let node: LiveNode
         let reaper: Reaper
 
-        init(_ persistence: WorldPersistence = .aofAlways) throws {
+        init(_ persistence: SimulationPersistence = .aofAlways) throws {
             folder = try TemporaryFolder()
             reaper = try Reaper(folder: folder.path + "/nodes")
             _ = unsafe mkdir(folder.path + "/nodes", 0o700)
-            var options = WorldOptions()
+            var options = SimulationOptions()
             options.persistence = persistence
             node = try LiveNode(
                 index: 0, folder: folder.path + "/nodes/0", options: options, withShim: true, reaper: reaper)

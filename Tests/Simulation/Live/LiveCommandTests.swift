@@ -62,7 +62,7 @@ struct LiveCommandTests {
     }
 
     @Test(
-        "worlds that agree pass; a schedule that fails only in the simulated world is reported and saved",
+        "runs that agree pass; a schedule that fails only in the simulated run is reported and saved",
         .slow("three schedules in real time"))
     func agree() async throws {
         let folder = try TemporaryFolder()
@@ -77,7 +77,7 @@ struct LiveCommandTests {
         #expect(try await Self.run("replay \(folder.path)/\(kept[0])") == .exited(0))
     }
 
-    /// Cases of docs/fencing.md and docs/algorithm.md that once ended differently in the two worlds, or broke the lock.
+    /// Cases of docs/fencing.md and docs/algorithm.md that once ended differently in the two runs, or broke the lock.
     @Test(
         "cases of clocks that are set forward and back have the same verdict simulated and live",
         .slow("three schedules in real time"))
@@ -91,8 +91,8 @@ struct LiveCommandTests {
             let text = try #require(Folder.text(of: "\(Workplace.regressions)/\(name).json"))
             var schedule = try Schedule(json: JSON(parsing: text))
             // A run waits for the end of the leases, so they are shorter than in the file. A busy machine needs time.
-            schedule.options.ttl = WorldOptions.milliseconds(ttl)
-            schedule.options.nodeTimeout = WorldOptions.milliseconds(250)
+            schedule.options.ttl = SimulationOptions.milliseconds(ttl)
+            schedule.options.nodeTimeout = SimulationOptions.milliseconds(250)
             try folder.write(schedule.json.text, to: "\(name).json")
         }
         let files = cases.map { "\(folder.path)/\($0.name).json" }.joined(separator: " ")
@@ -104,14 +104,14 @@ struct LiveCommandTests {
         for pair in pairs where pair["counts"] == true { #expect(pair["simulated"] == pair["live"], "\(pair.text)") }
     }
 
-    /// Slow in a debug build: a world for each seed and profile.
-    @Test("every schedule for both worlds can run on real servers", arguments: Profile.allCases)
-    func schedulesForBothWorlds(profile: Profile) throws {
+    /// Slow in a debug build: a run for each seed and profile.
+    @Test("every schedule for simulated and live runs can run on real servers", arguments: Profile.allCases)
+    func schedulesForBothSimulations(profile: Profile) throws {
         for seed in seeds(0..<30, quick: 1) {
-            let schedule = Schedule(forBothWorlds: seed, profile)
+            let schedule = Schedule(forBothSimulations: seed, profile)
             #expect(schedule.obstacle == nil, "seed \(seed)")
-            var world = World(schedule)
-            #expect(world.run().verdict != .violated, "seed \(seed)")
+            var simulation = Simulation(schedule)
+            #expect(simulation.run().verdict != .violated, "seed \(seed)")
             #expect(try Schedule(json: JSON(parsing: schedule.json.text)) == schedule, "seed \(seed)")
         }
     }

@@ -5,8 +5,8 @@ import Testing
 
 @testable import RedlockLive
 
-typealias WorldOptions = RedlockSimulation.WorldOptions
-typealias WorldPersistence = WorldOptions.Persistence
+typealias SimulationOptions = RedlockSimulation.SimulationOptions
+typealias SimulationPersistence = SimulationOptions.Persistence
 
 struct Unexpected: Error, CustomStringConvertible {
     let description: String

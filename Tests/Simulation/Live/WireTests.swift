@@ -16,7 +16,7 @@ struct WireTests {
 
     @Test("a reservation is nobody's key, and may last longer than the ttl")
     func reservation() {
-        var options = WorldOptions()
+        var options = SimulationOptions()
         options.ttl = options.fallbackDelay
         let (reserved, held) = ("redlock:reserved ff00000000000000", "\(Self.token) web-1")
         #expect(LiveKeys.token(in: reserved).isEmpty)
@@ -98,7 +98,7 @@ struct WireTests {
 
     @Test("a client's configuration is complete, and unchanged by a round trip through JSON")
     func configuration() {
-        var options = WorldOptions()
+        var options = SimulationOptions()
         options.nodeTimeout = 70_000_000
         options.lossMargin = 20_000_000
         options.fencedClients = 2
@@ -119,7 +119,7 @@ struct WireTests {
         #expect(live.options.ttl == 3 * scenario.schedule.options.ttl)
         let ask = try #require(live.script.first)
         let pause = try #require(live.faults.first)
-        #expect(ask.at == WorldOptions.milliseconds(300))
+        #expect(ask.at == SimulationOptions.milliseconds(300))
         #expect(pause.at > ask.at && pause.at < ask.at + 2 * live.options.delay)
         // Logs are synced every real second, so this TTL is not stretched.
         #expect(try #require(Scenario.named("power-loss-everysec")).live(stretch: 3).options.ttl == 2_000_000_000)
@@ -127,8 +127,8 @@ struct WireTests {
 
     @Test("a soak has faults throughout, and the same faults for the same seed")
     func soak() {
-        let options = WorldOptions.soak
-        let length = WorldOptions.milliseconds(120_000)
+        let options = SimulationOptions.soak
+        let length = SimulationOptions.milliseconds(120_000)
         let schedule = Schedule(soak: 7, options, .tolerated, lasting: length)
         #expect(schedule == Schedule(soak: 7, options, .tolerated, lasting: length))
         #expect(schedule.faults.allSatisfy { $0.at < length })

@@ -1,6 +1,6 @@
 /// The time of a run, the events to come, and the record of what has happened.
 ///
-/// All parts of a ``World`` get the timeline when something happens to them. They read the time from it, add events to
+/// All parts of a ``Simulation`` get the timeline when something happens to them. They read the time from it, add events to
 /// it, and record what they do.
 struct Timeline: Sendable {
     /// The true time, in nanoseconds since the start of the run. Clients and nodes know only their own clocks.

@@ -1,9 +1,9 @@
 internal import RedlockJSON
 
-/// The parameters of a world: everything about a run except the faults and the random numbers.
+/// The parameters of a run: everything about a run except the faults and the random numbers.
 ///
 /// Times are in nanoseconds here, and in whole microseconds in JSON.
-package struct WorldOptions: Hashable, Sendable {
+package struct SimulationOptions: Hashable, Sendable {
     /// How a node persists its keys over a restart.
     package enum Persistence: String, Hashable, Sendable, CaseIterable {
         case aofAlways = "aof-always"
@@ -54,7 +54,7 @@ package struct WorldOptions: Hashable, Sendable {
     package var quarantine: Int64 = -1_000
     /// How long the processes of all clients but the first live, unless they hold a lock; zero for the whole run.
     package var processLifetime: Int64 = 0
-    /// The settings of each client. A client without an entry uses the world's.
+    /// The settings of each client. A client without an entry uses the run's.
     package var clientSettings: [ClientSettings] = []
     /// How long the first writing of a log takes after it is switched on at run time.
     package var logTime: Int64 = 0

@@ -1,14 +1,14 @@
 import RedlockCore
 internal import RedlockNodeModel
 
-/// The faults of a schedule: what each changes in the other parts of the world when it begins, and when it ends.
+/// The faults of a schedule: what each changes in the other parts of the run when it begins, and when it ends.
 ///
 /// Several faults of one kind may be in force at once. So most of them add to a sum, a count or a list when they begin,
 /// and take their share away when they end.
 struct Faults: Sendable {
     private let faults: [Fault]
     /// The settings that apply again after a fault.
-    private let options: WorldOptions
+    private let options: SimulationOptions
 
     init(_ schedule: Schedule) {
         faults = schedule.faults
@@ -157,7 +157,7 @@ extension Faults {
             timeline.record(.nodeIsReplica(node, true))
         case .nodeDeposed: cluster.depose(node, lag: fault.amount, &network, &timeline)
         case .nodeSettings:
-            cluster.setPersistence(node, WorldOptions.Persistence(rawValue: fault.text) ?? .none, &timeline)
+            cluster.setPersistence(node, SimulationOptions.Persistence(rawValue: fault.text) ?? .none, &timeline)
         case .nodeInfoDenied: cluster.nodes[node].silences += 1
         case .nodeMemory: cluster.limitMemory(node, shortage(of: fault), &timeline)
         case .nodeHandshake: cluster.nodes[node].handshakeDefects.append(handshakeDefect(of: fault))

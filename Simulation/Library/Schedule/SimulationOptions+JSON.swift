@@ -1,6 +1,6 @@
 package import RedlockJSON
 
-extension WorldOptions {
+extension SimulationOptions {
     package var json: JSON {
         func time(_ nanoseconds: Int64) -> JSON { .number(nanoseconds / 1_000) }
         func list(_ numbers: [Int64]) -> JSON? { numbers.isEmpty ? nil : .array(numbers.map { .number($0) }) }
@@ -42,7 +42,7 @@ extension WorldOptions {
     }
 
     package init(json: JSON) throws(ScheduleError) {
-        let record = try JSONRecord(json, "the world", keys: Self.keys)
+        let record = try JSONRecord(json, "the run", keys: Self.keys)
         self.init()
         nodes = Int(try record.number("nodes", 1...15))
         clients = Int(try record.number("clients", 1...64))
@@ -99,7 +99,7 @@ extension WorldOptions {
             }
         }
         if record.has("rollout") {
-            guard !record.has("views") else { throw ScheduleError("the world has \"views\" and \"rollout\"; give one") }
+            guard !record.has("views") else { throw ScheduleError("the run has \"views\" and \"rollout\"; give one") }
             rollout = try Rollout(json: try record.value("rollout"), self)
         }
         if record.has("uses") {
@@ -110,7 +110,7 @@ extension WorldOptions {
         }
         if record.has("stores") {
             guard uses.allSatisfy({ $0 == .plain }), foreignClients == 0 else {
-                throw ScheduleError("the world has \"stores\", and other stores than Redis have plain locks only")
+                throw ScheduleError("the run has \"stores\", and other stores than Redis have plain locks only")
             }
             for word in try record.array("stores", atMost: nodes) {
                 let store = try JSONRecord(.record(["store": word]), "a node", keys: ["store"])

@@ -3,14 +3,14 @@ import Testing
 
 @testable import RedlockSimulation
 
-/// Slow in a debug build: each seed is a whole world. `make sim` runs many more seeds, in an optimised build.
-@Suite("The world")
-struct WorldTests {
+/// Slow in a debug build: each seed is a whole run. `make sim` runs many more seeds, in an optimised build.
+@Suite("The run")
+struct SimulationTests {
     @Test("repeats every draw and every event for the same schedule", arguments: Profile.allCases)
     func isDeterministic(profile: Profile) {
         for seed in seeds(0..<2, quick: 1) {
-            var one = World(Schedule(random: seed, profile))
-            var other = World(Schedule(random: seed, profile))
+            var one = Simulation(Schedule(random: seed, profile))
+            var other = Simulation(Schedule(random: seed, profile))
             #expect(one.run().hash == other.run().hash, "seed \(seed)")
         }
     }
@@ -18,8 +18,8 @@ struct WorldTests {
     @Test("behaves the same with and without tracing")
     func tracingChangesNothing() {
         for seed in seeds(0..<6, quick: 1) {
-            var quiet = World(Schedule(random: seed, .chaos))
-            var traced = World(Schedule(random: seed, .chaos), tracing: true)
+            var quiet = Simulation(Schedule(random: seed, .chaos))
+            var traced = Simulation(Schedule(random: seed, .chaos), tracing: true)
             #expect(quiet.run().hash == traced.run().hash, "seed \(seed)")
             #expect(!traced.trace.isEmpty)
         }

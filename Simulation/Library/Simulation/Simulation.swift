@@ -1,6 +1,6 @@
-/// A simulated world: clients that run the library's engine, nodes, the network between them, and faults.
+/// A simulated run: clients that run the library's engine, nodes, the network between them, and faults.
 ///
-/// One run is one value, one thread and one seed. Everything that happens is an event of the ``Timeline``. The world
+/// One run is one value, one thread and one seed. Everything that happens is an event of the ``Timeline``. The run
 /// gives each event to the part that it concerns:
 ///
 /// - ``Clients``: processes with an engine each, and the workers in them that take locks;
@@ -8,7 +8,7 @@
 /// - ``Cluster``: nodes, which execute commands;
 /// - ``Faults``: how the faults of the schedule change the other parts;
 /// - ``ProtectedResource``: where the holders of locks write.
-package struct World {
+package struct Simulation {
     package let schedule: Schedule
     var timeline: Timeline
     var clients: Clients
@@ -19,7 +19,7 @@ package struct World {
 
     /// Whether the run stops at the first violation that no broken assumption explains.
     let stopsAtViolation: Bool
-    /// The largest number of events of this world.
+    /// The largest number of events of this run.
     var stepLimit: Int
 
     package init(
@@ -67,7 +67,7 @@ package struct World {
             if stopsAtViolation, timeline.isViolated { timeline.isOver = true }
             if timeline.outcome.events >= stepLimit {
                 clients.endWithoutProgress(
-                    "the world used \(Format.grouped(timeline.outcome.events)) steps, its limit", &timeline)
+                    "the run used \(Format.grouped(timeline.outcome.events)) steps, its limit", &timeline)
             }
         }
         finish()

@@ -1,5 +1,5 @@
-/// A world with two clients and one resource, small enough to try every deviation from its natural run.
-package struct SmallWorld: Sendable {
+/// A run with two clients and one resource, small enough to try every deviation from its natural run.
+package struct SmallSimulation: Sendable {
     package let name: String
     package let schedule: Schedule
 
@@ -9,15 +9,15 @@ package struct SmallWorld: Sendable {
 
     package static let all = [2, 3].flatMap { nodes in
         [
-            SmallWorld("plain", nodes) { $0.contend() },
-            SmallWorld("fencing", nodes) { schedule in
+            SmallSimulation("plain", nodes) { $0.contend() },
+            SmallSimulation("fencing", nodes) { schedule in
                 // The clock of client 0 is ahead, so client 1 has to raise its number.
                 schedule.options.fencedClients = 2
                 schedule.fault(.clientClockJump, at: 50, clients: [0], amount: 30_000)
                 schedule.contend()
                 schedule.acquire(1, at: 450, wait: 500)
             },
-            SmallWorld("extension", nodes) { schedule in
+            SmallSimulation("extension", nodes) { schedule in
                 schedule.acquire(0, at: 100, autoRenew: true)
                 schedule.acquire(1, at: 450, wait: 700)
                 schedule.then(.release, 0, at: 700)
@@ -28,13 +28,13 @@ package struct SmallWorld: Sendable {
     private init(_ name: String, _ nodes: Int, _ script: (inout Schedule) -> Void) {
         var schedule = Schedule(seed: 1)
         (schedule.options.nodes, schedule.options.clients, schedule.options.scripted) = (nodes, 2, true)
-        schedule.options.ttl = WorldOptions.milliseconds(Self.ttl)
-        schedule.options.nodeTimeout = WorldOptions.milliseconds(Self.nodeTimeout)
+        schedule.options.ttl = SimulationOptions.milliseconds(Self.ttl)
+        schedule.options.nodeTimeout = SimulationOptions.milliseconds(Self.nodeTimeout)
         schedule.options.jitter = 0
         // A killed node keeps its keys, and one that loses power does not.
         schedule.options.persistence = .aofEverySecond
-        schedule.healAt = WorldOptions.milliseconds(1_000)
-        schedule.endAt = WorldOptions.milliseconds(1_800)
+        schedule.healAt = SimulationOptions.milliseconds(1_000)
+        schedule.endAt = SimulationOptions.milliseconds(1_800)
         script(&schedule)
         self.name = "\(name)-\(nodes)"
         self.schedule = schedule

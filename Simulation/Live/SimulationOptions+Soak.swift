@@ -1,10 +1,10 @@
 package import RedlockSimulation
 
-extension WorldOptions {
+extension SimulationOptions {
     /// 50 processes and 20 resources on five nodes, on one machine with as little as two processors. The time-outs are
     /// longer than the usual hiccups of such a busy machine.
-    package static var soak: WorldOptions {
-        var options = WorldOptions()
+    package static var soak: SimulationOptions {
+        var options = SimulationOptions()
         options.clients = 50
         options.fencedClients = 50
         options.resources = 20
