@@ -24,19 +24,19 @@ enum MutantCommand {
         }
         var survivors = 0
         for mutant in mutants {
-            let hunt = MutantHunt(mutant).run(budget: budget)
-            guard let kill = hunt.kill else {
+            let workload = MutantSearch(mutant).run(budget: budget)
+            guard let kill = workload.kill else {
                 survivors += 1
                 Console.say(
-                    "\(Console.styled("SURVIVED", .bad)) \(mutant.name): \(mutant.summary); \(hunt.runs) seeds"
+                    "\(Console.styled("SURVIVED", .bad)) \(mutant.name): \(mutant.summary); \(workload.runs) seeds"
                 )
                 continue
             }
             Console.say(
-                "killed \(mutant.name) by \(kill.oracle.rawValue) at seed \(kill.seed) (\(hunt.runs) seeds; with the rule the seed holds)"
+                "killed \(mutant.name) by \(kill.oracle.rawValue) at seed \(kill.seed) (\(workload.runs) seeds; with the rule the seed holds)"
             )
             if let folder = arguments.value("save"),
-                var shrinker = Shrinker(MutantHunt(mutant).schedule(kill.seed, isBroken: true))
+                var shrinker = Shrinker(MutantSearch(mutant).schedule(kill.seed, isBroken: true))
             {
                 shrinker.shrink()
                 try File.write(shrinker.schedule.json.pretty, to: "\(folder)/mutant-\(mutant.name).json")

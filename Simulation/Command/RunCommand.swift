@@ -29,7 +29,7 @@ enum RunCommand {
         if let name = arguments.value("mutant") {
             let mutant = try RedlockSim.mutant(name)
             schedule.mutant = name
-            mutant.hunt(&schedule)
+            mutant.workload(&schedule)
         }
         for setting in arguments.values("fault") { try set(setting, in: &schedule) }
         return try run(schedule, arguments)

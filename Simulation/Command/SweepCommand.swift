@@ -33,7 +33,7 @@ enum SweepCommand {
         let schedule: @Sendable (Int) -> Schedule = { number in
             var schedule = seeds.schedule(number)
             schedule.mutant = seeds.mutant?.name
-            seeds.mutant?.hunt(&schedule)
+            seeds.mutant?.workload(&schedule)
             return applying(settings, to: schedule)
         }
         let deadline = seeds.timeLimit.map { begin + $0 }

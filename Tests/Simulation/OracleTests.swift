@@ -17,8 +17,8 @@ struct OracleTests {
     @Test("each mutant is killed by one of its expected oracles", arguments: quick)
     func mutant(name: String) throws {
         let mutant = try #require(Mutant.named(name))
-        let hunt = MutantHunt(mutant).run(budget: 20)
-        let kill = try #require(hunt.kill, "\(name) survived \(hunt.runs) seeds")
+        let workload = MutantSearch(mutant).run(budget: 20)
+        let kill = try #require(workload.kill, "\(name) survived \(workload.runs) seeds")
         #expect(mutant.oracles.contains(kill.oracle))
     }
 

@@ -8,10 +8,10 @@ import Testing
 struct ProgressTests {
     @Test("an engine that is due and does nothing ends the run, and the report has the seed and last directives")
     func staleDeadline() throws {
-        let hunt = MutantHunt(try #require(Mutant.named("stale-deadline")))
-        let kill = try #require(hunt.run(budget: 300).kill)
+        let workload = MutantSearch(try #require(Mutant.named("stale-deadline")))
+        let kill = try #require(workload.run(budget: 300).kill)
         #expect(kill.oracle == .progress)
-        var simulation = Simulation(hunt.schedule(kill.seed, isBroken: true))
+        var simulation = Simulation(workload.schedule(kill.seed, isBroken: true))
         let outcome = simulation.run()
         let violation = try #require(outcome.violations.first { $0.oracle == .progress })
         #expect(violation.message.contains("seed \(kill.seed)"))
@@ -24,9 +24,9 @@ struct ProgressTests {
 
     @Test("such an engine also ends a run that does not stop at violations")
     func staleDeadlineInAnExperiment() throws {
-        let hunt = MutantHunt(try #require(Mutant.named("stale-deadline")))
-        let kill = try #require(hunt.run(budget: 300).kill)
-        var simulation = Simulation(hunt.schedule(kill.seed, isBroken: true), stopsAtViolation: false)
+        let workload = MutantSearch(try #require(Mutant.named("stale-deadline")))
+        let kill = try #require(workload.run(budget: 300).kill)
+        var simulation = Simulation(workload.schedule(kill.seed, isBroken: true), stopsAtViolation: false)
         let outcome = simulation.run()
         #expect(outcome.violations.last?.oracle == .progress)
         #expect(outcome.duration == outcome.violations.last?.at)

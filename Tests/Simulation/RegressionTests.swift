@@ -31,8 +31,8 @@ struct RegressionTests {
     @Test("a mutant that another oracle notices passes, and a mutant that no oracle notices fails")
     func otherOracle() throws {
         let mutant = try #require(Mutant.named("stale-deadline"))
-        let kill = try #require(MutantHunt(mutant).run(budget: 300).kill)
-        let schedule = MutantHunt(mutant).schedule(kill.seed, isBroken: true)
+        let kill = try #require(MutantSearch(mutant).run(budget: 300).kill)
+        let schedule = MutantSearch(mutant).schedule(kill.seed, isBroken: true)
         #expect(Regression(schedule).replay() == .asExpected)
         #expect(
             Regression(schedule, noticedBy: [.overlap]).replay()

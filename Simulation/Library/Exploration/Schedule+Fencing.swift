@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Runs in which the foundations of fencing tokens fail again and again: those of the hunts for mutants, and those of
+// Runs in which the foundations of fencing tokens fail again and again: those of the workloads for mutants, and those of
 // the profile `fencing`.
 
 /// The faults in a run of the profile `fencing`.
@@ -23,7 +23,7 @@ enum FencingSimulation: Int, CaseIterable {
 
 extension Schedule {
     mutating func fence(as simulation: FencingSimulation) {
-        // As in a hunt, these runs add such faults themselves.
+        // As in a workload, these runs add such faults themselves.
         if simulation != .mixed { removeFaultsOfNumbers() }
         switch simulation {
         case .clientClocks: fence()

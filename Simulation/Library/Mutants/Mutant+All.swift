@@ -25,11 +25,11 @@ extension Mutant {
     /// A mutant whose engine lacks one of its safeguards. Its name is that of the defect.
     static func without(
         _ defect: Defect, _ summary: String, killedBy oracles: [Oracle],
-        hunt: @escaping @Sendable (inout Schedule) -> Void = { _ in }
+        workload: @escaping @Sendable (inout Schedule) -> Void = { _ in }
     ) -> Mutant {
         var mutant = Mutant(defect.rawValue, summary, killedBy: oracles)
         mutant.defect = defect
-        mutant.hunt = hunt
+        mutant.workload = workload
         return mutant
     }
 
@@ -37,28 +37,28 @@ extension Mutant {
         [
             without(
                 .majorityOfUnion, "while the list of nodes changes, more than half of all nodes count as a quorum",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.changeNodes() }),
+                killedBy: [.quorumMargin, .overlap], workload: { $0.changeNodes() }),
             without(
                 .quorumHalf, "half of the nodes count as a quorum", killedBy: [.quorumMargin, .overlap]),
             without(
                 .validityIgnoresElapsed, "the duration of the acquire is not subtracted from the validity",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.slowReplies() }),
+                killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
             without(
                 .startAfterReplies, "the start time is read after three quarters of the replies",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.slowReplies() }),
+                killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
             without(
                 .startALittleLate, "the start time is read after an eighth of the time until the replies",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.slowReplies() }),
+                killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
             without(
                 .noDrift, "clock drift is ignored", killedBy: [.quorumMargin, .overlap],
-                hunt: { $0.spreadClocks() }),
+                workload: { $0.spreadClocks() }),
             without(
                 .oneToken, "one token for all attempts of a request", killedBy: [.tokenReuse]),
             without(
                 .extensionWithoutQuorum, "one vote is enough for an extension", killedBy: [.quorumMargin, .overlap],
                 // The guard is off because it ends a lease whose key is gone from a needed node, even after such an
                 // extension.
-                hunt: {
+                workload: {
                     $0.cutHoldersOff()
                     $0.options.guardsClocks = false
                 }),
@@ -68,27 +68,27 @@ extension Mutant {
                 .releaseWhereGranted, "only nodes that granted get a release", killedBy: [.orphanKey]),
             without(
                 .noJitter, "the pause between attempts is not random", killedBy: [.livelock],
-                hunt: {
+                workload: {
                     // A wait queue would break the tie.
                     $0.options.stores = [.postgresql]
                     $0.splitVotes()
                 }),
             without(
                 .lapsedLeaseExtended, "an expired lease can be extended", killedBy: [.resurrection],
-                hunt: { $0.pauseHolders() }),
+                workload: { $0.pauseHolders() }),
             without(
-                .clockWatchOff, "clock jumps are not noticed", killedBy: [.clockGuard], hunt: { $0.jumpMajorities() }),
+                .clockWatchOff, "clock jumps are not noticed", killedBy: [.clockGuard], workload: { $0.jumpMajorities() }),
             without(
                 .lostKeyIgnored, "a key that is missing too early does not count as a clock jump",
-                killedBy: [.clockGuard], hunt: { $0.strobeBetweenLooks() }),
+                killedBy: [.clockGuard], workload: { $0.strobeBetweenLooks() }),
             without(
                 .jumpSparesVotes,
                 "the vote of a node still counts after its clock jump was detected during the attempt",
-                killedBy: [.clockGuard], hunt: { $0.jumpWhileAcquiring() }),
+                killedBy: [.clockGuard], workload: { $0.jumpWhileAcquiring() }),
             without(
                 .missingStillGuards, "a node that reported a missing key still counts as a guard",
                 killedBy: [.clockGuard],
-                hunt: { $0.strobeTheOnlyNodeInReach() }),
+                workload: { $0.strobeTheOnlyNodeInReach() }),
         ] + waitingMutants + quarantineMutants
     }
 
@@ -96,23 +96,23 @@ extension Mutant {
         [
             without(
                 .noCheckAfterSubscribing, "a release between the refusal and the subscription is missed",
-                killedBy: [.lostWakeUp, .liveness], hunt: { $0.waitInPeace() }),
+                killedBy: [.lostWakeUp, .liveness], workload: { $0.waitInPeace() }),
             without(
                 .noFallback, "a waiter without messages never tries again", killedBy: [.lostWakeUp, .liveness],
-                hunt: { $0.waitForForeigners() }),
+                workload: { $0.waitForForeigners() }),
             without(
                 .fallbackPolls, "a waiter without messages tries every 5 ms", killedBy: [.polling],
-                hunt: { $0.waitInPeace() }),
+                workload: { $0.waitInPeace() }),
             without(
                 .lastComeFirstServed, "within a process, the newest request is served first", killedBy: [.order],
-                hunt: { $0.options.workersPerClient = 4 }),
+                workload: { $0.options.workersPerClient = 4 }),
             without(
                 .overdueWaitersStay,
                 "a queued request that times out during another request's attempt gets no answer",
-                killedBy: [.answers], hunt: { $0.options.workersPerClient = 4 }),
+                killedBy: [.answers], workload: { $0.options.workersPerClient = 4 }),
             without(
                 .splitCountsAsHeld, "split votes count as a holder", killedBy: [.winner],
-                hunt: {
+                workload: {
                     $0.splitVotes(); ($0.options.wait, $0.options.nodes) = (0, 3)
                     ($0.options.clients, $0.options.twoSites, $0.options.jitter) = (4, false, $0.options.delay)
                 }),
@@ -121,10 +121,10 @@ extension Mutant {
 
     static func onNode(
         _ name: String, _ summary: String, killedBy oracles: [Oracle],
-        hunt: @escaping @Sendable (inout Schedule) -> Void = { _ in }, _ change: (inout StoredKeys.Defects) -> Void
+        workload: @escaping @Sendable (inout Schedule) -> Void = { _ in }, _ change: (inout StoredKeys.Defects) -> Void
     ) -> Mutant {
         var mutant = Mutant(name, summary, killedBy: oracles)
-        mutant.hunt = hunt
+        mutant.workload = workload
         change(&mutant.defects)
         return mutant
     }
@@ -145,7 +145,7 @@ extension Mutant {
                 { $0.setsOnExtension = true }),
             onNode(
                 "release-tells-nobody", "a release deletes the key and publishes nothing", killedBy: [.lostWakeUp],
-                hunt: { $0.waitInPeace() }, { $0.tellsNobody = true }),
+                workload: { $0.waitInPeace() }, { $0.tellsNobody = true }),
         ]
     }
 
@@ -160,7 +160,7 @@ extension Mutant {
         return mistakes.map { name, mistake, summary in
             var mutant = Mutant(name, summary, killedBy: [.quorumMargin, .overlap])
             mutant.rollout = mistake
-            mutant.hunt = { $0.changeNodes() }
+            mutant.workload = { $0.changeNodes() }
             return mutant
         }
     }
@@ -170,28 +170,28 @@ extension Mutant {
             "elapsed-from-wall-clock", "time is read from a clock that can be set",
             killedBy: [.quorumMargin, .overlap, .resurrection, .answers, .liveness])
         wall.clock = .wall
-        wall.hunt = { $0.setClientClocks() }
+        wall.workload = { $0.setClientClocks() }
         var blind = Mutant(
             "suspend-blind-clock", "the clock stops while the machine is suspended",
             killedBy: [.quorumMargin, .overlap])
         blind.clock = .blindToSuspend
-        blind.hunt = { $0.pauseHolders(.clientSuspend) }
+        blind.workload = { $0.pauseHolders(.clientSuspend) }
         var withoutWall = Mutant(
             "client-gain-ignored", "a gain of the wall clock on the boot clock is ignored",
             killedBy: [.clockGuard])
         withoutWall.clock = .withoutWall
-        withoutWall.hunt = { $0.stopHolders() }
+        withoutWall.workload = { $0.stopHolders() }
         var endless = Mutant(
             "maximum-hold-ignored", "a renewed lease ignores its maximum hold", killedBy: [.limits])
         endless.dropsMaximumHold = true
-        endless.hunt = {
+        endless.workload = {
             $0.options.maximumHolds = 1_000
             $0.options.autoRenewing = 1_000
         }
         var stubborn = Mutant(
             "maximum-attempts-ignored", "a request ignores its maximum of attempts", killedBy: [.limits])
         stubborn.dropsMaximumAttempts = true
-        stubborn.hunt = { $0.options.maximumAttempts = 1_000 }
+        stubborn.workload = { $0.options.maximumAttempts = 1_000 }
         return [wall, blind, withoutWall, endless, stubborn]
     }
 }

@@ -8,43 +8,43 @@ extension Mutant {
         return [
             without(
                 .quarantineOff, "a node that may have lost locks grants at once", killedBy: twoHolders,
-                hunt: { $0.repeatFault(.nodeKill) }),
+                workload: { $0.repeatFault(.nodeKill) }),
             without(
                 .quarantineTooShort, "the quarantine lasts for half of the maximum TTL", killedBy: twoHolders,
-                hunt: { $0.cutHolderOff(after: .nodeKill) }),
+                workload: { $0.cutHolderOff(after: .nodeKill) }),
             without(
                 .quarantineOmitsConfirmation, "the quarantine does not cover the last renewals of a deposed primary",
-                killedBy: twoHolders, hunt: { $0.deposeUnnoticed() }),
+                killedBy: twoHolders, workload: { $0.deposeUnnoticed() }),
             without(
                 .serversForgotten, "a client believes an uptime although it has used another server since",
-                killedBy: twoHolders, hunt: { $0.restartWithClockAhead() }),
+                killedBy: twoHolders, workload: { $0.restartWithClockAhead() }),
             without(
                 .promotionBelieved, "a new client takes a promoted replica for an old server", killedBy: twoHolders,
-                hunt: { $0.cutHolderOff(after: .nodeFailover, newRival: true) }),
+                workload: { $0.cutHolderOff(after: .nodeFailover, newRival: true) }),
             without(
                 .recordNotShared, "each process begins a quarantine of its own", killedBy: [.recovery, .liveness],
-                hunt: { $0.failOverUnderFleet() }),
+                workload: { $0.failOverUnderFleet() }),
             without(
                 .lostRecordIgnored, "a record that is gone begins no quarantine", killedBy: [.quarantine],
-                hunt: { $0.flushBetweenLocks() }),
+                workload: { $0.flushBetweenLocks() }),
             without(
                 .recordedTTLIgnored, "a client ignores the larger maximum TTL of others", killedBy: twoHolders,
-                hunt: { $0.disagreeOnMaximumTTL() }),
+                workload: { $0.disagreeOnMaximumTTL() }),
             without(
                 .withoutConfirmation, "an open connection counts for ever", killedBy: twoHolders,
-                hunt: { $0.repeatFault(.nodeDeposed) }),
+                workload: { $0.repeatFault(.nodeDeposed) }),
             without(
                 .renewalsQuarantined, "renewals do not count in a quarantine", killedBy: [.retention],
-                hunt: { $0.repeatFault(.nodeKill) }),
+                workload: { $0.repeatFault(.nodeKill) }),
             without(
                 .withoutReclaim, "a holder does not set a lost key again", killedBy: [.retention],
-                hunt: { $0.repeatFault(.nodeKill) }),
+                workload: { $0.repeatFault(.nodeKill) }),
             without(
                 .reclaimAnywhere, "a holder reclaims on a node that never had its key", killedBy: twoHolders,
-                hunt: { $0.restartTheNodeOfARival() }),
+                workload: { $0.restartTheNodeOfARival() }),
             without(
                 .reclaimWithoutLoss, "a holder reclaims a key that an operator has deleted", killedBy: [.repair],
-                hunt: { $0.breakLock(inQuarantine: false) }),
+                workload: { $0.breakLock(inQuarantine: false) }),
         ]
     }
 }

@@ -6,17 +6,17 @@ extension Mutant {
         [
             without(
                 .repairWinsExtension, "a repair counts as a vote for the current extension",
-                killedBy: [.quorumMargin, .overlap], hunt: { $0.silenceNodes() }),
+                killedBy: [.quorumMargin, .overlap], workload: { $0.silenceNodes() }),
             without(
                 .repairAfterLoss, "nodes are repaired for a lost lease", killedBy: [.repair],
-                hunt: {
+                workload: {
                     $0.silenceNodes()
                     // A holder that wakes up finds at the same time that the lease is over and that the repair is due.
                     $0.pauseHolders()
                 }),
             without(
                 .repairWhileFailing, "nodes are repaired although the last extension failed", killedBy: [.repair],
-                hunt: { $0.silenceNodes() }),
+                workload: { $0.silenceNodes() }),
             without(
                 .repairWithWholeTTL, "a repaired key gets the whole ttl instead of the remaining time",
                 killedBy: [.repair]),
@@ -25,10 +25,10 @@ extension Mutant {
                 killedBy: [.orphanKey]),
             without(
                 .staleDeadline, "the engine stays due for a risk that it has reported", killedBy: [.progress],
-                hunt: { $0.cutHoldersOff() }),
+                workload: { $0.cutHoldersOff() }),
             without(
                 .retryInThePast, "the next attempt is due before the failed one", killedBy: [.progress],
-                hunt: { $0.restartAllDuringJobs() }),
+                workload: { $0.restartAllDuringJobs() }),
             onNode(
                 "repair-replaces", "a repair overwrites another client's key", killedBy: [.ownership],
                 { $0.repairsOverOthers = true }),
@@ -38,7 +38,7 @@ extension Mutant {
     private static func longHolds(_ name: String, _ summary: String, _ defect: Defect? = nil) -> Mutant {
         var mutant = Mutant(name, summary, killedBy: [])
         mutant.defect = defect
-        mutant.hunt = { $0.restartInTurn() }
+        mutant.workload = { $0.restartInTurn() }
         return mutant
     }
 

@@ -8,89 +8,89 @@ extension Mutant {
         [
             without(
                 .minimumHoldIgnored, "a release deletes the keys though the minimum hold is not over",
-                killedBy: [.minimumHold], hunt: { $0.use(as: .kept) }),
+                killedBy: [.minimumHold], workload: { $0.use(as: .kept) }),
             without(
                 .completionRecordWithoutQuorum, "one node that remembers the work is enough", killedBy: [.once],
-                hunt: {
+                workload: {
                     $0.use(as: .kept)
                     $0.cutHoldersOff()
                 }),
             without(
                 .completionRecordLivesForTTL, "nodes remember the work for a ttl only", killedBy: [.once],
-                hunt: { $0.use(as: .kept) }),
+                workload: { $0.use(as: .kept) }),
             without(
                 .minimumHoldWithoutWork, "a holder that is stopped with its grant leaves the minimum hold",
                 killedBy: [.work],
-                hunt: { $0.use(as: .kept) }),
+                workload: { $0.use(as: .kept) }),
             without(
                 .interruptedIsDone, "work that stops half-way, because it is asked to, counts as done",
                 killedBy: [.work],
-                hunt: {
+                workload: {
                     $0.use(as: .kept)
                     $0.cutHoldersOff()
                 }),
             without(
                 .completionRecordSentOnce, "a completion record is given up if the nodes restart at the end of the work", killedBy: [.work],
-                hunt: { $0.restartAllDuringJobs() }),
+                workload: { $0.restartAllDuringJobs() }),
             without(
-                .nearestSlot, "a late start takes the next slot", killedBy: [.work], hunt: { $0.use(as: .kept) }),
+                .nearestSlot, "a late start takes the next slot", killedBy: [.work], workload: { $0.use(as: .kept) }),
             onNode(
                 "marks-over-others", "a node marks work as done for a client that has lost the lock", killedBy: [.once],
-                hunt: {
+                workload: {
                     $0.use(as: .kept)
                     $0.pauseHolders()
                 }, { $0.marksOverOthers = true }),
             onNode(
                 "readers-ignore-writers", "a node lets a reader in beside a writer", killedBy: [.overlap],
-                hunt: { $0.use(as: .shared) }, { $0.readersIgnoreWriters = true }),
+                workload: { $0.use(as: .shared) }, { $0.readersIgnoreWriters = true }),
             onNode(
                 "writers-ignore-readers", "a node lets a writer in beside readers", killedBy: [.overlap],
-                hunt: { $0.use(as: .shared) }, { $0.writersIgnoreReaders = true }),
+                workload: { $0.use(as: .shared) }, { $0.writersIgnoreReaders = true }),
             onNode(
                 "waiting-writers-are-passed", "a node lets new readers in while a writer waits", killedBy: [.passing],
-                hunt: { $0.readAllTheTime() }, { $0.readersPassWriters = true }),
+                workload: { $0.readAllTheTime() }, { $0.readersPassWriters = true }),
             without(
                 .orderOfLatestAttempt, "a request is ordered by its latest attempt, not by its arrival",
                 killedBy: [.overtaking],
-                hunt: { $0.waitInQueue(for: .plain) }),
+                workload: { $0.waitInQueue(for: .plain) }),
             without(
                 .entryOutlivesRequest, "a request that is cancelled keeps its entries in the queues", killedBy: [.idle],
-                hunt: {
+                workload: {
                     $0.waitInQueue(for: .plain)
                     $0.options.cancelled = 500
                 }),
             onNode(
                 "no-queue", "a node keeps no wait queue", killedBy: [.overtaking],
-                hunt: { $0.waitInQueue(for: .plain) },
+                workload: { $0.waitInQueue(for: .plain) },
                 { $0.keepsNoQueue = true }),
             onNode(
                 "nothing-is-reserved",
                 "a node leaves a free name to new clients, although a request for several is first",
-                killedBy: [.overtaking], hunt: { $0.waitInQueue(for: .several) }, { $0.reservesNothing = true }),
+                killedBy: [.overtaking], workload: { $0.waitInQueue(for: .several) }, { $0.reservesNothing = true }),
             onNode(
                 "next-reader-is-not-notified", "a node that lets a reader in does not notify the reader behind it",
-                killedBy: [.idle], hunt: { $0.waitInQueue(for: .shared) }, { $0.notifiesNoReader = true }),
+                killedBy: [.idle], workload: { $0.waitInQueue(for: .shared) }, { $0.notifiesNoReader = true }),
             onNode(
                 "permits-are-counted", "a node counts the holders of permits, and a quorum of any nodes will do",
-                killedBy: [.permits], hunt: { $0.use(as: .permits) }, { $0.countsPermits = true }),
+                killedBy: [.permits], workload: { $0.use(as: .permits) }, { $0.countsPermits = true }),
             onNode(
                 "permits-are-random-keys", "each permit is a key of its own, which is always free",
                 killedBy: [.permits],
-                hunt: { $0.use(as: .permits) }, { $0.permitsAreUnlimited = true }),
+                workload: { $0.use(as: .permits) }, { $0.permitsAreUnlimited = true }),
             onNode(
                 "rows-share-one-expiry", "an extension keeps the rows of dead holders alive",
-                killedBy: [.liveness, .livelock], hunt: { $0.abandonPermits() }, { $0.sharedHoldersShareExpiry = true }),
+                killedBy: [.liveness, .livelock], workload: { $0.abandonPermits() }, { $0.sharedHoldersShareExpiry = true }),
             onNode(
                 "first-name-is-checked", "a node that is asked for several names looks only whether the first is free",
-                killedBy: [.overlap], hunt: { $0.lockTogether() }, { $0.checksFirstName = true }),
+                killedBy: [.overlap], workload: { $0.lockTogether() }, { $0.checksFirstName = true }),
             onNode(
                 "first-name-is-set", "a node that grants several names sets only the first",
                 killedBy: [.overlap, .allOrNone],
-                hunt: { $0.lockTogether() }, { $0.setsFirstName = true }),
+                workload: { $0.lockTogether() }, { $0.setsFirstName = true }),
             onNode(
                 "first-name-is-extended", "an extension of several names raises only the expiry of the first",
                 killedBy: [.overlap],
-                hunt: {
+                workload: {
                     $0.lockTogether()
                     $0.options.autoRenewing = 1_000
                     $0.options.hold = $0.options.ttl * 3
@@ -98,13 +98,13 @@ extension Mutant {
             onNode(
                 "first-name-is-numbered", "a node compares and keeps the fencing number of the first name only",
                 killedBy: [.fencingOrder],
-                hunt: {
+                workload: {
                     $0.fence()
                     $0.lockTogether()
                 }, { $0.numbersFirstName = true }),
             onNode(
                 "free-names-are-kept", "a node that refuses several names sets those that are free",
-                killedBy: [.allOrNone], hunt: { $0.lockTogether() }, { $0.keepsFreeNames = true }),
+                killedBy: [.allOrNone], workload: { $0.lockTogether() }, { $0.keepsFreeNames = true }),
         ]
     }
 }

@@ -32,8 +32,8 @@ package struct Mutant: Sendable {
     var ignoresLateWrites = false
     /// The mistake with which the list of nodes is changed.
     var rollout: Rollout.Mistake?
-    /// Adapts the runs of the hunt, which start from the tolerated profile.
-    package var hunt: @Sendable (inout Schedule) -> Void = { _ in }
+    /// Adapts the runs of the workload, which start from the tolerated profile.
+    package var workload: @Sendable (inout Schedule) -> Void = { _ in }
 
     init(_ name: String, _ summary: String, killedBy oracles: [Oracle]) {
         self.name = name

@@ -47,24 +47,24 @@ extension Mutant {
             "timeout-from-decision", "a node timeout counts from the decision, and not from the write",
             killedBy: [.load])
         fromDecision.ignoresLateWrites = true
-        fromDecision.hunt = { $0.become("slow-turns") }
+        fromDecision.workload = { $0.become("slow-turns") }
         return [
             fromDecision,
             without(
                 .noInFlightLimit, "every command is sent at once, however many wait for the nodes", killedBy: [.load],
-                hunt: { $0.become("burst") }),
+                workload: { $0.become("burst") }),
             without(
                 .noSpreading, "leases that were acquired together extend together", killedBy: [.load],
-                hunt: { $0.become("many-leases") }),
+                workload: { $0.become("many-leases") }),
             without(
                 .acquiresFirst, "extensions wait behind acquires", killedBy: [.load],
-                hunt: { $0.become("extension-in-burst") }),
+                workload: { $0.become("extension-in-burst") }),
             without(
                 .extensionsFirst, "acquires wait behind all extensions, also those that have time", killedBy: [.load],
-                hunt: { $0.become("acquires-beside-leases") }),
+                workload: { $0.become("acquires-beside-leases") }),
             without(
                 .extensionsNeverUrgent, "extensions take turns with acquires until their leases are lost",
-                killedBy: [.load], hunt: { $0.become("urgent-extensions") }),
+                killedBy: [.load], workload: { $0.become("urgent-extensions") }),
         ]
     }
 }

@@ -1,5 +1,5 @@
 /// Searches for a seed whose run shows a mutant.
-package struct MutantHunt: Sendable {
+package struct MutantSearch: Sendable {
     package struct Result: Sendable {
         package var runs = 0
         package var kill: (oracle: Oracle, seed: UInt64)?
@@ -17,16 +17,16 @@ package struct MutantHunt: Sendable {
         // Mutants of fencing tokens add such faults themselves. In the runs of other mutants, these faults would
         // hide kills.
         schedule.removeFaultsOfNumbers()
-        // Settings of single clients would undo the settings of the hunt.
+        // Settings of single clients would undo the settings of the workload.
         schedule.options.clientSettings = []
         // A narrow in-flight limit would hide kills too, because it delays commands.
         schedule.options.inFlightLimit = 0
-        mutant.hunt(&schedule)
+        mutant.workload(&schedule)
         if isBroken { schedule.mutant = mutant.name }
         return schedule
     }
 
-    /// Hunts for the mutant. It counts as killed if one of its oracles fails without a broken assumption, and the same
+    /// Searches for the mutant. It counts as killed if one of its oracles fails without a broken assumption, and the same
     /// run holds with the right rule.
     package func run(budget: Int) -> Result {
         var result = Result()

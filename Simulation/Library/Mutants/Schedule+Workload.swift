@@ -1,6 +1,6 @@
 import RedlockCore
 
-// The runs of the hunts for mutants. All faults are tolerated ones, but more of those against which the rule
+// The runs of the workloads for mutants. All faults are tolerated ones, but more of those against which the rule
 // protects.
 
 extension Schedule {
