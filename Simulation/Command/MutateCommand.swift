@@ -11,7 +11,7 @@ enum MutateCommand {
         options: [
             .init("count", .text("N"), "number of mutations (420)"),
             .init("seed", .text("N"), "which sample of all mutations (0)"),
-            .init("values", "read the wrong variable, in place of the other changes"),
+            .init("values", "read the wrong variable, instead of the other changes"),
             .init("only", .text("TEXT"), "run only mutations with TEXT in their name; repeatable"),
             .init("again", "run only mutations that the last run has left, also if it was interrupted"),
             .init("tests-only", "do not build and run the simulator"),

@@ -39,7 +39,7 @@ struct MutationCheck: Sendable {
 
     /// Runs it without a mutation, to learn its time and what it reaches.
     ///
-    /// Returns its tests in place of a slow suite, because a suite goes on after a failure.
+    /// Returns its tests instead of a slow suite, because a suite goes on after a failure.
     func measured() throws -> [MutationCheck] {
         let folder = try TemporaryFolder()
         var check = self

@@ -166,7 +166,7 @@ extension Redlock.Configuration {
         public var certificate: String?
         /// A file with the key of ``certificate``, as PEM, without a passphrase.
         public var key: String?
-        /// The name that the certificates of servers must have, in place of the host of their URLs. Default nil.
+        /// The name that the certificates of servers must have, instead of the host of their URLs. Default nil.
         package var serverName: String?
         /// Whether to accept any certificate. Default false. If true, an attacker in the network can pose as a node.
         package var acceptsAnyCertificateUnsafely = false

@@ -54,7 +54,7 @@ extension LockKind where Held == Lease {
 
     /// An exclusive lock that keeps other clients out for a minimum time, even if it is released earlier.
     ///
-    /// The release leaves the rest of the time on the nodes in place of deleting the keys. So a job that several machines
+    /// The release leaves the rest of the time on the nodes instead of deleting the keys. So a job that several machines
     /// start at about the same time runs once, even if it takes a second and a clock is minutes late:
     ///
     /// ```swift

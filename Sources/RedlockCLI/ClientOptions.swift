@@ -7,13 +7,13 @@ enum ClientOptions {
     static let maximumTTL = Option("max-ttl", .text("TIME"), "highest TTL of any client (15s)").orVariable(
         "REDLOCK_MAX_TTL")
     static let options =
-        Nodes.options
+        NodeOptions.options
         + [
             maximumTTL,
             Option("quarantine", .text("on|off"), "off if nodes never lose locks (on)").orVariable(
                 "REDLOCK_QUARANTINE"),
             Option("node-timeout", .text("TIME"), "time for an answer (500ms)").orVariable("REDLOCK_NODE_TIMEOUT"),
-        ].under(Nodes.heading)
+        ].under(NodeOptions.heading)
     static let holder = Option("holder", .text("TEXT"), "name on the nodes, after host and process")
     /// Thirty years.
     static let forever = Duration.seconds(262_800 * 3_600)
@@ -26,9 +26,9 @@ enum ClientOptions {
             // A handshake takes several round trips.
             configuration.connectTimeout = min(max(configuration.connectTimeout, time * 4), .seconds(60))
         }
-        configuration.tls = try Nodes.tls(arguments)
+        configuration.tls = try NodeOptions.tls(arguments)
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
-        configuration.partitions = try Nodes.keySpaces(arguments).count
+        configuration.partitions = try NodeOptions.keySpaces(arguments).count
         configuration.quarantine = try quarantine(arguments)
         configuration.holder = arguments.value("holder").map { .process(adding: $0) } ?? .process
         return configuration

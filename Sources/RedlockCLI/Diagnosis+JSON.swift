@@ -21,8 +21,8 @@ extension Diagnosis {
         object.add("exit_code", Int(exitCode))
         object.add("quorum", quorum)
         object.add("voting", voting)
-        object.add("bears", bears)
-        object.add("spare_nodes", bearsMore)
+        object.add("tolerates", tolerates)
+        object.add("spare_nodes", toleratesMore)
         object.add("nodes", reports.map { $0.json(votes: votes($0.node)) })
         object.add("findings", findings.map(\.json))
         return object.text

@@ -53,9 +53,9 @@ struct DoctorArguments: Sendable {
         self.interval = arguments.has("watch") ? interval ?? .seconds(2) : nil
         self.expected = expected
         asJSON = arguments.has("json")
-        let urls = try Nodes.urls(arguments)
-        let tls = try Nodes.tls(arguments)
-        var keySpaces = try Nodes.keySpaces(arguments)
+        let urls = try NodeOptions.urls(arguments)
+        let tls = try NodeOptions.tls(arguments)
+        var keySpaces = try NodeOptions.keySpaces(arguments)
         let named = Set(resources.map { Partition(ofKey: $0.bytes, count: keySpaces.count) })
         guard named.count <= 1 else { throw UsageError("the resources are in several partitions; check one at a time") }
         if let partition = named.first { keySpaces = [keySpaces[partition.index]] }

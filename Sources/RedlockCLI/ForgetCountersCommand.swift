@@ -20,7 +20,7 @@ enum ForgetCountersCommand {
 
     static let subcommand = Subcommand(
         "forget-counters", summary: "deletes old fencing numbers; new tokens stay higher",
-        options: Nodes.options + [
+        options: NodeOptions.options + [
             .init("older-than", .text("TIME"), "least age of the numbers, 1h to 3650d; required"),
             .init("rate", .text("NUMBER"), "keys per second, 1000 to 1000000 (20000)"),
             .init("dry-run", "change nothing; print what would be deleted"),
@@ -42,12 +42,12 @@ enum ForgetCountersCommand {
         }
         let nanoseconds = Nanoseconds(age)
         var removal = NumberRemoval(cutoff: WallClock.microseconds - nanoseconds.count / 1_000, age: nanoseconds)
-        removal.keySpaces = try Nodes.keySpaces(arguments)
+        removal.keySpaces = try NodeOptions.keySpaces(arguments)
         removal.isDry = arguments.has("dry-run")
         removal.rate = try arguments.number("rate", rateLimits, otherwise: removal.rate)
         let addresses: [NodeAddress]
         do {
-            addresses = try NodeAddress.set(of: try Nodes.urls(arguments), tls: try Nodes.tls(arguments).settings)
+            addresses = try NodeAddress.set(of: try NodeOptions.urls(arguments), tls: try NodeOptions.tls(arguments).settings)
         } catch let error as NodeAddress.ParseError {
             throw UsageError("\(error)")
         }

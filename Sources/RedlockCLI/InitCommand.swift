@@ -22,7 +22,7 @@ enum InitCommand {
 
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         _ = try arguments.words(atMost: 0)
-        let (addresses, keySpaces) = (try RecordEditor.addresses(arguments), try Nodes.keySpaces(arguments))
+        let (addresses, keySpaces) = (try RecordEditor.addresses(arguments), try NodeOptions.keySpaces(arguments))
         let isDry = arguments.has("dry-run")
         let isComplete = await Task.detached {
             let hasTables = addresses.count { makeTable(at: $0, isDry: isDry) } == addresses.count

@@ -429,7 +429,7 @@ extension Job {
     /// Whether less than the grace period is left of the lock, so that the group could not handle a SIGTERM under it.
     private var isOutOfTime: Bool { validity() <= settings.grace && !settings.mayOutlastLock }
 
-    /// Kills a group that stops or is stopped, in place of ending it in order.
+    /// Kills a group that stops or is stopped, instead of ending it in order.
     private func killGroup() {
         guard hasWork() else { return }
         ending = ending ?? Ending(start: .now)

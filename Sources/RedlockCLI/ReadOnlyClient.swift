@@ -8,7 +8,7 @@ import RedlockRedis
 /// The client of subcommands that look at locks and acquire none.
 struct ReadOnlyClient {
     static let options: [Option] =
-        [Option("timeout", .text("TIME"), "how long to wait for a node (1s)")] + Nodes.options
+        [Option("timeout", .text("TIME"), "how long to wait for a node (1s)")] + NodeOptions.options
 
     private static let timeoutLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(60)
 
@@ -21,15 +21,15 @@ struct ReadOnlyClient {
         configuration.nodeTimeout = try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(1)
         configuration.connectTimeout = configuration.nodeTimeout
         configuration.keyPrefixBytes = arguments.bytes("key-prefix") ?? []
-        keySpaces = try Nodes.keySpaces(arguments)
+        keySpaces = try NodeOptions.keySpaces(arguments)
         (configuration.partitions, configuration.isReadOnly) = (keySpaces.count, true)
-        configuration.tls = try Nodes.tls(arguments)
+        configuration.tls = try NodeOptions.tls(arguments)
         // A key that it copies must not name it as the holder.
         configuration.holder = .anonymous
         // Nothing is decided by what a server is, or by its clock. So it is not asked again.
         configuration.clockGuard = false
         configuration.quarantine = .off
-        let urls = try Nodes.urls(arguments)
+        let urls = try NodeOptions.urls(arguments)
         redlock = try Redlock(nodes: urls, configuration: configuration)
         nodes = try NodeLists(urls, tls: configuration.tls.settings)
     }

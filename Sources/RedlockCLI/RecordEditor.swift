@@ -10,7 +10,7 @@ final class RecordEditor {
         let description: String
     }
 
-    static let options = Nodes.options
+    static let options = NodeOptions.options
 
     /// How long a node may take for each step.
     private static let timeout = Nanoseconds.seconds(10)
@@ -20,7 +20,7 @@ final class RecordEditor {
 
     static func addresses(_ arguments: Arguments) throws -> [NodeAddress] {
         do {
-            return try NodeAddress.set(of: try Nodes.urls(arguments), tls: try Nodes.tls(arguments).settings)
+            return try NodeAddress.set(of: try NodeOptions.urls(arguments), tls: try NodeOptions.tls(arguments).settings)
         } catch let error as NodeAddress.ParseError {
             throw UsageError("\(error)")
         }

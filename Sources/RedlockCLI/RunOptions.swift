@@ -97,7 +97,7 @@ struct RunOptions: Sendable {
         job = Job.Settings(
             command: command, grace: grace, mayOutlastLock: grace > margin,
             rest: isForever ? .ended : arguments.has("release-at-exit") ? .left : .awaited)
-        nodes = try Nodes.urls(arguments)
+        nodes = try NodeOptions.urls(arguments)
     }
 
     /// The kind by which others can hold the lock too; nil if it is exclusive.

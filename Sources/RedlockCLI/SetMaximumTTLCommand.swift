@@ -18,7 +18,7 @@ enum SetMaximumTTLCommand {
 
     private static func run(_ arguments: Arguments) async throws -> Int32 {
         _ = try arguments.words(atMost: 0)
-        let (addresses, keySpaces) = (try RecordEditor.addresses(arguments), try Nodes.keySpaces(arguments))
+        let (addresses, keySpaces) = (try RecordEditor.addresses(arguments), try NodeOptions.keySpaces(arguments))
         let ttl = try ClientOptions.ttlLimits(arguments).upperBound
         let changed = await Task.detached {
             addresses.count { address in

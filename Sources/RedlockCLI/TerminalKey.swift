@@ -8,7 +8,7 @@ struct TerminalKey: Sendable {
     @MainThread static var unhandled: TerminalKey?
 
     let number: Int32
-    /// Whether only the command's group got the signal, because it had the terminal in place of this program's group.
+    /// Whether only the command's group got the signal, because it had the terminal instead of this program's group.
     let missedThisGroup: Bool
 
     /// Makes the program die of the signal at its end, if it is the first key.

@@ -119,7 +119,7 @@ enum TicketCommands {
     ) async throws -> Int32 {
         let log = EventLog(format: .quiet)
         do {
-            let redlock = try log.client(of: try Nodes.urls(arguments), configuration)
+            let redlock = try log.client(of: try NodeOptions.urls(arguments), configuration)
             return try await redlock.shuttingDown { try await body(redlock, log) }
         } catch let error as RedlockError {
             guard error.code != .invalidArgument else { throw UsageError(EventLog.words(error.message)) }

@@ -28,7 +28,7 @@ struct EtcdScript: Sendable {
     var request: (@Sendable (Context) -> JSON)?
     /// Reads the result of the transaction, and the server's clock in seconds since 1970.
     var outcome: @Sendable (_ result: JSON, _ date: Int64) -> Outcome
-    /// Nil if this is done in place of a command.
+    /// Nil if this is done instead of a command.
     private(set) var command: Command?
 
     var isAcquire: Bool { command?.isAcquire == true }

@@ -2,7 +2,7 @@ internal import RedlockPlatform
 
 /// Address and credentials of a node, from a URL: `redis://[[user]:password@]host[:port][/database]`, the same with
 /// `rediss://` and options for TLS, `unix://[[user]:password@]/path[?db=database]`, or the URL of a ``Topology`` or of another ``Store``.
-/// Each may have the option `password-file` in place of a password.
+/// Each may have the option `password-file` instead of a password.
 package struct NodeAddress: Hashable, Sendable {
     package enum Endpoint: Hashable, Sendable {
         case tcp(host: String, port: UInt16)

@@ -23,7 +23,7 @@ final class SQLPoller {
     private var isReading = false
     private var nextRead: Int64 = 0
 
-    /// - Parameter handler: Gets the events of the link, with pushes in place of the answers.
+    /// - Parameter handler: Gets the events of the link, with pushes instead of the answers.
     init(handler: @escaping (LinkEvent) -> Void) {
         self.handler = handler
     }

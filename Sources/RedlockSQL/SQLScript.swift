@@ -159,7 +159,7 @@ extension SQLScript {
 }
 
 extension LinkEvent {
-    /// The event with pushes in place of the answers to subscriptions.
+    /// The event with pushes instead of the answers to subscriptions.
     var ofListener: LinkEvent {
         guard case .answers(let answers) = self else { return self }
         return .pushes(

@@ -54,7 +54,7 @@ struct Bench: Sendable {
             nodes: site.urls.count, ownNodes: site.cluster != nil, rounds: options.rounds, seconds: options.time.seconds
         )
         var loads: [Load: [RoundResult]] = [:]
-        var contended: [Contention.Place: [ContendedRound]] = [:]
+        var contended: [ContendedLock.Place: [ContendedRound]] = [:]
         var memory: [MemoryFigures] = []
         var singles: [Single: [Figures]] = [:]
         var kinds: [KindLoads.Load: [RoundResult]] = [:]
@@ -72,7 +72,7 @@ struct Bench: Sendable {
                         singles[single, default: []].append(figures)
                     }
                 case .contended:
-                    for place in Contention.Place.allCases {
+                    for place in ContendedLock.Place.allCases {
                         progress("\(prefix): \(options.contenders) contenders in \(place.words)")
                         contended[place, default: []].append(try await contend(place))
                     }
@@ -135,7 +135,7 @@ struct Bench: Sendable {
                 }
             }
         }
-        report.contended = Contention.Place.allCases.compactMap { contended[$0].map(ContendedRound.summary) }
+        report.contended = ContendedLock.Place.allCases.compactMap { contended[$0].map(ContendedRound.summary) }
         report.kinds = callers(of: .modes).flatMap { callers in
             KindOfLoad.allCases.compactMap { kind in
                 kinds[KindLoads.Load(kind: kind, callers: callers)].map {
@@ -293,13 +293,13 @@ extension Bench {
 
 extension Bench {
     private struct ContendedRound {
-        var figures: ContentionFigures
-        var uncontended: ContentionFigures
+        var figures: ContendedLockFigures
+        var uncontended: ContendedLockFigures
         var cycle: Double
 
         static func summary(_ rounds: [ContendedRound]) -> BenchReport.Contended {
             BenchReport.Contended(
-                figures: ContentionFigures(medianOf: rounds.map(\.figures)),
+                figures: ContendedLockFigures(medianOf: rounds.map(\.figures)),
                 uncontendedCycle: rounds.map(\.cycle).median,
                 releaseToGrantInCycles: rounds.map { $0.figures.releaseToGrantMedian / $0.cycle }.median,
                 commandsToUncontended: rounds.map {
@@ -308,14 +308,14 @@ extension Bench {
         }
     }
 
-    private func contend(_ place: Contention.Place) async throws -> ContendedRound {
+    private func contend(_ place: ContendedLock.Place) async throws -> ContendedRound {
         try Task.checkCancellation()
         let cycle = try await withRedlock(site.urls) {
             try await LibraryLoad(redlock: $0, keyPrefix: site.keyPrefix).run(callers: 1, for: options.time / 2)
         }
         let resource = "\(site.keyPrefix)contended"
-        func contention(_ contenders: Int, _ time: Duration) -> Contention {
-            Contention(nodes: site.urls, resource: resource, contenders: contenders, time: time)
+        func contention(_ contenders: Int, _ time: Duration) -> ContendedLock {
+            ContendedLock(nodes: site.urls, resource: resource, contenders: contenders, time: time)
         }
         let alone = try await contention(1, options.time / 2).run(.oneProcess)
         // Run longer with contenders: if they poll, a handover takes a tenth of a second.

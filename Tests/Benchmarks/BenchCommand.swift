@@ -28,8 +28,8 @@ enum BenchCommand {
     static func main() async throws {
         let words = Array([[UInt8]](of: CommandLine.self).dropFirst())
         // The bench starts itself with this word. It is not for users.
-        if words.first == [UInt8](Contention.contenderCommand.utf8) {
-            exit(await Task.detached { await Contention.contenderMain() }.value)
+        if words.first == [UInt8](ContendedLock.contenderCommand.utf8) {
+            exit(await Task.detached { await ContendedLock.contenderMain() }.value)
         }
         let bench = Subcommand(
             "bench", summary: "measures the lock, and bare commands for comparison", options: options,

@@ -30,7 +30,7 @@ struct BenchReport: Sendable {
     }
 
     struct Contended: Sendable {
-        var figures: ContentionFigures
+        var figures: ContendedLockFigures
         /// The time of a cycle of a single caller, in microseconds.
         var uncontendedCycle: Double
         /// Medians over the rounds.

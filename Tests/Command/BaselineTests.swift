@@ -16,7 +16,7 @@ import Testing
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// The bytes of a command, with zeros in place of the token.
+    /// The bytes of a command, with zeros instead of the token.
     private func text(_ words: [String]) -> String {
         let digits = String(repeating: "0", count: 40)
         return String(

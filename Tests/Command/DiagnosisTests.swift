@@ -53,7 +53,7 @@ struct DiagnosisTests {
         let lists = [NodeSet(first: 3), new]
         #expect(Self.diagnose(7, lists: lists).summary == "3 nodes, quorum 2 | 5 nodes, quorum 3: tolerates 1 failure")
         let poor = Self.diagnose(7, down: 1, lists: lists)
-        #expect(poor.verdict == .warnings && poor.bearsMore == 0)
+        #expect(poor.verdict == .warnings && poor.toleratesMore == 0)
         #expect(poor.findings.contains { $0.seen == "every vote of the old list is needed: there is no spare node" })
         let none = Self.diagnose(7, down: 2, lists: lists)
         #expect(none.verdict == .noQuorum)
@@ -125,7 +125,7 @@ struct DiagnosisTests {
                 answers.server["uptime_in_seconds"] = "0"
             }
         }
-        #expect(diagnosis.voting == 3 && diagnosis.bearsMore == 0)
+        #expect(diagnosis.voting == 3 && diagnosis.toleratesMore == 0)
         #expect(!diagnosis.votes("node0") && !diagnosis.votes("node1") && diagnosis.votes("node2"))
     }
 

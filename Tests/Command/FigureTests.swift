@@ -58,13 +58,13 @@ struct FigureTests {
     @Test("A handover lasts from a release to the next owner's grant; a second grant to the same owner is not one")
     func handovers() {
         let holdings = [
-            Contention.Holding(contender: 0, asked: 0, granted: 1_000, released: 2_000),
-            Contention.Holding(contender: 1, asked: 0, granted: 5_000, released: 6_000),
-            Contention.Holding(contender: 1, asked: 0, granted: 7_000, released: 8_000),
+            ContendedLock.Holding(contender: 0, asked: 0, granted: 1_000, released: 2_000),
+            ContendedLock.Holding(contender: 1, asked: 0, granted: 5_000, released: 6_000),
+            ContendedLock.Holding(contender: 1, asked: 0, granted: 7_000, released: 8_000),
         ]
-        let figures = ContentionFigures(
+        let figures = ContendedLockFigures(
             place: .oneProcess, contenders: 2,
-            Contention.Outcome(holdings: holdings.reversed(), seconds: 1, commands: 60))
+            ContendedLock.Outcome(holdings: holdings.reversed(), seconds: 1, commands: 60))
         #expect(figures.changes == 1)
         #expect(figures.releaseToGrantMedian == 3)
         #expect(figures.acquisitions == 3)
@@ -74,13 +74,13 @@ struct FigureTests {
 
     @Test("A grant is out of order if it passes a request that came more than one hold earlier")
     func order() {
-        let hold = Contention.work.nanoseconds
+        let hold = ContendedLock.work.nanoseconds
         let holdings = [hold + 1, hold, 0, 9 * hold].enumerated().map { index, asked in
             let granted = Int64(10 + index) * hold
-            return Contention.Holding(contender: index, asked: asked, granted: granted, released: granted + hold)
+            return ContendedLock.Holding(contender: index, asked: asked, granted: granted, released: granted + hold)
         }
-        let outcome = Contention.Outcome(holdings: holdings, seconds: 1, commands: 0)
-        #expect(ContentionFigures(place: .oneProcess, contenders: 4, outcome).inOrder == 0.75)
+        let outcome = ContendedLock.Outcome(holdings: holdings, seconds: 1, commands: 0)
+        #expect(ContendedLockFigures(place: .oneProcess, contenders: 4, outcome).inOrder == 0.75)
     }
 }
 

@@ -18,7 +18,7 @@ import Testing
 struct EtcdTests {
     private static let ttl = Duration.seconds(60)
 
-    /// What the node says in place of a lock.
+    /// What the node says instead of a lock.
     private static func refusal(of redlock: Redlock, ttl: Duration = ttl) async -> String {
         do {
             await (try redlock.acquire("resource", ttl: ttl, autoRenew: false)).release()

@@ -93,7 +93,7 @@ struct FencingTests {
         #expect(
             details.contains(
                 "FENCING the key of the number holds no whole number below 6755399441055744. "
-                    + "Mend it: redlock doctor --resource"))
+                    + "Fix it: redlock doctor --resource"))
         #expect(details.contains { $0.hasPrefix("FENCING the key of the number: WRONGTYPE") })
         await redlock.shutdown()
         #expect(!cluster.hasKey("r"))

@@ -2,7 +2,7 @@ import RedlockHost
 import RedlockServers
 import Testing
 
-/// Runs the command lines of the pages, by a shell in place of cron, systemd and Kubernetes. `.ci/container` runs
+/// Runs the command lines of the pages, by a shell instead of cron, systemd and Kubernetes. `.ci/container` runs
 /// them under cron and systemd, and in the image.
 @Suite("Scheduled jobs that people paste")
 struct PastedJobTests {

@@ -428,7 +428,7 @@ struct SQLFailureTests {
     }
 
     @Test(
-        "A table that could not keep a lock is refused with the statement that mends it", arguments: SQLStore.allCases)
+        "A table that could not keep a lock is refused with the statement that fixes it", arguments: SQLStore.allCases)
     func tables(on store: SQLStore) async throws {
         let server = try await store.start()
         let drop = "ALTER TABLE redlock DROP " + store(postgreSQL: "CONSTRAINT redlock_pkey", mariaDB: "PRIMARY KEY")
@@ -446,11 +446,11 @@ struct SQLFailureTests {
             ])
         let connected = try Redlock.patient([server.url])
         #expect(await connected.answer() == "granted")
-        for (change, mend) in [(drop, add)] + others {
+        for (change, fix) in [(drop, add)] + others {
             try server.administrate(change)
-            #expect(try await Redlock.firstAnswer(of: server.url).contains(mend))
-            if mend == add { #expect(await connected.answer().contains(add), "also between two looks") }
-            try server.administrate(mend)
+            #expect(try await Redlock.firstAnswer(of: server.url).contains(fix))
+            if fix == add { #expect(await connected.answer().contains(add), "also between two looks") }
+            try server.administrate(fix)
         }
         await connected.shutdown()
         try server.administrate("\(drop), ADD PRIMARY KEY (resource, token)")

@@ -1,7 +1,7 @@
 // Where a line can read the wrong variable. If a guess is wrong, the compiler refuses it, and the mutation is left out.
 
 extension Mutation {
-    /// All mutations that put one value in place of another of its type, in the order of the files and their lines.
+    /// All mutations that put one value instead of another of its type, in the order of the files and their lines.
     package static func wrongValues(in texts: [(file: String, text: String)]) -> [Mutation] {
         let names = TypedNames(texts.map(\.text))
         return texts.flatMap { wrongValues(in: $0.text, file: $0.file, names) }

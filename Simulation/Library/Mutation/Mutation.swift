@@ -5,15 +5,15 @@
 /// Harrold 1993).
 package struct Mutation: Hashable, Sendable {
     package enum Change: Hashable, Sendable {
-        /// One operator in place of another.
+        /// One operator instead of another.
         case operation(String, to: String)
-        /// `max` in place of `min`, or the reverse.
+        /// `max` instead of `min`, or the reverse.
         case extreme(String, to: String)
         /// A condition of `if` or `guard` always has this value.
         case condition(Bool)
         /// A whole number is greater by one.
         case number
-        /// `false` in place of `true`, or the reverse.
+        /// `false` instead of `true`, or the reverse.
         case truth
         /// A call or an assignment is left out.
         case dropped

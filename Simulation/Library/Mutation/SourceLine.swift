@@ -3,7 +3,7 @@ struct SourceLine {
     /// Counted from 1.
     let number: Int
     let bytes: [UInt8]
-    /// The bytes, with quotes in place of the text of strings.
+    /// The bytes, with quotes instead of the text of strings.
     let masked: [UInt8]
     /// The columns without the indentation and the comment.
     let code: Range<Int>

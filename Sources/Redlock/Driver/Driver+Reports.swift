@@ -16,10 +16,10 @@ extension Driver {
     }
 
     func event(_ kind: Redlock.Event.Kind, about lock: LockID) -> Redlock.Event? {
-        guard let client = clients[lock] else { return nil }
+        guard let recipient = callers[lock] else { return nil }
         var event = Redlock.Event(kind: kind)
-        (event.resource, event.request) = (client.resource, client.number)
-        event.lease = client.lease.map { Lease.id(of: $0.ownerID) }
+        (event.resource, event.request) = (recipient.resource, recipient.number)
+        event.lease = recipient.lease.map { Lease.id(of: $0.ownerID) }
         return event
     }
 
@@ -76,7 +76,7 @@ extension Driver {
             event?.remaining = until(validUntil)
         case .notExtended(let lock, let refusal):
             event = about(.notExtended, lock, refusal.votes, after: refusal.pause)
-            event?.remaining = clients[lock]?.lease.map { until($0.validUntil) }
+            event?.remaining = callers[lock]?.lease.map { until($0.validUntil) }
             event?.reason = refusal.message
             event?.code = refusal.reason.code
         case .repaired(let lock, let node):

@@ -72,7 +72,7 @@ final class Driver: @unchecked Sendable {
     private let links: any NodeLinks
     private let confirmations: (any NodeLinks)?
     private var core: DriverCore
-    private(set) var clients = Clients()
+    private(set) var callers = Callers()
     /// The callers of acquires and releases that the current batch has answered. They are resumed at its end.
     private var answered: [Suspension] = []
     private var extensions: [ExtensionID: Extension] = [:]
@@ -89,7 +89,7 @@ final class Driver: @unchecked Sendable {
     private var isStarted = false
     private var hasRequests = false
     private var isClosed = false
-    private var pauses = Pauses()
+    private var pauses = PauseTimers()
     private var progress = ProgressWatch()
     /// When the timer input of this turn began; nil if the turn has none.
     private var timerTime: Instant?
@@ -243,7 +243,7 @@ extension Driver {
         let failure: RedlockError
         switch request.begin(as: { core.engine.newLock() }) {
         case .begun(let lock):
-            clients.insert(request, of: resource, as: lock)
+            callers.insert(request, of: resource, as: lock)
             return lock
         case .cancelled:
             failure = error(Refusal(reason: .cancelled, attempts: 0, votes: []), resource)
@@ -373,15 +373,15 @@ extension Driver {
         case .granted(let lock, let grant):
             guard let ownerID = core.ownerID(of: lock) else { return }
             let state = LeaseState(ownerID, validUntil: grant.validUntil)
-            let request = clients.replaceRequest(of: lock, by: state)
+            let request = callers.replaceRequest(of: lock, by: state)
             if let caller = request?.finish(.success(Granted(lock, grant, state))) { answered.append(caller) }
         case .refused(let lock, let refusal):
-            guard let client = clients.remove(lock) else { return }
-            if let caller = client.request?.finish(.failure(error(refusal, client.resource))) {
+            guard let recipient = callers.remove(lock) else { return }
+            if let caller = recipient.request?.finish(.failure(error(refusal, recipient.resource))) {
                 answered.append(caller)
             }
         case .extended(let lock, let validUntil, let callers):
-            clients.lease(of: lock)?.extended(until: validUntil)
+            callers.lease(of: lock)?.extended(until: validUntil)
             for caller in callers {
                 extensions.removeValue(forKey: caller)?.caller.answer(.success(validUntil))
             }
@@ -394,25 +394,25 @@ extension Driver {
                 call.caller.answer(.failure(error))
             }
         case .doubted(let lock, let validUntil):
-            clients.lease(of: lock)?.doubted(until: validUntil, at: clock.now())
+            callers.lease(of: lock)?.doubted(until: validUntil, at: clock.now())
         case .atRisk(let lock, _):
-            clients.lease(of: lock)?.risk(true)
+            callers.lease(of: lock)?.risk(true)
         case .recovered(let lock, _):
-            clients.lease(of: lock)?.risk(false)
+            callers.lease(of: lock)?.risk(false)
         case .lost(let lock, let loss), .foundGone(let lock, let loss):
-            guard let client = clients[lock] else { return }
-            client.lease?.lost(
+            guard let recipient = callers[lock] else { return }
+            recipient.lease?.lost(
                 RedlockError(
-                    .lost, loss.message, resource: client.resource, votes: votes(loss.votes, after: loss.pause)))
+                    .lost, loss.message, resource: recipient.resource, votes: votes(loss.votes, after: loss.pause)))
         case .stepsDown(let lock):
-            guard let client = clients[lock] else { return }
-            client.lease?.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: client.resource))
+            guard let recipient = callers[lock] else { return }
+            recipient.lease?.stepDown(RedlockError(.lost, RedlockError.steppingDown, resource: recipient.resource))
         case .remembered(let lock, let nodes, let isQuorum):
-            clients.lease(of: lock)?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
+            callers.lease(of: lock)?.withLock { $0.remembered = (UInt8(nodes.count), isQuorum) }
         case .released(let lock):
-            if let caller = clients.remove(lock)?.lease?.released() { answered.append(caller) }
+            if let caller = callers.remove(lock)?.lease?.released() { answered.append(caller) }
         case .detached(let lock, let isForgotten):
-            if isForgotten { clients.remove(lock)?.lease?.released()?.resume() }
+            if isForgotten { callers.remove(lock)?.lease?.released()?.resume() }
             detaching.removeValue(forKey: lock)?.answer(isForgotten)
         case .adminAnswered(let id, let answers):
             adminRequests.removeValue(forKey: id)?.answer(answers)

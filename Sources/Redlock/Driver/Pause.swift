@@ -21,7 +21,7 @@ final class Pause: Sendable {
 }
 
 /// The pauses that a driver times.
-struct Pauses {
+struct PauseTimers {
     private var running = Agenda<Pause>()
     private var isShutDown = false
 

@@ -66,9 +66,9 @@ package struct Diagnosis: Sendable {
     package var voting: Int { voters.count }
 
     /// The number of nodes that may fail if all nodes are well.
-    package var bears: Int { needed.spare(among: NodeSet(first: reports.count)) }
+    package var tolerates: Int { needed.spare(among: NodeSet(first: reports.count)) }
     /// The number of nodes that may fail now.
-    package var bearsMore: Int { needed.spare(among: votingNodes) }
+    package var toleratesMore: Int { needed.spare(among: votingNodes) }
 
     /// The verdict on the set in one line.
     package var summary: String {
@@ -80,9 +80,9 @@ package struct Diagnosis: Sendable {
             let few = voting == 0 ? "none can vote" : "only \(voting) can vote"
             return "\(set): \(few), so nobody can acquire a lock"
         }
-        let tolerates = "tolerates \(bears == 0 ? "no failure" : bears == 1 ? "1 failure" : "\(bears) failures")"
+        let tolerates = "tolerates \(tolerates == 0 ? "no failure" : tolerates == 1 ? "1 failure" : "\(tolerates) failures")"
         guard silent > 0 else { return "\(set): \(tolerates)" }
-        let more = bearsMore == 0 ? "no more" : "\(bearsMore) more"
+        let more = toleratesMore == 0 ? "no more" : "\(toleratesMore) more"
         return "\(set): \(tolerates); \(silent) cannot vote now, so it tolerates \(more)"
     }
 }

@@ -27,7 +27,7 @@ package enum Verb: Hashable, Sendable {
     }
 }
 
-/// What a release leaves on a node in place of the lock. It keeps other clients out for a time.
+/// What a release leaves on a node instead of the lock. It keeps other clients out for a time.
 package enum KeptKey: Hashable, Sendable {
     case nothing
     /// The lock itself, for the rest of a minimum hold.

@@ -143,7 +143,7 @@ extension Requests {
         }
     }
 
-    /// Gives the completion record to the nodes that an attempt asked, in place of its release: some may have lost it, or be new.
+    /// Gives the completion record to the nodes that an attempt asked, instead of its release: some may have lost it, or be new.
     /// Returns false if too few nodes have confirmed it.
     func spreadCompletionRecord(_ index: Int, _ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
         guard let attempt = locks[index].attempt, case let permanentRefusals = attempt.remarks.permanentRefusals,

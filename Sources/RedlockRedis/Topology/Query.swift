@@ -46,7 +46,7 @@ final class Query {
 
     func close() { socket.close() }
 
-    /// Gives the reason why signing in has failed in place of NOAUTH.
+    /// Gives the reason why signing in has failed instead of NOAUTH.
     private func explained(_ reply: Reply, by first: Reply) -> Reply {
         guard case .error(var text) = reply else { return reply }
         if text.hasPrefix("NOAUTH"), case .error(let cause) = first { text = cause }

@@ -6,7 +6,7 @@ internal import RedlockCore
 /// advisory lock on the number of the channel. Others find out by trying to get that lock. That is cheap, whereas `pg_locks` copies
 /// every lock of the server.
 package struct PostgreSQLChannel {
-    /// The number that a subscriber locks in place of all channels beyond ``PostgreSQLSubscriptions/counted``.
+    /// The number that a subscriber locks instead of all channels beyond ``PostgreSQLSubscriptions/counted``.
     static let anyChannel = Int64(bitPattern: "redlock: any channel".utf8.digest)
 
     package let number: Int64

@@ -176,7 +176,7 @@ import Testing
         let error = Answer.failed(
             .other,
             "FENCING the key of the number holds no whole number below 6755399441055744. "
-                + "Mend it: redlock doctor --resource")
+                + "Fix it: redlock doctor --resource")
         #expect(acquire(cluster, 100) == error)
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
         cluster.nodes[0].command("SET", "k", "0000000000000000000000000000000100000000")

@@ -5,7 +5,7 @@ import Testing
 @testable import RedlockSQL
 
 /// How releases are noticed on a store that tells nobody of them.
-@Suite("Reading keys again and again in place of messages")
+@Suite("Reading keys again and again instead of messages")
 struct SQLPollerTests {
     private final class Pushes {
         var all: [Push] = []

@@ -2,7 +2,7 @@ import Redlock
 
 /// Several contenders for one resource, each of which holds it for a millisecond. Measures the cost of a handover,
 /// and the share of each contender.
-struct Contention: Sendable {
+struct ContendedLock: Sendable {
     let nodes: [String]
     let resource: String
     let contenders: Int
@@ -36,13 +36,13 @@ struct Contention: Sendable {
         var commands: Int
     }
 
-    func run(_ place: Place) async throws -> ContentionFigures {
+    func run(_ place: Place) async throws -> ContendedLockFigures {
         let outcome =
             switch place {
             case .oneProcess: try await inOneProcess()
             case .processes: try await inProcesses()
             }
-        return ContentionFigures(place: place, contenders: contenders, outcome)
+        return ContendedLockFigures(place: place, contenders: contenders, outcome)
     }
 
     private func inOneProcess() async throws -> Outcome {
@@ -98,8 +98,8 @@ struct Contention: Sendable {
 }
 
 /// The figures of a measurement of contention.
-struct ContentionFigures: Sendable {
-    var place: Contention.Place
+struct ContendedLockFigures: Sendable {
+    var place: ContendedLock.Place
     var contenders: Int
     var handoffsPerSecond: Double
     /// The time from one contender's call of release to the next contender's lease, in microseconds. Only changes of
@@ -116,14 +116,14 @@ struct ContentionFigures: Sendable {
     /// The commands of all contenders to all nodes.
     var commandsPerAcquisition: Double
 
-    init(place: Contention.Place, contenders: Int, _ outcome: Contention.Outcome) {
+    init(place: ContendedLock.Place, contenders: Int, _ outcome: ContendedLock.Outcome) {
         self.place = place
         self.contenders = contenders
         let holdings = outcome.holdings
         let grants = holdings.sorted { $0.granted < $1.granted }
         var (earliest, passing) = (Int64.max, 0)
         for holding in grants.reversed() {
-            if holding.asked - Contention.work.nanoseconds > earliest { passing += 1 }
+            if holding.asked - ContendedLock.work.nanoseconds > earliest { passing += 1 }
             earliest = min(earliest, holding.asked)
         }
         inOrder = 1 - Double(passing) / Double(max(grants.count, 1))
@@ -141,8 +141,8 @@ struct ContentionFigures: Sendable {
         commandsPerAcquisition = holdings.isEmpty ? 0 : Double(outcome.commands) / Double(holdings.count)
     }
 
-    init(medianOf rounds: [ContentionFigures]) {
-        func middle(_ figure: (ContentionFigures) -> Double) -> Double { rounds.map(figure).median }
+    init(medianOf rounds: [ContendedLockFigures]) {
+        func middle(_ figure: (ContendedLockFigures) -> Double) -> Double { rounds.map(figure).median }
         place = rounds[0].place
         contenders = rounds[0].contenders
         changes = rounds.reduce(0) { $0 + $1.changes }

@@ -5,7 +5,7 @@ import RedlockPlatform
 import RedlockRedis
 
 /// The nodes of a subcommand, from options or from the environment.
-package enum Nodes {
+package enum NodeOptions {
     static let variable = "REDLOCK_NODES"
 
     /// The settings that say where the locks are.

@@ -6,7 +6,7 @@ import RedlockPlatform
 // Contenders in processes of their own: this program again, as `redlock-bench bench-contender`. A contender reads its task
 // from standard input, including the nodes and passwords, and writes its results to standard output.
 
-extension Contention {
+extension ContendedLock {
     /// The subcommand that starts a contender. It is not for users.
     static let contenderCommand = "bench-contender"
 
@@ -58,7 +58,7 @@ extension Contention {
             await (try redlock.acquire(warmUp, ttl: ttl, waitingUpTo: LibraryLoad.wait, autoRenew: false)).release()
             put("ready")
             guard let end = StandardInput.line().flatMap({ Int64($0) }) else { return 1 }
-            let contention = Contention(nodes: nodes, resource: resource, contenders: 1, time: .zero)
+            let contention = ContendedLock(nodes: nodes, resource: resource, contenders: 1, time: .zero)
             let before = await redlock.commandsSent
             let holdings = try await contention.contend(redlock, as: 0, until: end)
             put("commands \(await redlock.commandsSent - before)")
@@ -90,7 +90,7 @@ private final class Child: Sendable {
         let (childEnd, ownEnd) = try socketPair()
         defer { close(childEnd) }
         process = try ChildProcess(
-            ["/proc/self/exe", Contention.contenderCommand], input: childEnd, output: childEnd, errors: STDERR_FILENO)
+            ["/proc/self/exe", ContendedLock.contenderCommand], input: childEnd, output: childEnd, errors: STDERR_FILENO)
         socket = ownEnd
     }
 

@@ -1,7 +1,7 @@
 internal import RedlockCore
 
 /// The recipient of the answers about a lock: the request until the lock is granted, and then the lease.
-struct Client {
+struct Caller {
     fileprivate enum Recipient {
         case request(LockRequest)
         case lease(LeaseState)
@@ -17,41 +17,41 @@ struct Client {
 }
 
 /// The clients of all locks, by the locks' indices.
-struct Clients {
+struct Callers {
     private struct Entry {
         /// That of the client's lock.
         var generation: UInt32 = 0
-        var client: Client?
+        var recipient: Caller?
     }
 
     private var entries: [Entry] = []
     private var count = 0
 
-    subscript(_ lock: LockID) -> Client? {
-        index(of: lock).flatMap { entries[$0].client }
+    subscript(_ lock: LockID) -> Caller? {
+        index(of: lock).flatMap { entries[$0].recipient }
     }
 
     /// The lease of a lock, without a copy of its client.
     func lease(of lock: LockID) -> LeaseState? {
-        index(of: lock).flatMap { entries[$0].client?.lease }
+        index(of: lock).flatMap { entries[$0].recipient?.lease }
     }
 
     mutating func insert(_ request: LockRequest, of resource: Resource, as lock: LockID) {
         while entries.count <= lock.index { entries.append(Entry()) }
         count += 1
-        let client = Client(resource: resource, number: count, recipient: .request(request))
-        entries[Int(lock.index)] = Entry(generation: lock.generation, client: client)
+        let recipient = Caller(resource: resource, number: count, recipient: .request(request))
+        entries[Int(lock.index)] = Entry(generation: lock.generation, recipient: recipient)
     }
 
     /// Returns the request of a lock that is granted now; nil if the lock no longer exists.
     mutating func replaceRequest(of lock: LockID, by lease: LeaseState) -> LockRequest? {
         guard let index = index(of: lock) else { return nil }
-        defer { entries[index].client?.recipient = .lease(lease) }
-        return entries[index].client?.request
+        defer { entries[index].recipient?.recipient = .lease(lease) }
+        return entries[index].recipient?.request
     }
 
-    mutating func remove(_ lock: LockID) -> Client? {
-        index(of: lock).flatMap { entries[$0].client.take() }
+    mutating func remove(_ lock: LockID) -> Caller? {
+        index(of: lock).flatMap { entries[$0].recipient.take() }
     }
 
     private func index(of lock: LockID) -> Int? {
