@@ -30,7 +30,7 @@ enum ExperimentCommand {
         let seeds = try arguments.number("seeds", 1...1_000_000, otherwise: 1_000)
         let first = try RedlockSim.first(arguments)
         let jobs = try RedlockSim.jobs(arguments)
-        // Checked first, so that minutes of work are not lost because the page has no place for the result.
+        // Checked first, so that minutes of work are not lost because the page has no index for the result.
         var docs = try arguments.value("docs").map { try ExperimentDocs(in: $0, for: experiments) }
 
         var results: [ExperimentResult] = []
@@ -89,15 +89,15 @@ enum ExperimentCommand {
     }
 
     /// Reports runs that broke a promise although no assumption was broken. Such a run is a bug, not a finding.
-    private static func tell(_ violated: [(place: String, failure: Tally.Failure)], saveIn folder: String?) throws {
+    private static func tell(_ violated: [(index: String, failure: Tally.Failure)], saveIn folder: String?) throws {
         guard !violated.isEmpty else { return }
         Console.complain("\(violated.count) runs broke a promise without a broken assumption:")
-        for (place, failure) in violated.prefix(10) {
+        for (index, failure) in violated.prefix(10) {
             let violation = failure.violation
             Console.complain(
-                "  \(place), seed \(failure.schedule.seed): \(violation.oracle.rawValue): \(violation.message)")
+                "  \(index), seed \(failure.schedule.seed): \(violation.oracle.rawValue): \(violation.message)")
             guard let folder else { continue }
-            let words = "\(place) \(failure.schedule.seed)".split { !$0.isLetter && !$0.isNumber }
+            let words = "\(index) \(failure.schedule.seed)".split { !$0.isLetter && !$0.isNumber }
             let path = "\(folder)/\(words.joined(separator: "-")).json"
             try File.write(failure.schedule.json.pretty, to: path)
             Console.complain("  redlock-sim replay \(path)")

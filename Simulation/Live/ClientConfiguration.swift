@@ -14,7 +14,7 @@ struct ClientConfiguration: Hashable, Sendable {
     /// Whether leases get fencing tokens.
     var fencing: Bool
     /// The longest TTL that is requested, and therefore the upper limit of TTLs.
-    var longestTTL: Int64
+    var maximumTTL: Int64
     var quarantines: Bool
     var guardsClocks: Bool
     var fallbackDelay: Int64
@@ -31,7 +31,7 @@ struct ClientConfiguration: Hashable, Sendable {
         retryJitter = options.retryJitter
         driftPartsPerMillion = options.drift(of: client)
         lossMargin = options.lossMargin
-        longestTTL = options.maximumTTL(of: client)
+        maximumTTL = options.maximumTTL(of: client)
         fencing = client < options.fencedClients
         quarantines = options.quarantineLength > 0
         guardsClocks = options.guardsClocks
@@ -48,7 +48,7 @@ struct ClientConfiguration: Hashable, Sendable {
         configuration.driftFactor = Double(driftPartsPerMillion) / 1_000_000
         configuration.lossMargin = lossMargin < 0 ? nil : .nanoseconds(lossMargin)
         configuration.fencing = fencing
-        configuration.ttlLimits = Swift.min(.nanoseconds(longestTTL), .milliseconds(10)) ... .nanoseconds(longestTTL)
+        configuration.ttlLimits = Swift.min(.nanoseconds(maximumTTL), .milliseconds(10)) ... .nanoseconds(maximumTTL)
         configuration.quarantine = quarantines ? .on : .off
         configuration.clockGuard = guardsClocks
         configuration.fallbackDelay = .nanoseconds(fallbackDelay)
@@ -62,7 +62,7 @@ struct ClientConfiguration: Hashable, Sendable {
             "node_timeout_us": .number(nodeTimeout / 1_000), "connect_timeout_us": .number(connectTimeout / 1_000),
             "retry_delay_us": .number(retryDelay / 1_000), "retry_jitter_us": .number(retryJitter / 1_000),
             "drift_ppm": .number(driftPartsPerMillion), "loss_margin_us": .number(lossMargin / 1_000),
-            "fencing": .bool(fencing), "longest_ttl_us": .number(longestTTL / 1_000),
+            "fencing": .bool(fencing), "longest_ttl_us": .number(maximumTTL / 1_000),
             "quarantines": .bool(quarantines), "clock_guard": .bool(guardsClocks),
             "fallback_delay_us": .number(fallbackDelay / 1_000),
             "maximum_hold_us": .number(maximumHold / 1_000), "maximum_attempts": JSON(maximumAttempts),
@@ -77,7 +77,7 @@ struct ClientConfiguration: Hashable, Sendable {
         guard let nodeTimeout = time("node_timeout_us"), let connectTimeout = time("connect_timeout_us"),
             let retryDelay = time("retry_delay_us"), let retryJitter = time("retry_jitter_us"),
             let drift = time("drift_ppm"), let lossMargin = time("loss_margin_us"),
-            let longestTTL = time("longest_ttl_us"), case .bool(let fencing)? = json["fencing"],
+            let maximumTTL = time("longest_ttl_us"), case .bool(let fencing)? = json["fencing"],
             case .bool(let quarantines)? = json["quarantines"], case .bool(let guardsClocks)? = json["clock_guard"],
             let fallbackDelay = time("fallback_delay_us"), let maximumHold = time("maximum_hold_us"),
             let maximumAttempts = time("maximum_attempts")
@@ -88,7 +88,7 @@ struct ClientConfiguration: Hashable, Sendable {
         self.retryJitter = retryJitter * 1_000
         driftPartsPerMillion = drift
         self.lossMargin = lossMargin * 1_000
-        self.maximumTTL = longestTTL * 1_000
+        self.maximumTTL = maximumTTL * 1_000
         self.fencing = fencing
         self.quarantines = quarantines
         self.guardsClocks = guardsClocks

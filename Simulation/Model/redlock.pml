@@ -27,7 +27,7 @@
 #define DRIFT 0 /* ticks by which a key may expire early */
 #endif
 #ifndef NUMBERS
-#define NUMBERS 0 /* fencing tokens go from 1 to this, at most 3; 0 is a lock without fencing */
+#define NUMBERS 0 /* fencing numbers go from 1 to this, at most 3; 0 is a lock without fencing */
 #endif
 #ifndef EXTENDS
 #define EXTENDS 0 /* 1 if holders extend, repair and reclaim */
@@ -135,7 +135,7 @@
 #endif
 
 #ifdef RECLAIM_ANYWHERE
-#define MAY_RECLAIM(n) (nodes[n].barred > 0)
+#define MAY_RECLAIM(n) (nodes[n].quarantined > 0)
 #else
 #define MAY_RECLAIM(n) (nodes[n].lost_key == me.token)
 #endif
@@ -161,14 +161,14 @@ mtype = { SET, RAISE, EXTEND, REPAIR, RECLAIM, RELEASE, IDLE, ASKING, HOLDING, E
 typedef Command {
     mtype kind;
     byte token;
-    byte value /* the fencing token of SET and RAISE; the TTL of REPAIR */
+    byte value /* the fencing number of SET and RAISE; the ttl of REPAIR */
 };
 
 typedef Client {
     mtype phase = IDLE; /* it stays EXTENDING after an extension that failed */
     byte sent;
     byte token;
-    byte number; /* the fencing token that it proposes */
+    byte number; /* the fencing number that it proposes */
     byte since; /* the slot of the command that began the attempt or extension under way */
     byte round; /* ticks of validity that this attempt or extension would give now */
     byte valid; /* ticks for which it believes in its lease */
@@ -230,7 +230,7 @@ inline check_beliefs() {
     assert(stays_lapsed)
 }
 
-/* The one violated assumption is that of fencing.md, "Lost numbers": a node lost a number, and the client's clock is behind it. */
+/* The one exception is that of fencing.md, "Lost numbers": a node lost a number, and the client's clock is behind it. */
 inline check_token() {
     tokens_rise = NUMBERS == 0 || me.number > last_number || me.number <= lost_number;
     assert(tokens_rise);
@@ -241,7 +241,7 @@ inline check_token() {
 /* ---- Symmetry: nodes differ only by their state, so sorting them saves up to five of six states ---- */
 
 #define answers(n, c) (nodes[n].passed[c] * 4 + nodes[n].granted[c] * 2 + nodes[n].accepted[c])
-#define memory(n) (((nodes[n].key * 8 + nodes[n].left) * 8 + nodes[n].barred) * 4 + nodes[n].number)
+#define memory(n) (((nodes[n].key * 8 + nodes[n].left) * 8 + nodes[n].quarantined) * 4 + nodes[n].number)
 #define rank(n) ((memory(n) * 32 + answers(n, 0)) * 32 + answers(n, 1))
 #define swap(field) spare = nodes[i].field; nodes[i].field = nodes[i + 1].field; nodes[i + 1].field = spare
 
@@ -309,7 +309,7 @@ inline hold() {
     was_granted[c] = GOAL == BOTH_GRANTED;
     reach(BOTH_GRANTED, was_granted[0] && was_granted[1]);
     reach(RAISED_GRANT, commands[next_slot(c) - 1].kind == RAISE);
-    reach(GRANT_IN_QUARANTINE, nodes[0].barred + nodes[1].barred + nodes[2].barred > 0);
+    reach(GRANT_IN_QUARANTINE, nodes[0].quarantined + nodes[1].quarantined + nodes[2].quarantined > 0);
     end_round(HOLDING)
 }
 
@@ -322,7 +322,7 @@ inline raise() {
 
 /* Extend. A client that begins the next extension has given up the last one. */
 #define may_extend ((me.phase == HOLDING || me.phase == EXTENDING) && MAY_EXTEND)
-inline extend(TTL) { begin_round(EXTENDING); me.round = me.round - (TTL - TTL); send(EXTEND, TTL) }
+inline extend(ttl) { begin_round(EXTENDING); me.round = me.round - (TTL - ttl); send(EXTEND, ttl) }
 
 #define may_hold_longer (me.phase == EXTENDING && count(granted) >= EXTENSION_QUORUM && MAY_EXTEND)
 inline hold_longer() {
@@ -333,17 +333,17 @@ inline hold_longer() {
     end_round(HOLDING)
 }
 
-/* Repair, with what is left of the TTL of the last round that was won. */
+/* Repair, with what is left of the ttl of the last round that was won. */
 #define repair_ttl (me.valid + DRIFT)
 
 /*
- * Reclaim: the holder sets its key again for the TTL of its extension, and that is a vote. It may do so on a node that has confirmed a key which
+ * Reclaim: the holder sets its key again for the ttl of its extension, and that is a vote. It may do so on a node that has confirmed a key which
  * would still be there. The model allows it wherever that is true; a client knows it of fewer nodes.
  */
 #define may_reclaim (me.valid > 0 && (MAY_RECLAIM(0) || MAY_RECLAIM(1) || MAY_RECLAIM(2)))
-inline reclaim(TTL) {
+inline reclaim(ttl) {
     for (i : 0 .. 2) { if :: MAY_RECLAIM(i) -> nodes[i].claim[c] = me.token :: else fi }
-    send(RECLAIM, TTL)
+    send(RECLAIM, ttl)
 }
 
 /* Release a lease, or give up an attempt: at any time, so also for every timeout and refusal. */
@@ -365,11 +365,11 @@ inline release() { send(RELEASE, 0); end_round(IDLE); me.token = 0; me.valid = 0
     || is(s, RECLAIM) && here.claim[sender(s)] == commands[s].token && NODE_REPAIRS(s))
 
 /* Clients send a node in quarantine only what keeps or ends a lease. */
-#define can_run(s) (s < FIRST + SECOND && (here.barred == 0 || IS_SENT_IN_QUARANTINE(s)) && obeys(s) \
+#define can_run(s) (s < FIRST + SECOND && (here.quarantined == 0 || IS_SENT_IN_QUARANTINE(s)) && obeys(s) \
     && s >= first_slot(sender(s)) + here.passed[sender(s)])
 
-inline set_key(TTL) {
-    here.left = (is_ours(slot) -> max(here.left, TTL) : TTL);
+inline set_key(ttl) {
+    here.left = (is_ours(slot) -> max(here.left, ttl) : ttl);
     here.key = command.token
 }
 
@@ -416,7 +416,7 @@ inline restart() {
     printf("node %d restarts\n", n);
     lost_number = max(lost_number, here.number);
     if :: EXTENDS && !is_free -> here.lost_key = here.key; here.lost_left = here.left :: else fi;
-    delete_key(n); end_claims(n); here.number = 0; here.barred = QUARANTINE;
+    delete_key(n); end_claims(n); here.number = 0; here.quarantined = QUARANTINE;
     lose_commands(n)
 }
 
@@ -432,7 +432,7 @@ inline tick() {
     }
     c = 0;
     for (i : 0 .. 2) {
-        if :: nodes[i].barred > 0 -> lose_commands(i); nodes[i].barred-- :: else fi;
+        if :: nodes[i].quarantined > 0 -> lose_commands(i); nodes[i].quarantined-- :: else fi;
         if :: nodes[i].lost_left > 1 -> nodes[i].lost_left-- :: else -> forget_lost_key(i) fi;
         if :: nodes[i].left > 1 -> nodes[i].left-- :: else -> delete_key(i) fi
     }

@@ -32,7 +32,7 @@ public class Lease: @unchecked Sendable {
     }
 
     /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its token.
-    public var id: String { Self.id(of: state.token) }
+    public var id: String { Self.id(of: state.ownerID) }
 
     package static let idDigits = 12
 

@@ -28,7 +28,7 @@ extension Checker {
         guard grant.isLost else { return "" }
         let node = fencing.lastLoser(of: resource)
         let harm = harm(of: node, since: grant.began).map { "\($0) and " } ?? ""
-        return "node \(node) \(harm)forgot the token \(grant.ownerID): "
+        return "node \(node) \(harm)forgot the token \(grant.token): "
     }
 
     /// How a write came to reach the resource after a later holder had been granted the lock.

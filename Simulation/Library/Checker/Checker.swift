@@ -4,7 +4,7 @@ import RedlockCore
 ///
 /// It has no access to the run that wrote the history. It derives what a client may know from the messages that reached
 /// the client's process, and the client's conclusions from a second implementation of the rules in docs/algorithm.md.
-/// So a client that forgets or misjudges a message has no violated assumption.
+/// So a client that forgets or misreads a message is found out.
 package struct Checker: Sendable {
     /// How much of a run the history shows.
     package enum Evidence: Sendable {
@@ -180,7 +180,8 @@ extension Checker {
     /// Keeps a broken promise that is already counted.
     mutating func keep(_ oracle: Oracle, violatedAssumption: Breach?, _ message: String, at moment: Int64) {
         if violatedAssumption == nil { findings.isViolated = true }
-        findings.violations.append(Violation(oracle: oracle, at: moment, message: message, violatedAssumption: violatedAssumption))
+        findings.violations.append(
+            Violation(oracle: oracle, at: moment, message: message, violatedAssumption: violatedAssumption))
         guard isTracing else { return }
         trace.append(TraceRecord(.violation, at: moment, text: "\(oracle.rawValue): \(message)"))
     }

@@ -118,7 +118,8 @@ extension Cluster {
             network.connections[index].incarnation = nodes[node].incarnation
             // Two more ways, because the handshake follows the handshake.
             let handshake = 2 * network.links[network.link(of: index)].delay
-            network.send(.connected(handshake(of: node, at: timeline.now)), over: index, after: handshake, &timeline)
+            network.send(
+                .connected(self.handshake(of: node, at: timeline.now)), over: index, after: handshake, &timeline)
         case .command(let command, let attempt):
             let isLook = command.operation == .ask(.identity)
             let reply =

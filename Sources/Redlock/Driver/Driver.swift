@@ -381,7 +381,7 @@ extension Driver {
                 answered.append(caller)
             }
         case .extended(let lock, let validUntil, let callers):
-            callers.lease(of: lock)?.extended(until: validUntil)
+            self.callers.lease(of: lock)?.extended(until: validUntil)
             for caller in callers {
                 extensions.removeValue(forKey: caller)?.caller.answer(.success(validUntil))
             }
