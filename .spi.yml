@@ -4,4 +4,4 @@ version: 1
 builder:
   configs:
     - platform: linux
-      documentation_targets: [Redlock, RedlockTesting]
+      documentation_targets: [Redlock, RedlockAdmin, RedlockTesting]

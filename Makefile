@@ -1,9 +1,8 @@
 # Each target is one command. `make` alone lists the targets.
 SWIFT_FLAGS ?=
 BENCH_FLAGS ?=
-# The seeds of each long sweep of `make sim`, and the schedules of `make agree`.
+# The seeds of each long sweep of `make sim`.
 SIM_SEEDS ?= 10000
-AGREE_SEEDS ?= 24
 # The package traits of the command: any of TLS, PostgreSQL, MySQL and Etcd. The library of each is loaded when a URL
 # needs it. `make redlock TRAITS=` builds without any.
 TRAITS ?= TLS
@@ -32,10 +31,9 @@ export SWIFT_DETERMINISTIC_HASHING = 1
 unexport TESTS ONLY SLOW AGAIN
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help agree api bench check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock redlock-bench sanitize sim lint uninstall
+.PHONY: help api bench check deb demo docs fuzz install release test test-all test-portable test-rest test-traits test-compose test-debian13 redlock sanitize sim lint model uninstall
 help:
 	@echo "make redlock   build the command, with TLS; TRAITS=TLS,PostgreSQL,MySQL,Etcd or TRAITS= chooses others"
-	@echo "make redlock-bench build the program that \`redlock bench\` runs; make install then installs it too"
 	@echo "make install   install the built command, with manual pages and completions, below PREFIX (/usr/local)"
 	@echo "make uninstall remove them"
 	@echo "make deb       make a package for this release of Debian or Ubuntu (installs debhelper if it is missing)"
@@ -48,23 +46,23 @@ help:
 	@echo "make test-portable the tests of make test, with the POSIX calls that macOS uses in place of those of Linux"
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
-	@echo "make bench     measure the library beside the bare wire, in one run"
-	@echo "make sanitize  run all tests under the thread sanitizer, then the address sanitizer"
+	@echo "make bench     measure the library beside a bare client, in one run"
+	@echo "make sanitize  run the tests with threads and sockets under the thread and the address sanitizer"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
-	@echo "make sim       the simulator: all scenarios, all mutants, small worlds, traces for spin, 10,000 seeds"
-	@echo "make agree     the simulator beside real servers: 24 schedules in both worlds; prints those that disagree"
+	@echo "make sim       the simulator: all scenarios, all mutants, small runs in full, 10,000 seeds"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
-	@echo "make soak-sim  sweep new seeds of all profiles until Ctrl-C, into a ledger; .ci/soak sum adds it up"
 	@echo "make docs      the pages of the API; fails on a public symbol without documentation"
-	@echo "make lint      check the format"
+	@echo "make lint      check the format, the size of the project, and the links of its pages"
 
 demo:
 	@.ci/needs
 	@swift build --product redlock-demo $(SWIFT_FLAGS)
 	@"$$(swift build --show-bin-path)/redlock-demo"
 
-bench: redlock-bench
-	@$(built) bench --local $(BENCH_FLAGS)
+bench:
+	@$(needs)
+	swift build -c release --static-swift-stdlib --product redlock-bench $(trait_flags)
+	@$(built)-bench $(BENCH_FLAGS)
 
 check: lint
 	@.ci/needs
@@ -94,20 +92,15 @@ test-rest: slow = yes
 test-rest: suites = wire
 test-rest: test-traits
 	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
-	@ONLY='^(Benchmarks|Integration|Node|Redlock)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
-	@ONLY=NodeContract SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
+	@ONLY='^Redlock(API|Store|Integration)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
+	@ONLY=Contract SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock:
 	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock $(trait_flags)
-	@# A bench of an earlier build must not be installed with it.
-	@rm -f $(built)-bench
 	@echo "built: $(built), with the traits: $(or $(traits),none)"
 	@echo "where it runs, it needs:" $$(readelf --dynamic $(built) | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p') \
 		$(if $(traits),"and the library of a trait when a URL needs it")
-
-redlock-bench: redlock
-	swift build -c release --static-swift-stdlib --product redlock-bench $(trait_flags)
 
 # Compiles nothing: `sudo make install` often has no Swift, and would not know the traits of the last build.
 install:
@@ -135,8 +128,8 @@ test-debian13:
 
 sanitize:
 	@NEEDS=traits .ci/needs
-	@SLOW=yes .ci/test $(every_trait) --sanitize=thread --scratch-path .build/thread
-	@SLOW=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(every_trait) --sanitize=address --scratch-path .build/address
+	@TESTS=wire AGAIN=yes .ci/test $(every_trait) --sanitize=thread --scratch-path .build/thread
+	@TESTS=wire AGAIN=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(every_trait) --sanitize=address --scratch-path .build/address
 
 fuzz:
 	@.ci/needs
@@ -145,33 +138,23 @@ fuzz:
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Simulation Tests \
 		$(addprefix docs/examples/service/,Package.swift Sources)
+	@.ci/size
+	@.ci/links
 
 sim:
 	@$(needs)
 	swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags)
 	@sim=$(dir $(built))redlock-sim; set -e; \
 	"$$sim" scenario run --all; "$$sim" mutants; "$$sim" explore --depth 1; \
-	"$$sim" explore --states plain-2 fencing-2 extension-2 adoption-2; .ci/traces "$$sim"; "$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS); \
+	"$$sim" explore plain-2 --depth 1 --mutant validity-ignores-elapsed >/dev/null && exit 1 || [ $$? = 1 ]; \
+	"$$sim" determinism --seeds 500; "$$sim" sweep --seeds $(SIM_SEEDS); \
 	"$$sim" sweep --profile fencing --first 72000000 --seeds $(SIM_SEEDS); \
-	for profile in clock amnesia chaos fencing operators rollout modes stores restarts; do \
+	for profile in clock amnesia chaos operators rollout modes stores restarts; do \
 		"$$sim" determinism --profile $$profile --seeds 20; \
 		"$$sim" sweep --profile $$profile --first 1000 --seeds 100 --regressions none; done
 
-agree:
-	@NEEDS=traits .ci/needs
-	@swift build $(TESTED) $(SWIFT_FLAGS)
-	@rm -rf .build/agree; mkdir -p .build/agree
-	@"$$(swift build $(TESTED) --show-bin-path)/redlock-sim" agree --seeds $(AGREE_SEEDS) --jobs 3 --save .build/agree || { status=$$?; \
-	for file in .build/agree/*.json; do [ ! -f "$$file" ] || { echo "$$file:"; cat "$$file"; }; done; exit $$status; }
-
-.PHONY: model soak-sim
 model:
 	@.ci/model
-
-# With SOAK_SIM, nothing is built. The top of .ci/soak has more settings.
-soak-sim:
-	@[ -n "$(SOAK_SIM)" ] || { $(needs) && swift build -c release --static-swift-stdlib --product redlock-sim $(trait_flags); }
-	@SOAK_SIM="$(or $(SOAK_SIM),$(dir $(built))redlock-sim)" exec .ci/soak
 
 docs:
 	@NEEDS=traits .ci/needs

@@ -1,4 +1,4 @@
-# This workflow has not run yet. Its job `macos` will be the first build on a Mac: see docs/platforms.md.
+# This workflow has not run yet. Its job `macos` will be the first build on a Mac.
 name: Test
 
 on:

@@ -2,7 +2,7 @@ import RedlockCommandSupport
 internal import RedlockJSON
 import RedlockSimulation
 
-/// `experiment`: measures how often exclusion fails for faults of growing size, and updates their pages in docs.
+/// `experiment`: measures how often exclusion fails for faults of growing size, and updates their page in docs.
 enum ExperimentCommand {
     static let subcommand = Subcommand(
         "experiment", operands: "NAME... | --all",
@@ -10,13 +10,13 @@ enum ExperimentCommand {
         options: [
             .init("all", "run all experiments"), .init("list", "print all experiments and their questions"),
             .init("seeds", .text("N"), "runs for each cell of a table (1000)"), .first, .jobs,
-            .init("docs", .outputFolder("FOLDER"), "update tables and charts in the pages of FOLDER"), .json,
+            .init("docs", .outputFolder("FOLDER"), "update tables and charts in experiments.md of FOLDER"), .json,
             .saveFolder,
         ],
         choices: Experiment.all.map(\.name),
         notes: """
-            In the pages, only the text between the marks of an experiment changes.
-              redlock-sim experiment --all --seeds 1000 --docs docs
+            In the page, only the text between the marks of an experiment changes.
+              redlock-sim experiment --all --seeds 300 --docs docs/internals
             """,
         run: { try await run($0).rawValue })
 
@@ -30,7 +30,7 @@ enum ExperimentCommand {
         let seeds = try arguments.number("seeds", 1...1_000_000, otherwise: 1_000)
         let first = try RedlockSim.first(arguments)
         let jobs = try RedlockSim.jobs(arguments)
-        // Checked first, so that minutes of work are not lost because the page has no index for the result.
+        // Checked first, so that minutes of work are not lost because the page has no place for the result.
         var docs = try arguments.value("docs").map { try ExperimentDocs(in: $0, for: experiments) }
 
         var results: [ExperimentResult] = []
@@ -89,15 +89,15 @@ enum ExperimentCommand {
     }
 
     /// Reports runs that broke a promise although no assumption was broken. Such a run is a bug, not a finding.
-    private static func tell(_ violated: [(index: String, failure: Tally.Failure)], saveIn folder: String?) throws {
+    private static func tell(_ violated: [(cell: String, failure: Tally.Failure)], saveIn folder: String?) throws {
         guard !violated.isEmpty else { return }
         Console.complain("\(violated.count) runs broke a promise without a broken assumption:")
-        for (index, failure) in violated.prefix(10) {
+        for (cell, failure) in violated.prefix(10) {
             let violation = failure.violation
             Console.complain(
-                "  \(index), seed \(failure.schedule.seed): \(violation.oracle.rawValue): \(violation.message)")
+                "  \(cell), seed \(failure.schedule.seed): \(violation.oracle.rawValue): \(violation.message)")
             guard let folder else { continue }
-            let words = "\(index) \(failure.schedule.seed)".split { !$0.isLetter && !$0.isNumber }
+            let words = "\(cell) \(failure.schedule.seed)".split { !$0.isLetter && !$0.isNumber }
             let path = "\(folder)/\(words.joined(separator: "-")).json"
             try File.write(failure.schedule.json.pretty, to: path)
             Console.complain("  redlock-sim replay \(path)")

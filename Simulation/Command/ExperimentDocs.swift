@@ -1,27 +1,20 @@
 import RedlockCommandSupport
 import RedlockSimulation
 
-/// The pages of experiments in a folder, and their pictures.
+/// The page of the experiments in a folder, and its pictures.
 struct ExperimentDocs {
     private let folder: String
-    /// By the name of the file.
-    private var pages: [String: ExperimentPage] = [:]
+    private var page: ExperimentPage
 
-    /// Reads the pages, which must have a place for each of the experiments.
+    /// Reads the page, which must have a place for each of the experiments.
     init(in folder: String, for experiments: [Experiment]) throws {
         self.folder = folder
-        for experiment in experiments {
-            let path = "\(folder)/\(experiment.page)"
-            let text = String(decoding: try File.read(path), as: UTF8.self)
-            do {
-                pages[experiment.page] = try ExperimentPage(text)
-            } catch {
-                throw UsageError("\(path): \(error)")
-            }
-            guard pages[experiment.page]?.names.contains(experiment.name) == true else {
-                throw UsageError(
-                    "\(path) has no place for \(experiment.name): the lines \(ExperimentPage.marks(experiment.name))")
-            }
+        let path = "\(folder)/experiments.md"
+        let text = try File.text(path)
+        do { page = try ExperimentPage(text) } catch { throw UsageError("\(path): \(error)") }
+        for experiment in experiments where !page.names.contains(experiment.name) {
+            throw UsageError(
+                "\(path) has no place for \(experiment.name): the lines \(ExperimentPage.marks(experiment.name))")
         }
         try File.makeFolder("\(folder)/experiments")
     }
@@ -29,8 +22,8 @@ struct ExperimentDocs {
     mutating func write(_ results: [ExperimentResult]) throws {
         for result in results {
             try File.write(result.svg, to: "\(folder)/experiments/\(result.experiment.name).svg")
-            pages[result.experiment.page]?.replace(result)
+            page.replace(result)
         }
-        for (name, page) in pages { try File.write(page.text, to: "\(folder)/\(name)") }
+        try File.write(page.text, to: "\(folder)/experiments.md")
     }
 }

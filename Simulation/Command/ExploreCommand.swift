@@ -14,7 +14,7 @@ enum ExploreCommand {
     private static func run(_ arguments: Arguments) async throws -> ExitCode {
         let named = try arguments.words(atMost: 100).map(simulation)
         let depth = try arguments.number("depth", 1...4, otherwise: 2)
-        let mutant = try arguments.value("mutant").map { name throws(UsageError) in try RedlockSim.mutant(name) }
+        let mutant = try arguments.value("mutant").map(RedlockSim.mutant)
         let jobs = try RedlockSim.jobs(arguments)
         let deadline = try arguments.time("time-limit").map { ContinuousClock.now + $0 }
         var exitCode = ExitCode.asExpected
@@ -44,12 +44,14 @@ enum ExploreCommand {
 
     private static func simulation(_ name: String) throws -> SmallSimulation {
         guard let simulation = SmallSimulation.all.first(where: { $0.name == name }) else {
-            throw UsageError("there is no run '\(name)'; take \(SmallSimulation.all.map(\.name).joined(separator: ", "))")
+            throw UsageError(
+                "there is no run '\(name)'; take \(SmallSimulation.all.map(\.name).joined(separator: ", "))")
         }
         return simulation
     }
 
-    private static func report(_ failure: Tally.Failure, _ simulation: SmallSimulation, saveIn folder: String?) throws -> ExitCode
+    private static func report(_ failure: Tally.Failure, _ simulation: SmallSimulation, saveIn folder: String?) throws
+        -> ExitCode
     {
         let violation = failure.violation
         Console.say("\(simulation.name): \(violation.oracle.rawValue) at \(Format.seconds(violation.at))")

@@ -26,6 +26,8 @@ enum File {
         }
     }
 
+    static func text(_ path: String) throws(Failure) -> String { String(decoding: try read(path), as: UTF8.self) }
+
     /// Writes a temporary file and renames it, so that the file is never half-written.
     static func write(_ text: String, to path: String) throws(Failure) {
         let temporary = path + ".partial"

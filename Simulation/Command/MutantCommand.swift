@@ -15,25 +15,24 @@ enum MutantCommand {
 
     private static func run(_ arguments: Arguments) throws -> ExitCode {
         let budget = try arguments.number("budget", 1...10_000_000, otherwise: 2_000)
-        var mutants = Mutant.all
         let names = try arguments.words(atMost: 100)
-        if !names.isEmpty { mutants = try names.map { try RedlockSim.mutant($0) } }
         if arguments.has("list") {
-            for mutant in mutants { Console.say("\(mutant.name): \(mutant.summary)") }
+            for mutant in Mutant.all { Console.say("\(mutant.name): \(mutant.summary)") }
             return .asExpected
         }
+        let mutants = try (names.isEmpty ? Mutant.all.map(\.name) : names).map(RedlockSim.mutant)
         var survivors = 0
         for mutant in mutants {
-            let workload = MutantSearch(mutant).run(budget: budget)
-            guard let kill = workload.kill else {
+            let search = MutantSearch(mutant).run(budget: budget)
+            guard let kill = search.kill else {
                 survivors += 1
                 Console.say(
-                    "\(Console.styled("SURVIVED", .bad)) \(mutant.name): \(mutant.summary); \(workload.runs) seeds"
+                    "\(Console.styled("SURVIVED", .bad)) \(mutant.name): \(mutant.summary); \(search.runs) seeds"
                 )
                 continue
             }
             Console.say(
-                "killed \(mutant.name) by \(kill.oracle.rawValue) at seed \(kill.seed) (\(workload.runs) seeds; with the rule the seed holds)"
+                "killed \(mutant.name) by \(kill.oracle.rawValue) at seed \(kill.seed) (\(search.runs) seeds; with the rule the seed holds)"
             )
             if let folder = arguments.value("save"),
                 var shrinker = Shrinker(MutantSearch(mutant).schedule(kill.seed, isBroken: true))

@@ -37,7 +37,7 @@ enum MutateCommand {
         let only = arguments.values("only")
         var chosen = sample.indices.filter { only.isEmpty || only.contains(where: sample[$0].name.contains) }
         if arguments.has("again") {
-            let names = Set(String(decoding: try File.read(leftPath), as: UTF8.self).split(separator: "\n"))
+            let names = Set(try File.text(leftPath).split(separator: "\n"))
             chosen.removeAll { !names.contains(sample[$0].name[...]) }
         }
         guard !arguments.has("list") else {

@@ -29,10 +29,12 @@ enum RedlockSim {
         try arguments.number("jobs", 1...1_024, otherwise: Parallel.cores)
     }
 
-    static func mutant(_ name: String) throws(UsageError) -> Mutant {
+    /// For a mutant that is a patch, the command goes on in a simulator that has the patches.
+    static func mutant(_ name: String) throws -> Mutant {
         guard let mutant = Mutant.named(name) else {
             throw UsageError("there is no mutant '\(name)'; `redlock-sim mutants --list` has the names")
         }
+        if mutant.isPatch { try LibraryCopy.requirePatches() }
         return mutant
     }
 
@@ -46,7 +48,9 @@ enum RedlockSim {
     static func schedule(at path: String) throws -> Schedule {
         let bytes = try File.read(path)
         do {
-            return try Schedule(json: JSON(parsing: bytes))
+            let schedule = try Schedule(json: JSON(parsing: bytes))
+            _ = try schedule.mutant.map(mutant)
+            return schedule
         } catch let error as JSON.ParseError {
             throw UsageError("\(path): \(error)")
         } catch let error as ScheduleError {

@@ -14,14 +14,14 @@ struct SeedArguments {
     /// - Parameters:
     ///   - subcommand: Its name, for the error if there are no seeds.
     ///   - limit: The largest number of seeds.
-    init(_ arguments: Arguments, of subcommand: String, atMost limit: Int) throws(UsageError) {
+    init(_ arguments: Arguments, of subcommand: String, atMost limit: Int) throws {
         guard arguments.has("seeds") else { throw UsageError("\(subcommand) needs --seeds N") }
         count = try arguments.number("seeds", 1...limit, otherwise: 0)
         first = try RedlockSim.first(arguments)
         jobs = try RedlockSim.jobs(arguments)
         profile = RedlockSim.profile(arguments)
         timeLimit = try arguments.time("time-limit")
-        mutant = try arguments.value("mutant").map { name throws(UsageError) in try RedlockSim.mutant(name) }
+        mutant = try arguments.value("mutant").map(RedlockSim.mutant)
     }
 
     var words: String { "seeds \(first) to \(first + UInt64(count) - 1)" }

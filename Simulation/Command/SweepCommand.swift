@@ -8,7 +8,7 @@ enum SweepCommand {
         "sweep", summary: "runs many seeds on all cores, after all known failures",
         options: [
             .seeds, .first, .jobs, .profile, .mutant, .timeLimit,
-            .init("fault", .text("KEY=VALUE"), "change a setting of every run: clock_guard=false; repeatable"),
+            .init("fault", .text("KEY=VALUE"), "change a setting of every run: clock_watch=false; repeatable"),
             .init("regressions", .input("FOLDER"), "known failures (Simulation/Regressions)"), .json,
             .init("junit", .output("FILE"), "write the result as JUnit XML"), .saveFolder,
         ],
@@ -76,13 +76,12 @@ enum SweepCommand {
         var failed: [String] = []
         let files = File.schedules(in: folder)
         for path in files {
-            switch Regression(try RedlockSim.schedule(at: path)).replay() {
-            case .asExpected: break
-            case .noticedOtherwise(let words): Console.say("  \(path): \(words)")
-            case .failed(let words):
-                failed.append(path)
-                Console.say("  \(path): \(words)")
+            var simulation = Simulation(try RedlockSim.schedule(at: path))
+            guard case let outcome = simulation.run(), outcome.verdict == .violated, let worst = outcome.worst else {
+                continue
             }
+            failed.append(path)
+            Console.say("  \(path): \(worst.oracle.rawValue): \(worst.message)")
         }
         // Printed even if there are none, because the program may have been started in another folder.
         Console.say("\(files.count) old failures of \(folder) replayed, \(failed.count) not as expected")

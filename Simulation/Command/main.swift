@@ -1,6 +1,7 @@
 import RedlockCommandSupport
 import RedlockLive
 import RedlockPlatform
+import RedlockSimulation
 
 do {
     // A live run starts this program for each client. The word is not a subcommand for people.
@@ -9,10 +10,7 @@ do {
         exit(ExitCode.asExpected.rawValue)
     }
     exit(try await RedlockSim.program.run(Array([[UInt8]](of: CommandLine.self).dropFirst())))
-} catch let error as File.Failure {
-    Console.complain("redlock-sim: \(error)")
-    exit(ExitCode.usage.rawValue)
-} catch let error as LiveError {
+} catch let error where error is File.Failure || error is LiveError || error is Patch.Misfit {
     Console.complain("redlock-sim: \(error)")
     exit(ExitCode.usage.rawValue)
 } catch {

@@ -13,10 +13,10 @@ struct ClientConfiguration: Hashable, Sendable {
     var lossMargin: Int64
     /// Whether leases get fencing tokens.
     var fencing: Bool
-    /// The longest TTL that is requested, and therefore the upper limit of TTLs.
+    /// The maximum TTL that is requested, and therefore the upper limit of TTLs.
     var maximumTTL: Int64
     var quarantines: Bool
-    var guardsClocks: Bool
+    var watchesClocks: Bool
     var fallbackDelay: Int64
     /// Zero for the library's default.
     var maximumHold: Int64 = 0
@@ -34,7 +34,7 @@ struct ClientConfiguration: Hashable, Sendable {
         maximumTTL = options.maximumTTL(of: client)
         fencing = client < options.fencedClients
         quarantines = options.quarantineLength > 0
-        guardsClocks = options.guardsClocks
+        watchesClocks = options.watchesClocks
         fallbackDelay = options.fallbackDelay(of: client)
     }
 
@@ -50,7 +50,7 @@ struct ClientConfiguration: Hashable, Sendable {
         configuration.fencing = fencing
         configuration.ttlLimits = Swift.min(.nanoseconds(maximumTTL), .milliseconds(10)) ... .nanoseconds(maximumTTL)
         configuration.quarantine = quarantines ? .on : .off
-        configuration.clockGuard = guardsClocks
+        configuration.watchesClocks = watchesClocks
         configuration.fallbackDelay = .nanoseconds(fallbackDelay)
         if maximumHold > 0 { configuration.maximumHold = .nanoseconds(maximumHold) }
         if maximumAttempts > 0 { configuration.maximumAttempts = maximumAttempts }
@@ -63,7 +63,7 @@ struct ClientConfiguration: Hashable, Sendable {
             "retry_delay_us": .number(retryDelay / 1_000), "retry_jitter_us": .number(retryJitter / 1_000),
             "drift_ppm": .number(driftPartsPerMillion), "loss_margin_us": .number(lossMargin / 1_000),
             "fencing": .bool(fencing), "longest_ttl_us": .number(maximumTTL / 1_000),
-            "quarantines": .bool(quarantines), "clock_guard": .bool(guardsClocks),
+            "quarantines": .bool(quarantines), "clock_watch": .bool(watchesClocks),
             "fallback_delay_us": .number(fallbackDelay / 1_000),
             "maximum_hold_us": .number(maximumHold / 1_000), "maximum_attempts": JSON(maximumAttempts),
         ])
@@ -78,7 +78,7 @@ struct ClientConfiguration: Hashable, Sendable {
             let retryDelay = time("retry_delay_us"), let retryJitter = time("retry_jitter_us"),
             let drift = time("drift_ppm"), let lossMargin = time("loss_margin_us"),
             let maximumTTL = time("longest_ttl_us"), case .bool(let fencing)? = json["fencing"],
-            case .bool(let quarantines)? = json["quarantines"], case .bool(let guardsClocks)? = json["clock_guard"],
+            case .bool(let quarantines)? = json["quarantines"], case .bool(let watchesClocks)? = json["clock_watch"],
             let fallbackDelay = time("fallback_delay_us"), let maximumHold = time("maximum_hold_us"),
             let maximumAttempts = time("maximum_attempts")
         else { return nil }
@@ -91,7 +91,7 @@ struct ClientConfiguration: Hashable, Sendable {
         self.maximumTTL = maximumTTL * 1_000
         self.fencing = fencing
         self.quarantines = quarantines
-        self.guardsClocks = guardsClocks
+        self.watchesClocks = watchesClocks
         self.fallbackDelay = fallbackDelay * 1_000
         self.maximumHold = maximumHold * 1_000
         self.maximumAttempts = Int(maximumAttempts)

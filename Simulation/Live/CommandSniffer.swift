@@ -25,39 +25,39 @@ struct CommandSniffer {
         guard let (count, first) = number(after: UInt8(ascii: "*"), from: start), (0...160).contains(count) else {
             return nil
         }
-        var place = first
+        var position = first
         var words: [[UInt8]] = []
         for _ in 0..<count {
-            guard let (length, begin) = number(after: UInt8(ascii: "$"), from: place), length >= 0,
+            guard let (length, begin) = number(after: UInt8(ascii: "$"), from: position), length >= 0,
                 begin + length + 2 <= bytes.count
             else { return nil }
             words.append(Array(bytes[begin..<begin + length]))
-            place = begin + length + 2
+            position = begin + length + 2
         }
-        return (words, place)
+        return (words, position)
     }
 
     private func number(after mark: UInt8, from start: Int) -> (value: Int, next: Int)? {
         guard start < bytes.count, bytes[start] == mark else { return nil }
         var value = 0
-        var place = start + 1
-        while place < bytes.count, bytes[place] != UInt8(ascii: "\r") {
-            guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(bytes[place]), value < Self.maximumBytes else {
+        var position = start + 1
+        while position < bytes.count, bytes[position] != UInt8(ascii: "\r") {
+            guard (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(bytes[position]), value < Self.maximumBytes else {
                 return nil
             }
-            value = value * 10 + Int(bytes[place] - UInt8(ascii: "0"))
-            place += 1
+            value = value * 10 + Int(bytes[position] - UInt8(ascii: "0"))
+            position += 1
         }
-        return place + 1 < bytes.count ? (value, place + 2) : nil
+        return position + 1 < bytes.count ? (value, position + 2) : nil
     }
 }
 
-/// Finds the token of an attempt in a command on the wire.
+/// Finds the owner ID of an attempt in a command on the wire.
 enum LockToken {
-    /// The library's tokens are 20 bytes in hexadecimal digits.
+    /// The library's owner IDs are 20 bytes in hexadecimal digits.
     static let length = 40
 
-    /// Whether the word is a token, or the value of a key: a token, a space and a label.
+    /// Whether the word is an owner ID, or the value of a key: an owner ID, a space and a label.
     static func isToken(_ word: [UInt8]) -> Bool {
         word.count >= length && (word.count == length || word[length] == 0x20)
             && word.prefix(length).allSatisfy {
@@ -65,7 +65,7 @@ enum LockToken {
             }
     }
 
-    /// Splits a script for many keys, which has all tokens in one word, into a command for each key.
+    /// Splits a script for many keys, which has all owner IDs in one word, into a command for each key.
     static func commands(in words: [[UInt8]]) -> [[[UInt8]]] {
         guard words.count > 4, let count = Int(String(decoding: words[2], as: UTF8.self)),
             (2..<words.count - 3).contains(count), case let ownerIDs = words[3 + count],
@@ -73,23 +73,26 @@ enum LockToken {
             names >= 2, [names, 2 * names].contains(count), !ownerIDs.contains(0x20)
         else { return [words] }
         let argument = words[(4 + count)...].prefix(1).filter { !$0.isEmpty }
-        return (0..<names).map { [words[0], words[3 + $0], Array(ownerIDs[($0 * length)...].prefix(length))] + argument }
+        return (0..<names).map {
+            [words[0], words[3 + $0], Array(ownerIDs[($0 * length)...].prefix(length))] + argument
+        }
     }
 
     struct Sight: Hashable, Sendable {
         let ownerID: String
         let resource: Int
-        /// Whether the command only gives up the token: nothing follows the token, or only `quietly`. A release may be
+        /// Whether the command only gives up the token: nothing follows the owner ID, or only `quietly`. A release may be
         /// the first command seen of an attempt, if a connection died with all earlier ones.
         let isRelease: Bool
     }
 
-    /// Returns the token and the resource of a command. A script's digest looks like a token, but stands before the
+    /// Returns the owner ID and the resource of a command. A script's digest looks like an owner ID, but stands before the
     /// resource, so it is skipped.
     static func find(in words: [[UInt8]], resources: [[UInt8]: Int]) -> Sight? {
-        guard let place = words.firstIndex(where: { resources[$0] != nil }), let resource = resources[words[place]]
+        guard let position = words.firstIndex(where: { resources[$0] != nil }),
+            let resource = resources[words[position]]
         else { return nil }
-        guard let index = words[(place + 1)...].firstIndex(where: isToken) else { return nil }
+        guard let index = words[(position + 1)...].firstIndex(where: isToken) else { return nil }
         return Sight(
             ownerID: String(decoding: words[index].prefix(length), as: UTF8.self), resource: resource,
             isRelease: index == words.count - 1 || words.last == [UInt8]("quietly".utf8))

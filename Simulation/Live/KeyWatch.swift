@@ -4,7 +4,7 @@ internal import RedlockSimulation
 
 /// Reads the keys of one node periodically, outside the clients' network, and records every change.
 final class KeyWatch: Sendable {
-    /// The time between two looks, in nanoseconds.
+    /// The time between two probes, in nanoseconds.
     static let period: Int64 = 20_000_000
     /// How many looks pass between two readings of the expiries.
     private static let expiryPeriod = 25

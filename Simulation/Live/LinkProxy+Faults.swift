@@ -4,7 +4,7 @@ internal import RedlockSimulation
 extension LinkProxy {
     /// What the proxy of one client saw on the wire.
     enum Sight: Sendable {
-        /// A token was sent with a command.
+        /// An owner ID was sent with a command.
         case ownerID(LockToken.Sight, node: Int)
         /// A command on this resource was delivered from a connection that the client had given up.
         case late(resource: Int, node: Int)

@@ -27,7 +27,7 @@ final class LiveHistory: Sendable {
         state.withLock { if $0.records.count < Self.limit { $0.records.append(record) } }
     }
 
-    /// Records the first appearance of a token.
+    /// Records the first appearance of an owner ID.
     func saw(ownerID: String, resource: Int, client: Int, at time: Int64) {
         state.withLock { state in
             guard state.ownerIDs.insert(ownerID).inserted else { return }

@@ -14,7 +14,7 @@ enum LiveKeys {
         return numbers
     }
 
-    /// The token in the value of a key. Empty for a reservation, because nobody holds the lock then.
+    /// The owner ID in the value of a key. Empty for a reservation, because nobody holds the lock then.
     static func ownerID(in value: String) -> String {
         isReservation(value) ? "" : String(value.prefix(LockToken.length))
     }
@@ -24,7 +24,7 @@ enum LiveKeys {
         isReservation(value) ? longestReservation(options) : options.ttl
     }
 
-    /// A reservation lasts as long as a place in the line, whatever the TTL is: docs/algorithm.md, "The line". Nodes round it
+    /// A reservation lasts as long as an entry in the wait queue, whatever the TTL is. Nodes round it
     /// up to milliseconds.
     static func longestReservation(_ options: SimulationOptions) -> Int64 {
         2 * options.fallbackDelay + 4 * options.nodeTimeout + SimulationOptions.milliseconds(1)

@@ -4,11 +4,11 @@ struct LiveRecord: Sendable {
         case report(ClientReport)
         /// The process is gone, so its leases no longer count.
         case clientGone
-        /// A token was sent to a node for the first time, in a command that is not a release.
+        /// An owner ID was sent to a node for the first time, in a command that is not a release.
         case attempt(ownerID: String, resource: Int)
         /// A command was delivered after its client had closed the connection.
         case lateCommand(resource: Int, node: Int)
-        /// The token that a node has for a resource from now on, according to a look at the node.
+        /// The owner ID that a node has for a resource from now on, according to a look at the node.
         case key(node: Int, resource: Int, ownerID: String)
         /// A fault of the schedule began; the value is its index.
         case faultBegan(Int)

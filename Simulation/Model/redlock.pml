@@ -1,5 +1,5 @@
 /*
- * The rules of docs/algorithm.md and docs/fencing.md for three nodes, two clients and one resource. `.ci/model` checks them.
+ * The rules of docs/internals/algorithm.md for three nodes, two clients and one resource. `.ci/model` checks them.
  *
  * Time passes in ticks, and any number of ticks may pass between two steps. So every client can be paused anywhere, and
  * every command can be late or never arrive. A node's answer is a flag that the client may read at any later time, or never.
@@ -27,7 +27,7 @@
 #define DRIFT 0 /* ticks by which a key may expire early */
 #endif
 #ifndef NUMBERS
-#define NUMBERS 0 /* fencing numbers go from 1 to this, at most 3; 0 is a lock without fencing */
+#define NUMBERS 0 /* fencing tokens go from 1 to this, at most 3; 0 is a lock without fencing */
 #endif
 #ifndef EXTENDS
 #define EXTENDS 0 /* 1 if holders extend, repair and reclaim */

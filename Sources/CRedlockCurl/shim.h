@@ -9,8 +9,7 @@
 // Its checks are macros with the names of functions.
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
-#include <dlfcn.h>
-#include <stddef.h>
+#include "../CRedlockLinux/loader.h"
 #include <errno.h>
 #include <sys/socket.h>
 
@@ -19,26 +18,13 @@
 #error "the package trait Etcd needs libcurl 7.88 or later"
 #endif
 
-// The library is loaded when a URL names its store. Linking it would cost every process some milliseconds.
 #define REDLOCK_LIBCURL_FUNCTIONS(F) \
     F(curl_easy_cleanup) F(curl_easy_getinfo) F(curl_easy_header) F(curl_easy_init) F(curl_easy_setopt) \
     F(curl_easy_strerror) F(curl_getdate) F(curl_global_init) F(curl_multi_add_handle) F(curl_multi_cleanup) \
     F(curl_multi_info_read) F(curl_multi_init) F(curl_multi_remove_handle) F(curl_multi_setopt) \
     F(curl_multi_socket_action) F(curl_slist_append) F(curl_slist_free_all)
 
-#define REDLOCK_POINTER(name) __typeof__(name) *name;
-typedef struct {
-    REDLOCK_LIBCURL_FUNCTIONS(REDLOCK_POINTER)
-} redlock_libcurl;
-
-// Returns why the library cannot be loaded, or null.
-static inline const char *redlock_libcurl_load(redlock_libcurl *table) {
-    void *library = dlopen("libcurl.so.4", RTLD_LAZY | RTLD_LOCAL);
-#define REDLOCK_FIND(name) && (table->name = (__typeof__(name) *)dlsym(library, #name))
-    return library REDLOCK_LIBCURL_FUNCTIONS(REDLOCK_FIND) ? NULL : dlerror();
-}
-#undef REDLOCK_POINTER
-#undef REDLOCK_FIND
+REDLOCK_LIBRARY(redlock_libcurl, "libcurl.so.4", REDLOCK_LIBCURL_FUNCTIONS)
 
 static inline curl_socket_t redlock_curl_open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address) {
     (void)context;

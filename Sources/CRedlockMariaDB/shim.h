@@ -8,10 +8,8 @@
 #error "libmariadb is missing: install it with `apt-get install libmariadb-dev`, or build without the package trait MySQL"
 #endif
 
-#include <dlfcn.h>
-#include <stddef.h>
+#include "../CRedlockLinux/loader.h"
 
-// The library is loaded when a URL names its store. Linking it would cost every process some milliseconds.
 #define REDLOCK_LIBMARIADB_FUNCTIONS(F) \
     F(mariadb_connection) F(mysql_affected_rows) F(mysql_close) F(mysql_errno) F(mysql_error) F(mysql_fetch_row) \
     F(mysql_field_count) F(mysql_free_result) F(mysql_get_socket) F(mysql_get_ssl_cipher) F(mysql_init) \
@@ -20,19 +18,7 @@
     F(mysql_real_query_start) F(mysql_server_init) F(mysql_store_result) F(mysql_store_result_cont) \
     F(mysql_store_result_start)
 
-#define REDLOCK_POINTER(name) __typeof__(name) *name;
-typedef struct {
-    REDLOCK_LIBMARIADB_FUNCTIONS(REDLOCK_POINTER)
-} redlock_libmariadb;
-
-// Returns why the library cannot be loaded, or null.
-static inline const char *redlock_libmariadb_load(redlock_libmariadb *table) {
-    void *library = dlopen("libmariadb.so.3", RTLD_LAZY | RTLD_LOCAL);
-#define REDLOCK_FIND(name) && (table->name = (__typeof__(name) *)dlsym(library, #name))
-    return library REDLOCK_LIBMARIADB_FUNCTIONS(REDLOCK_FIND) ? NULL : dlerror();
-}
-#undef REDLOCK_POINTER
-#undef REDLOCK_FIND
+REDLOCK_LIBRARY(redlock_libmariadb, "libmariadb.so.3", REDLOCK_LIBMARIADB_FUNCTIONS)
 
 // Swift cannot call functions with variable arguments.
 static inline void redlock_mysql_set_program(redlock_libmariadb library, MYSQL *connection, const char *name) {

@@ -6,14 +6,13 @@
 #error "OpenSSL is missing: install it with `apt-get install libssl-dev`, or build without the package trait TLS"
 #endif
 
-#include <dlfcn.h>
+#include "../CRedlockLinux/loader.h"
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <openssl/x509_vfy.h>
 #include <openssl/x509v3.h>
 
-// The library is loaded when a URL asks for TLS. Linking it would cost every process some milliseconds.
 #define REDLOCK_LIBSSL_FUNCTIONS(F) \
     F(ASN1_STRING_get0_data) F(ASN1_STRING_length) F(ASN1_TIME_to_tm) F(BIO_ctrl_pending) F(BIO_new) F(BIO_read) \
     F(BIO_s_mem) F(BIO_write) F(ERR_clear_error) F(ERR_get_error) F(ERR_peek_error) F(ERR_reason_error_string) \
@@ -32,23 +31,11 @@
     F(X509_get0_notAfter) F(X509_get_ext_d2i) F(X509_get_subject_name) F(X509_up_ref) \
     F(X509_verify_cert_error_string)
 
-#define REDLOCK_POINTER(name) __typeof__(name) *name;
-typedef struct {
-    REDLOCK_LIBSSL_FUNCTIONS(REDLOCK_POINTER)
-} redlock_libssl;
-
-// Returns why the library cannot be loaded, or null. It brings libcrypto along.
-static inline const char *redlock_libssl_load(redlock_libssl *table) {
 #ifdef __APPLE__
-    void *library = dlopen("libssl.3.dylib", RTLD_LAZY | RTLD_LOCAL);
+REDLOCK_LIBRARY(redlock_libssl, "libssl.3.dylib", REDLOCK_LIBSSL_FUNCTIONS)
 #else
-    void *library = dlopen("libssl.so.3", RTLD_LAZY | RTLD_LOCAL);
+REDLOCK_LIBRARY(redlock_libssl, "libssl.so.3", REDLOCK_LIBSSL_FUNCTIONS)
 #endif
-#define REDLOCK_FIND(name) && (table->name = (__typeof__(name) *)dlsym(library, #name))
-    return library REDLOCK_LIBSSL_FUNCTIONS(REDLOCK_FIND) ? NULL : dlerror();
-}
-#undef REDLOCK_POINTER
-#undef REDLOCK_FIND
 
 // Macros that Swift cannot import.
 static inline uint64_t redlock_ssl_options(void) { return SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION; }

@@ -35,15 +35,15 @@ extension Redlock {
         /// `TIME` by itself only while a lease is held.
         ///
         /// If a node's clock gained on the client's by more than the drift, the node's grants do not count any more. A
-        /// lease that needs them is lost. The node is quarantined from voting until all locks that the jump can concern have
+        /// lease that needs them is lost. The node is in quarantine until all locks that the jump can concern have
         /// expired, at most for the maximum TTL. The same happens if a lock of this process is gone from a node before
         /// its time while another node has it.
         ///
         /// If the wall clock of this machine gains on its boot clock, held leases are extended at once. A lease that
         /// may be over is not valid before its extension.
         ///
-        /// If false, jumps go unnoticed. docs/algorithm.md says which jumps are not noticed even if true.
-        public var clockGuard = true
+        /// If false, jumps go unnoticed. docs/guarantees.md says how late a jump is noticed.
+        public var watchesClocks = true
 
         /// How long a node may take to answer before its vote counts as failed. Default 500 ms; 1 ms to 1 minute.
         ///
@@ -121,7 +121,7 @@ extension Redlock {
         package var fencing = false
 
         /// How this client names itself on the nodes. Default ``Holder/process``: the name of its host, its process ID and its
-        /// start time stand behind the token of each lock that it holds, and its connections have a name (`CLIENT SETNAME`).
+        /// start time stand behind the owner ID of each lock that it holds, and its connections have a name (`CLIENT SETNAME`).
         ///
         /// `redlock status` prints it. Everybody who may read the nodes can read it. No decision depends on it, and clients with
         /// different settings exclude each other.
@@ -207,11 +207,11 @@ extension Redlock.Configuration {
         parameters.fallbackDelay = Nanoseconds(fallbackDelay)
         parameters.lossMargin = lossMargin.map { Nanoseconds($0) }
         parameters.reports = !observers.isEmpty
-        parameters.watchesClocks = clockGuard
+        parameters.watchesClocks = watchesClocks
         parameters.quarantines = quarantine == .on
         parameters.maximumTTL = Nanoseconds(ttlLimits.upperBound)
 
-        let drift = Rules().drift(
+        let drift = Rules.drift(
             of: Nanoseconds(ttlLimits.lowerBound), partsPerMillion: parameters.driftPartsPerMillion)
         guard Nanoseconds(ttlLimits.lowerBound) > drift else {
             throw RedlockError(

@@ -15,8 +15,8 @@ extension Redlock {
                 self.rawValue = rawValue
             }
 
-            /// The request waits behind others. ``Event/position`` is its place in line. It comes when the request queues behind others of
-            /// this process, and again whenever the nodes name another place among the requests of all processes.
+            /// The request waits behind others. ``Event/position`` is its position in the queue. It comes when the request queues behind others of
+            /// this process, and again whenever the nodes name another position among the requests of all processes.
             public static let queued = Kind(rawValue: "queued")
             /// An attempt began: all nodes are being asked. ``Event/attempt`` is its number.
             public static let attempt = Kind(rawValue: "attempt")
@@ -67,7 +67,7 @@ extension Redlock {
             /// A stalled node has answered.
             public static let nodeAnswers = Kind(rawValue: "nodeAnswers")
             /// A node grants no new lock for ``Event/remaining``, because it may have lost locks that it granted.
-            /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/clockGuard``.
+            /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
             /// A quarantine is over. The node votes again.
             public static let nodeQuarantineEnded = Kind(rawValue: "nodeQuarantineEnded")
@@ -106,7 +106,7 @@ extension Redlock {
         public var request = 0
         /// The ``Lease/id`` in events about a lease, from `acquired` on. `redlock status` prints it too.
         public var lease: String?
-        /// The place in line, from 1: the next one. Another process counts with its first request. Only in ``Kind/queued``; else 0.
+        /// The position in the queue, from 1: the next one. Another process counts with its first request. Only in ``Kind/queued``; else 0.
         public var position = 0
         /// The time since the request, in ``Kind/acquired``, ``Kind/retry`` and ``Kind/refused``.
         public var waited: Duration?

@@ -31,7 +31,7 @@ public class Lease: @unchecked Sendable {
         self.ttl = ttl
     }
 
-    /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its token.
+    /// Names the lease in events (``Redlock/Event/lease``) and in `redlock status`: the first 12 digits of its owner ID.
     public var id: String { Self.id(of: state.ownerID) }
 
     package static let idDigits = 12
@@ -39,7 +39,7 @@ public class Lease: @unchecked Sendable {
     static func id(of token: OwnerID) -> String { String(token.description.prefix(idDigits)) }
 
     deinit {
-        if !state.releaseBegun { driver.post(.drop(lock), here: false) }
+        if !state.releaseBegun { driver.post(.drop(lock)) }
     }
 }
 

@@ -38,7 +38,8 @@ extension LeaseTicket: LosslessStringConvertible {
     public var description: String {
         let milliseconds = Int64(ttl / .milliseconds(1))
         let lease = [
-            ownerID.description, String(milliseconds), fencingToken.map(String.init) ?? "-", Self.digits(resource.bytes),
+            ownerID.description, String(milliseconds), fencingToken.map(String.init) ?? "-",
+            Self.digits(resource.bytes),
         ]
         let index = origin.map { [Self.digits($0.keyPrefix), $0.nodesText] } ?? []
         return ([Self.mark] + lease + index).joined(separator: ".")
@@ -189,7 +190,7 @@ extension Redlock {
         let votes = zip(await driver(for: key).adminRequest(.release(key: key, ticket.ownerID)), looks).map {
             answers, look -> Vote in
             if let answer = answers.all.first { return answer.vote }
-            // The look knows why there is no connection.
+            // The probe knows why there is no connection.
             if case .failure(let failure) = look { return .failed(failure) }
             return .failed(answers.failure ?? .timedOut)
         }

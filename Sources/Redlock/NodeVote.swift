@@ -20,7 +20,7 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
         public static let granted = Kind(rawValue: "granted")
         /// The node acquired the key, but not with the proposed fencing token: it has seen a higher one.
         public static let fencingTokenTooLow = Kind(rawValue: "fencingTokenTooLow")
-        /// The node's key holds the token of another client.
+        /// The node's key holds the owner ID of another client.
         public static let heldByAnother = Kind(rawValue: "heldByAnother")
         /// The node does not have the key, or no longer has it.
         public static let missing = Kind(rawValue: "missing")
@@ -39,7 +39,7 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
         public static let unreachable = Kind(rawValue: "unreachable")
         /// The node answered with an error.
         public static let errorReply = Kind(rawValue: "errorReply")
-        /// The node is quarantined from voting for a while, because it may have lost locks that it granted. The detail
+        /// The node is in quarantine for a while, because it may have lost locks that it granted. The detail
         /// says why.
         public static let quarantined = Kind(rawValue: "quarantined")
         /// The node is the same server as another node of the list. That other node has the server's one vote; the
@@ -109,7 +109,7 @@ extension NodeVote {
 
 extension NodeVote {
     private static func implausible(_ number: Int64) -> String {
-        "it reports the fencing number \(number), which no clock can have proposed; "
-            + "see “Correcting a number” in docs/fencing.md"
+        "it reports the fencing counter \(number), which no clock can have proposed; "
+            + "see docs/operations/maintenance.md#correcting-a-fencing-counter"
     }
 }

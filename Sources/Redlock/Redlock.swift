@@ -64,13 +64,6 @@ public final class Redlock: Sendable {
     public convenience init(
         nodes: [String], configuration: Configuration = Configuration()
     ) throws(RedlockError) {
-        try self.init(nodes: nodes, configuration: configuration, defect: nil)
-    }
-
-    /// - Parameter defect: A safeguard that is turned off, for tests.
-    convenience init(
-        nodes: [String], configuration: Configuration, defect: Defect?
-    ) throws(RedlockError) {
         let given: NodeLists
         do throws(NodeAddress.ParseError) {
             given = try NodeLists(nodes, tls: configuration.tls.settings)
@@ -87,7 +80,7 @@ public final class Redlock: Sendable {
             nodes: addresses.map(\.description), databases: addresses.map(\.databaseDescription), lists: given.lists,
             stores: addresses.map(\.store.capabilities),
             hasChangingCredentials: addresses.contains { configuration.source(of: $0) != nil },
-            configuration: configuration, defect: defect
+            configuration: configuration
         ) { StoreLinks.make(to: addresses, loop: $0, configuration, Partition($1, of: configuration.partitions)) }
     }
 
@@ -104,7 +97,7 @@ public final class Redlock: Sendable {
         nodes: [String], databases: [String], lists: [NodeSet] = [], stores: [Capabilities] = [],
         hasChangingCredentials: Bool = false,
         configuration: Configuration,
-        defect: Defect? = nil, time: TimeSource = .machine,
+        time: TimeSource = .machine,
         links: (EventLoop, _ partition: Int) -> ClientLinks
     ) throws(RedlockError) {
         var parameters = try configuration.parameters(nodes: nodes.count)
@@ -128,19 +121,19 @@ public final class Redlock: Sendable {
                 let links = links(loop, partition)
                 if links.confirmations == nil { parameters.confirmed = NodeSet() }
                 let names = isPartitioned ? nodes.map { "\($0)#\(partition)" } : nodes
-                let driver = Driver(links, nodes: names, loop: loop, parameters, defect: defect, observers: observers)
+                let driver = Driver(links, nodes: names, loop: loop, parameters, observers: observers)
                 try driver.start(connectingOnDemand: isPartitioned)
                 drivers.append(driver)
             }
         } catch {
-            for driver in drivers { driver.post(.shutdown(nil), here: false) }
+            for driver in drivers { driver.post(.shutdown(nil)) }
             throw RedlockError(.system, error.description)
         }
         self.drivers = drivers
     }
 
     deinit {
-        for driver in drivers { driver.post(.shutdown(nil), here: false) }
+        for driver in drivers { driver.post(.shutdown(nil)) }
     }
 
 }
@@ -263,8 +256,7 @@ extension Redlock {
         _ resource: Resource, _ kind: LockKind<Held> = .exclusive, ttl: Duration, _ wait: inout Wait, autoRenew: Bool
     ) async throws -> Held {
         let (request, driver) = try post(resource, kind, ttl: ttl, wait, autoRenew: autoRenew)
-        await WaitScope.wait(
-            { await Suspension.wait { request.suspend($0) } }, interrupt: { request.cancel(at: driver) })
+        await WaitScope.suspend(interrupt: { request.cancel(at: driver) }) { request.suspend($0) }
         let (lease, attempts): (Held, Int)
         do {
             (lease, attempts) = try request.takeLease(

@@ -1,6 +1,6 @@
 /// An error that says why there is no lock, or why a lock was lost. It has the vote of each node.
 ///
-/// Catch one kind by its name: `catch RedlockError.heldByAnother`. The text of an error contains no tokens and no passwords.
+/// Catch one kind by its name: `catch RedlockError.heldByAnother`. The text of an error contains no owner IDs and no passwords.
 public struct RedlockError: Error, Hashable, Sendable {
     /// The kinds of errors. More may be added, so a `switch` over them needs a default.
     public struct Code: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
@@ -33,7 +33,7 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let notExtended = Code(rawValue: "notExtended")
         /// The task was cancelled. Only in events: the caller gets `CancellationError`.
         package static let cancelled = Code(rawValue: "cancelled")
-        /// The work of a slot is done, but fewer nodes than a quorum are known to remember it, so it may be done again. Only
+        /// The work of a run is done, but fewer nodes than a quorum are known to remember it, so it may be done again. Only
         /// for ``Redlock/once(_:run:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
         public static let notRemembered = Code(rawValue: "notRemembered")
         /// Another client has done the scheduled run. Only in events: the caller gets nil.

@@ -7,7 +7,7 @@ struct TicketOrigin: Hashable, Sendable {
     let lists: [Set<UInt32>]
 
     /// The quorum of the longer list.
-    var quorum: Int { lists.map { Rules().quorum(of: $0.count) }.max() ?? 1 }
+    var quorum: Int { lists.map { Rules.quorum(of: $0.count) }.max() ?? 1 }
 
     func sharesList(with redlock: Redlock) -> Bool { TicketOrigin(redlock).lists.contains(where: lists.contains) }
 
@@ -18,8 +18,8 @@ struct TicketOrigin: Hashable, Sendable {
     ///   - deleted: How many of them had it. These are nodes of the ticket, whatever they are called here.
     func isFreed(by databases: [String], deleted: Int) -> Bool {
         let confirmed = databases.map(Self.digest)
-        return deleted >= Rules().quorum(of: Set(lists.joined()).count)
-            || lists.allSatisfy { $0.intersection(confirmed).count >= Rules().quorum(of: $0.count) }
+        return deleted >= Rules.quorum(of: Set(lists.joined()).count)
+            || lists.allSatisfy { $0.intersection(confirmed).count >= Rules.quorum(of: $0.count) }
     }
 
     /// FNV-1a. The standard library's hashes differ between processes.

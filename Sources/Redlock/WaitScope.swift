@@ -61,11 +61,12 @@ final class WaitScope: Sendable {
         if Task.isCancelled || current?.hasEnded == true { throw CancellationError() }
     }
 
-    /// Runs a wait, and calls `interrupt` if the task is cancelled or its scope ends.
-    static func wait(_ wait: () async -> Void, interrupt: @escaping @Sendable () -> Void) async {
-        let id = current?.add(interrupt)
-        await withTaskCancellationHandler(operation: wait, onCancel: interrupt)
-        current?.remove(id)
+    /// Suspends the task like ``Suspension/wait(onCancel:_:)``, and calls `interrupt` if it is cancelled or its scope ends.
+    static func suspend(interrupt: @escaping @Sendable () -> Void, _ body: (Suspension) -> Void) async {
+        let scope = current
+        let id = scope?.add(interrupt)
+        await Suspension.wait(onCancel: interrupt, body)
+        scope?.remove(id)
     }
 
     fileprivate func remove(_ id: Int?) { if let id { state.withLock { $0.handlers[id] = nil } } }

@@ -27,7 +27,7 @@ package struct Break: Sendable {
         let entries = values.compactMap { value in value.holders.first { $0.owner?.ownerID == ownerID } }
         let entry = entries.mostCommon { $0 }
         label = entry?.owner?.label ?? ""
-        // Copies of the slot's completion record have other owner IDs. An old completion record that one node has kept stands only for itself.
+        // Copies of the run's completion record have other owner IDs. An old completion record that one node has kept stands only for itself.
         let isSlot = entry?.isCompletionRecord == true && !held.isEmpty
         for value in values {
             switch value {

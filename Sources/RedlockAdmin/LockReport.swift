@@ -66,7 +66,8 @@ package struct LockReport: Hashable, Sendable {
         let reserving = all.filter { keys[$0]?.value == .reserved }
         // A holder may have a quorum of the old list, and an attempt that is under way more nodes of a new one.
         let holders = owners.filter {
-            quorum.isMetInOneList(by: $0.nodes) || $0.values[0].isCompletionRecord && quorum.isOutOfReach(without: $0.nodes)
+            quorum.isMetInOneList(by: $0.nodes)
+                || $0.values[0].isCompletionRecord && quorum.isOutOfReach(without: $0.nodes)
         }
         self.holders = holders.compactMap(\.value)
         state = .free
@@ -132,7 +133,7 @@ extension StoredValue {
         if case .sharedHolders(let want, _) = self { .sharedHolders(want, []) } else { self }
     }
 
-    /// The same for all keys of one holder, whatever their labels. All completion records of a slot count as one, because a client that
+    /// The same for all keys of one holder, whatever their labels. All completion records of a run count as one, because a client that
     /// passes a completion record on gives it its own owner ID.
     fileprivate var identity: StoredValue {
         switch self {

@@ -7,7 +7,7 @@ import RedlockIO
 /// `redlock admin carry-over`: copies what outlives the maximum TTL from the old list of nodes to the new one.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
-        "carry-over", operands: "[RESOURCE...]", summary: "copies done runs and minimum holds to new nodes",
+        "carry-over", operands: "[RESOURCE...]", summary: "copies completion records and minimum holds to new nodes",
         options: ReadOnlyClient.options + RunOptions.options.filter { $0.name == "max-ttl" },
         notes: """
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
@@ -32,7 +32,8 @@ enum CarryOverCommand {
             let named = arguments.operands
             for name in named { _ = try readOnlyClient.redlock.configuration.key(of: Resource(bytes: name)) }
             // Only Redis nodes have runs, and only they can be searched.
-            let hasSlots = readOnlyClient.findsAll(on: old.filter { readOnlyClient.nodes.addresses[$0].store == .redis }, of: [old])
+            let hasSlots = readOnlyClient.findsAll(
+                on: old.filter { readOnlyClient.nodes.addresses[$0].store == .redis }, of: [old])
             guard hasSlots || !named.isEmpty else {
                 return fail("only Redis nodes can be searched; name the resources")
             }
@@ -74,7 +75,7 @@ enum CarryOverCommand {
                 }
             }
         }
-        Console.say("done runs and minimum holds on a quorum of the new list: \(complete)")
+        Console.say("completion records and minimum holds on a quorum of the new list: \(complete)")
         guard let first = missing.first else { return 0 }
         return fail(
             "\(missing.count) could not be copied or read, such as '\(first)'; `redlock status` shows its keys. "

@@ -78,7 +78,7 @@ extension ServerReport {
             object.add("clock_offset_us", clock.offset.microseconds)
             object.add("clock_uncertainty_us", clock.uncertainty.microseconds)
         }
-        object.add("missing_permissions", missingPermissions.map(\.right.rule))
+        object.add("missing_permissions", missingPermissions.map(\.permission.rule))
         if let security { object.add("tls", security.json) }
         if let loop {
             object.add("loop_share", loop.share)

@@ -80,7 +80,8 @@ extension ServerReport {
 
     fileprivate var permissionsText: String {
         let missing = missingPermissions
-        return missing.isEmpty ? "all" : missing.count == 1 ? "no \(missing[0].right.rule)" : "\(missing.count) missing"
+        return missing.isEmpty
+            ? "all" : missing.count == 1 ? "no \(missing[0].permission.rule)" : "\(missing.count) missing"
     }
 }
 

@@ -91,7 +91,7 @@ struct EventLog: Sendable {
     static func words(_ text: String) -> String {
         let settings = [
             "Configuration.maximumHold": "--max-hold", "Configuration.maximumTTL": "--max-ttl",
-            "Configuration.clockGuard": "see `redlock doctor`", "Configuration.quarantine": "--quarantine",
+            "Configuration.watchesClocks": "see `redlock doctor`", "Configuration.quarantine": "--quarantine",
         ]
         return settings.reduce(text) { text, setting in
             guard let range = text.firstRange(of: setting.key) else { return text }

@@ -19,7 +19,7 @@ enum ForgetCountersCommand {
     private static let rateLimits = 1_000...1_000_000
 
     static let subcommand = Subcommand(
-        "forget-counters", summary: "deletes old fencing numbers; new tokens stay higher",
+        "forget-counters", summary: "deletes old fencing counters; new tokens stay higher",
         options: NodeOptions.options + [
             .init("older-than", .text("TIME"), "least age of the numbers, 1h to 3650d; required"),
             .init("rate", .text("NUMBER"), "keys per second, 1000 to 1000000 (20000)"),
@@ -27,7 +27,7 @@ enum ForgetCountersCommand {
             .init("json", "print a JSON object for each node"),
         ],
         notes: """
-            It first raises each node's floor, which replaces the deleted numbers.
+            It first raises each node's low-water mark, which replaces the deleted numbers.
             It is safe while locks are in use. It may be interrupted and repeated.
             On other stores than Redis, --rate has no effect.
             exit: 0 done, 69 a node is incomplete, 64 wrong arguments
@@ -47,7 +47,8 @@ enum ForgetCountersCommand {
         removal.rate = try arguments.number("rate", rateLimits, otherwise: removal.rate)
         let addresses: [NodeAddress]
         do {
-            addresses = try NodeAddress.set(of: try NodeOptions.urls(arguments), tls: try NodeOptions.tls(arguments).settings)
+            addresses = try NodeAddress.set(
+                of: try NodeOptions.urls(arguments), tls: try NodeOptions.tls(arguments).settings)
         } catch let error as NodeAddress.ParseError {
             throw UsageError("\(error)")
         }
@@ -111,7 +112,7 @@ extension NumberRemoval {
 extension NumberRemoval.Report {
     fileprivate func summary(isDry: Bool) -> String {
         var text = "\(numbers) numbers, \(deleted) \(isDry ? "would be deleted" : "deleted")"
-        if lowWaterMark > 0 { text += ", floor \(lowWaterMark)" }
+        if lowWaterMark > 0 { text += ", low-water mark \(lowWaterMark)" }
         if implausible > 0 { text += ", \(implausible) above 2^52 (redlock doctor --resource NAME finds bad ones)" }
         if others > 0 { text += ", \(others) keys kept because they hold no number" }
         return text
@@ -123,7 +124,7 @@ extension NumberRemoval.Report {
         object.add("version", 1)
         object.add("node", node)
         object.add("dry_run", isDry)
-        object.add("floor", Int(lowWaterMark))
+        object.add("low_water_mark", Int(lowWaterMark))
         object.add("numbers", Int(numbers))
         object.add("deleted", Int(deleted))
         object.add("implausible", Int(implausible))

@@ -27,7 +27,7 @@ struct ReadOnlyClient {
         // A key that it copies must not name it as the holder.
         configuration.holder = .anonymous
         // Nothing is decided by what a server is, or by its clock. So it is not asked again.
-        configuration.clockGuard = false
+        configuration.watchesClocks = false
         configuration.quarantine = .off
         let urls = try NodeOptions.urls(arguments)
         redlock = try Redlock(nodes: urls, configuration: configuration)

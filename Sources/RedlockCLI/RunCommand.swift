@@ -17,7 +17,7 @@ enum RunCommand {
     /// The environment variable with the number of the permit, with `--permits`.
     private static let permitVariable = "REDLOCK_PERMIT"
     /// The environment variable with the run of `--once`, `--every` or `--schedule`.
-    private static let slotVariable = "REDLOCK_SLOT"
+    private static let runVariable = "REDLOCK_RUN"
 
     @MainThread
     private static func run(_ options: RunOptions) async -> Int32 {
@@ -93,7 +93,7 @@ enum RunCommand {
             let names = options.resource.all.map(\.bytes).joined(separator: [UInt8(ascii: "\n")])
             var environment = [[UInt8]("\(resourceVariable)=".utf8) + names]
             environment.append(HeldLocks.inherited.adding(options.keys, on: redlock.databases).variable)
-            if let run = options.once?.run { environment.append([UInt8]("\(slotVariable)=\(run)".utf8)) }
+            if let run = options.once?.run { environment.append([UInt8]("\(runVariable)=\(run)".utf8)) }
             if let permit = lease.permit { environment.append([UInt8]("\(permitVariable)=\(permit)".utf8)) }
             if let token = lease.fencingTokenIfAny {
                 environment.append([UInt8]("\(Job.fencingVariable)=\(token)".utf8))
@@ -173,7 +173,7 @@ extension RunCommand {
         switch outcome {
         case .done(let outcome):
             // An outer `redlock run` takes the exit code 0 for its run's success.
-            let isScheduled = unsafe options.once != nil || getenv(slotVariable) != nil
+            let isScheduled = unsafe options.once != nil || getenv(runVariable) != nil
             guard isScheduled, outcome.exitCode == 0, let signal = outcome.interruption else {
                 return outcome.exitCode
             }

@@ -11,7 +11,7 @@ enum StatusCommand {
         options: ReadOnlyClient.options + [
             .init("prefix", .bytes("TEXT"), "all locks whose names begin with TEXT, by SCAN"),
             .init("watch", "repeat, and print changes"),
-            .init("interval", .text("TIME"), "time between two looks with --watch (1s)"),
+            .init("interval", .text("TIME"), "time between two reports with --watch (1s)"),
             .init("json", "print a JSON object for each resource"),
         ],
         notes: """
@@ -59,7 +59,7 @@ enum StatusCommand {
         }
     }
 
-    /// The result of one look.
+    /// The result of one probe.
     private struct View {
         var statuses: [LockStatus]
         /// Lines about what could not be searched or shown.
@@ -110,7 +110,8 @@ enum StatusCommand {
         guard arguments.operands.count <= 1 else { throw UsageError("give at most one prefix") }
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             let time = readOnlyClient.redlock.configuration.nodeTimeout * timeoutsPerSearch
-            let found = try await readOnlyClient.search(arguments.operands.first ?? [], limit: keysPerList, within: time)
+            let found = try await readOnlyClient.search(
+                arguments.operands.first ?? [], limit: keysPerList, within: time)
             let names = found.names.map { Resource(bytes: $0) }.filter {
                 (try? readOnlyClient.redlock.configuration.key(of: $0)) != nil
             }
@@ -136,7 +137,7 @@ enum StatusCommand {
         return view.isCertain ? view.statuses.map(\.exitCode).max() ?? ExitCode.free : ExitCode.unavailable
     }
 
-    /// Repeats the look until a signal ends the program or nobody can read the output. It holds no lock, so it can wait for its
+    /// Repeats the probe until a signal ends the program or nobody can read the output. It holds no lock, so it can wait for its
     /// reader.
     @MainThread
     private static func watch(

@@ -10,6 +10,7 @@ struct Batch: ~Copyable {
     var finishedParts: [BroadcastPart] = []
 
     var now: Instant { context.now }
+    var policy: Policy { context.policy }
 
     mutating func answer(_ answer: consuming CallerAnswer) { directives.append(.answer(answer)) }
 

@@ -1,16 +1,14 @@
-/// What machines decide by, besides their own state: the time, the rules and parameters, and random numbers.
+/// What a decision depends on, besides the state of its machine: the time, the settings, and random numbers.
 ///
-/// A method that takes it `inout` may draw random numbers. It cannot be copied, because copies of the generator would
-/// cost reference counting.
+/// A method that takes it `inout` may draw random numbers.
 struct Context: ~Copyable {
     var now: Instant
     let policy: Policy
     /// Swapped in for a batch.
     var generator: any RandomNumberGenerator = NoChance()
+    /// Only for explanations.
+    var pauses = Pauses()
 
-    var rules: Rules { policy.rules }
-
-    /// Read in place, because a copy would cost reference counting.
     var parameters: Parameters {
         @inline(__always) _read { yield policy.parameters }
     }
@@ -24,40 +22,23 @@ private struct NoChance: RandomNumberGenerator {
     mutating func next() -> UInt64 { preconditionFailure("the generator was lent") }
 }
 
-/// The rules and parameters that a machine decides by.
-///
-/// They never change. This is a class, so that passing them to every decision copies one reference.
+/// The parameters of an engine, and what follows from them. They never change.
 final class Policy: Sendable {
-    let rules: Rules
     let parameters: Parameters
-    /// The nodes that must grant, extend, and accept a fencing token.
     let quorum: Quorum
-    let extensionQuorum: Quorum
-    let acceptanceQuorum: Quorum
     let confirmationLifetime: Nanoseconds
-    /// What all leases at rest share. It is not global, because threads would contend for its count of references.
-    let rest = OnHeap(Hold.Activity())
 
-    init(_ parameters: Parameters, defect: Defect? = nil) {
-        rules = Rules(defect)
+    init(_ parameters: Parameters) {
         self.parameters = parameters
-        confirmationLifetime =
-            defect == .withoutConfirmation
-            ? Limits.longestUptime : rules.confirmationLifetime(maximumTTL: parameters.maximumTTL)
-        let lists = rules.lists(parameters)
-        quorum = Quorum(ofEach: lists, rules.quorum)
-        extensionQuorum = Quorum(ofEach: lists, rules.extensionQuorum)
-        acceptanceQuorum = Quorum(ofEach: lists, rules.acceptanceQuorum)
+        quorum = Quorum(nodes: parameters.nodes, lists: parameters.lists)
+        confirmationLifetime = Rules.confirmationLifetime(maximumTTL: parameters.maximumTTL)
     }
 
-    /// Whether keys that are gone before their time count as a sign of a clock that jumped.
-    var noticesLostKeys: Bool { parameters.watchesClocks && rules.noticesLostKeys }
-
     func retryDelay(random: UInt64) -> Nanoseconds {
-        rules.retryDelay(parameters.retryDelay, jitter: parameters.retryJitter, random: random)
+        Rules.retryDelay(parameters.retryDelay, jitter: parameters.retryJitter, random: random)
     }
 
     func drift(of ttl: Nanoseconds) -> Nanoseconds {
-        rules.drift(of: ttl, partsPerMillion: parameters.driftPartsPerMillion)
+        Rules.drift(of: ttl, partsPerMillion: parameters.driftPartsPerMillion)
     }
 }

@@ -8,8 +8,7 @@ package enum Invariant: String, CaseIterable, Sendable {
     case contenders = "every request in a contention is being served"
     case head = "every queue has a head"
     case heldCount = "the count of leases is that of the held requests"
-    case lostList = "the list of lost leases is that of the lost requests"
-    case backlog = "every request in the backlog has something to send"
+    case backlog = "the backlog has the requests that have something to send"
     case capacity = "nothing waits in the backlog while the nodes have capacity"
     case demand = "the nodes listen if and only if a resource is watched"
     case subscriptions = "every subscription has a connection"
@@ -34,6 +33,7 @@ extension Engine {
     /// It reads every request. Script tests and the simulator call it after every batch, and the library does not.
     package func check() -> Invariant? {
         guard !nodes.hasNews else { return .news }
+        let waiting = requests.waiting
         guard !waiting.hasTurns else { return .turns }
         guard !requests.locks.hasChanges else { return .changes }
         let census = waiting.census
@@ -45,28 +45,19 @@ extension Engine {
     }
 
     private func checkRequests(against census: Census) -> Invariant? {
-        var (contenders, held, lost) = (0, 0, 0)
-        for index in requests.locks.indices {
-            var machine = requests.locks[index]
-            let isUsed = requests.locks.isUsed(index)
-            guard requests.deadlines[index] == (isUsed ? machine.deadline(policy) : .distantFuture) else {
-                return .deadline
-            }
-            let waitsForCapacity = requests.backlog.hasAttempt(index)
-            if waitsForCapacity || requests.backlog.hasExtension(index), !requests.needsCapacity(index) { return .backlog }
-            guard isUsed else { continue }
-            let contends = machine.readAttempt { $0.adoption == nil } ?? true
-            let standing = contends ? machine.standing : nil
-            guard standing == waiting.standing(of: index) else { return .standing }
+        var (contenders, held) = (0, 0)
+        for index in requests.locks.used {
+            let machine = requests.locks[index]
+            guard requests.locks.deadlines[index] == machine.deadline(policy) else { return .deadline }
+            guard !requests.backlog.isStale(machine), requests.backlog.hasRenewal(index) || !machine.hasUnsentRenewal
+            else { return .backlog }
+            let standing = machine.adoption == nil ? machine.standing : nil
+            guard standing == requests.waiting.standing(of: index) else { return .standing }
             if standing != nil { contenders += 1 }
             if machine.isHeld { held += 1 }
-            guard machine.lossReason != nil, !machine.request.mode.hasSharedHolders else { continue }
-            guard requests.lostLeases.overlapping(machine.request).contains(index) else { return .lostList }
-            lost += 1
         }
         guard contenders == census.contenders else { return .contenders }
-        guard held == requests.locks.heldCount else { return .heldCount }
-        return lost == requests.lostLeases.count ? nil : .lostList
+        return held == requests.locks.heldCount ? nil : .heldCount
     }
 }
 

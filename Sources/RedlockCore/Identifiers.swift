@@ -56,4 +56,13 @@ enum Purpose: Hashable, Sendable {
     case adminRequest(AdminRequestID)
     /// Nobody counts its vote.
     case none
+
+    var lock: LockID? {
+        switch self {
+        case .attempt(let lock, _), .raise(let lock, _, _), .extend(let lock, _), .repair(let lock, _),
+            .release(let lock):
+            lock
+        case .adminRequest, .none: nil
+        }
+    }
 }

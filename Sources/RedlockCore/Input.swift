@@ -37,6 +37,8 @@ package enum Input: Sendable {
     case timer(heardUntil: Instant = .distantFuture)
     /// Refuse requests that wait, inform holders, and close once every lease is released or over.
     case shutdown
+    /// The answer to ``Directive/awaitVotes``.
+    case votesEnded
 }
 
 /// What the engine asks the shell to do, in this order.
@@ -61,6 +63,8 @@ package enum Directive: Sendable {
     case endParts([BroadcastPart])
     case answer(CallerAnswer)
     case report(Report)
+    /// Pass ``Input/votesEnded`` as soon as all parts of all broadcasts are over. The shell keeps the only record of them.
+    case awaitVotes
     /// The engine is shut down, and nothing follows.
     case closed
 }

@@ -142,7 +142,7 @@ package enum Limits {
     /// clients do not dial in step.
     static func reconnectDelay(after failures: Int, random: UInt64) -> Nanoseconds {
         let half = min(firstReconnectDelay * (1 << Int64(min(failures, 10))), lastReconnectDelay) / 2
-        return half + Nanoseconds(Int64(random % UInt64(half.count + 1)))
+        return half + Nanoseconds(upTo: half, random: random)
     }
 }
 

@@ -41,8 +41,5 @@ package struct Parameters: Sendable {
     }
 
     /// The least number of nodes that make a quorum.
-    package var quorum: Int {
-        let rules = Rules()
-        return Quorum(ofEach: rules.lists(self), rules.quorum).least
-    }
+    package var quorum: Int { Quorum(nodes: nodes, lists: lists).least }
 }

@@ -1,18 +1,9 @@
 /// A request for a lock.
 package struct AcquireRequest: Hashable, Sendable {
-    /// What most requests of a process have in common. Copies of a request share it.
-    private struct Options: Hashable, Sendable {
-        var maximumAttempts: Int?
-        var maximumHold: Nanoseconds?
-        var minimumHold: Nanoseconds?
-        var wallClock: WallClockReading?
-    }
-
     package var key: [UInt8]
     package var ttl: Nanoseconds
     /// No attempt starts after this instant. An attempt that has started is finished.
     package var deadline: Instant
-    private var options: OnHeap<Options>
     package var mode: Mode
     /// Whether the lease is renewed, every third of its TTL, until it is released.
     package var autoRenew: Bool
@@ -20,6 +11,15 @@ package struct AcquireRequest: Hashable, Sendable {
     package var stepsDown = false
     /// Whether it ends when too many nodes refuse this client's user, instead of waiting for that to change.
     package var endsIfDenied = false
+    /// The most attempts; nil if only the deadline limits them.
+    package var maximumAttempts: Int?
+    /// The longest that the lease may be held, from the start of the attempt that won it; nil for no limit.
+    package var maximumHold: Nanoseconds?
+    /// For how long nobody else gets the lock, from the start of the attempt that won it; nil for no minimum. A release
+    /// leaves the rest of this time on the nodes.
+    package var minimumHold: Nanoseconds?
+    /// If a fencing token is wanted, the reading from which its proposals are made; otherwise nil.
+    package var wallClock: WallClockReading?
 
     package init(
         key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, autoRenew: Bool = false,
@@ -31,35 +31,8 @@ package struct AcquireRequest: Hashable, Sendable {
         self.ttl = ttl
         self.deadline = deadline
         self.autoRenew = autoRenew
-        options = OnHeap(
-            Options(
-                maximumAttempts: maximumAttempts, maximumHold: maximumHold, minimumHold: minimumHold,
-                wallClock: wallClock))
-    }
-
-    /// The most attempts; nil if only the deadline limits them.
-    package var maximumAttempts: Int? {
-        get { options.value.maximumAttempts }
-        set { options.value.maximumAttempts = newValue }
-    }
-
-    /// The longest that the lease may be held, from the start of the attempt that won it; nil for no limit.
-    package var maximumHold: Nanoseconds? {
-        get { options.value.maximumHold }
-        set { options.value.maximumHold = newValue }
-    }
-
-    /// For how long nobody else gets the lock, from the start of the attempt that won it; nil for no minimum. A release
-    /// leaves the rest of this time on the nodes.
-    package var minimumHold: Nanoseconds? {
-        get { options.value.minimumHold }
-        set { options.value.minimumHold = newValue }
-    }
-
-    /// If a fencing token is wanted, the reading from which its proposals are made; otherwise nil.
-    package var wallClock: WallClockReading? {
-        get { options.value.wallClock }
-        set { options.value.wallClock = newValue }
+        (self.maximumAttempts, self.maximumHold) = (maximumAttempts, maximumHold)
+        (self.minimumHold, self.wallClock) = (minimumHold, wallClock)
     }
 }
 
@@ -147,8 +120,6 @@ package struct Refusal: Hashable, Sendable {
         case holder
         /// Other requests of this process are ahead, and have not got the lock.
         case contender
-        /// A lease of this process was lost and is not released. Its keys may be the ones that refused this request.
-        case lostHolder
     }
 
     package var reason: Reason
@@ -210,10 +181,10 @@ package struct Loss: Hashable, Sendable {
         case expired
         /// A quorum of nodes does not have the key any more. Another client may have the lock already.
         case taken
-        /// A node's wall clock was set forward, and without that node no quorum guards the lease. Another client may
+        /// A node's wall clock was set forward, and without that node no quorum has the key. Another client may
         /// have the lock.
         case clockJumped
-        /// A node lost the key before its time, and without that node no quorum guards the lease. Another client may
+        /// A node lost the key before its time, and without that node no quorum has the key. Another client may
         /// have the lock.
         case keyGone
         /// The client's wall clock gained more on its boot clock than was left of the validity, and no quorum has
@@ -238,7 +209,7 @@ package struct Loss: Hashable, Sendable {
 
 /// What endangers a lease that is still valid. A greater risk is nearer to the loss.
 package enum Risk: Int, Hashable, Comparable, Sendable {
-    /// Exactly a quorum of nodes guards the lease, though there are more nodes. If one guard fails, the lease cannot be
+    /// Exactly a quorum of nodes has the key, though there are more nodes. If one of them fails, the lease cannot be
     /// extended. The time for repairs is over: ``Rules/repairTime(ttl:nodeTimeout:)``.
     case noSpareNode
     /// An extension failed, or half of the TTL has passed without one.
@@ -259,11 +230,4 @@ package struct RiskReport: Hashable, Sendable {
     package var pause: Nanoseconds?
     /// The gain of the client's wall clock on its boot clock, if the lease is being checked because of it.
     package var clockGain: Nanoseconds?
-}
-
-/// A change of risk to report to the holder. It is rare, so it is on the heap and not in every
-/// ``LockMachine/FollowUp``.
-indirect enum RiskNews: Hashable, Sendable {
-    case atRisk(RiskReport)
-    case recovered(validUntil: Instant)
 }

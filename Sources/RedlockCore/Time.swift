@@ -72,3 +72,8 @@ package struct Instant: Hashable, Comparable, Sendable {
         Nanoseconds(left.nanoseconds - right.nanoseconds)
     }
 }
+
+extension Nanoseconds {
+    /// A time from zero to the limit, chosen by a uniformly random number.
+    init(upTo limit: Nanoseconds, random: UInt64) { self.init(Int64(random % UInt64(limit.count + 1))) }
+}

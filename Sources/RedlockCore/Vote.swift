@@ -23,6 +23,9 @@ package enum Vote: Hashable, Sendable {
         }
     }
 
+    /// Whether the node says that it does not have our key.
+    var lacksKey: Bool { self == .missing || self == .heldByAnother }
+
     /// Why a node's vote does not count.
     package enum Failure: Error, Hashable, Sendable {
         /// No answer within the node timeout.
@@ -117,16 +120,6 @@ package struct Tally: Sendable {
 
     /// Whether every node has answered, failed or timed out.
     var isComplete: Bool { pending.isEmpty }
-
-    /// Whether every node has granted.
-    var isUnanimous: Bool { granted == nodes }
-
-    /// A tally in which each of the same nodes has granted.
-    var unanimous: Tally {
-        var tally = Tally(nodes: nodes.count)
-        tally.granted = nodes
-        return tally
-    }
 
     /// Nodes that have our key, whatever they say about its number.
     var locked: NodeSet { granted.union(tooLow) }

@@ -13,7 +13,7 @@ enum Base64 {
         var group: UInt32 = 0
         var count: UInt32 = 0
         func write(digits count: UInt32) {
-            for place in 0..<count { text.append(digits[Int(group >> (18 - 6 * place) & 63)]) }
+            for position in 0..<count { text.append(digits[Int(group >> (18 - 6 * position) & 63)]) }
         }
         for byte in bytes {
             group |= UInt32(byte) << (16 - 8 * count)

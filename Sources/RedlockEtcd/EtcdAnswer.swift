@@ -60,7 +60,7 @@ enum EtcdAnswer {
         case 5: return EtcdFailure(text: words, errorKind: .other, isLeaseMissing: true)
         case 7:
             return EtcdFailure(
-                text: "\(words); the user's role needs the right readwrite for the prefix \(EtcdKeys.prefix)",
+                text: "\(words); the user's role needs the permission readwrite for the prefix \(EtcdKeys.prefix)",
                 errorKind: .denied)
         case 8 where text.contains("space exceeded"):
             return EtcdFailure(text: "\(words); `redlock doctor` says what to do", errorKind: .other)

@@ -12,7 +12,7 @@ enum EtcdKeys {
     static func lock(_ key: [UInt8]) -> [UInt8] { locks + key }
 
     /// The lower bound for the number of a resource that has none, written as a number.
-    static let lowWaterMark = [UInt8]((prefix + "floor").utf8)
+    static let lowWaterMark = [UInt8]((prefix + "low-water-mark").utf8)
     static let numbers = [UInt8]((prefix + "number/").utf8)
 
     /// The highest fencing token that was accepted, with leading zeros because etcd compares values as text. It belongs to no

@@ -2,6 +2,7 @@
 internal import RedlockJSON
 internal import RedlockCore
 internal import RedlockIO
+internal import RedlockPlatform
 
 /// The link for commands to one etcd cluster. It makes the requests that its ``EtcdQueue`` asks for.
 ///
@@ -78,7 +79,7 @@ final class EtcdLink {
 extension EtcdLink {
     /// - Parameter timeLimit: How long a request may take if there is another member to go to.
     func open(timeLimit: Nanoseconds?, isReadOnlyClient: Bool) {
-        if let failure = LibCurl.failure { return end(EtcdFailure(text: failure)) }
+        if let failure = libcurlLibrary.failure { return end(EtcdFailure(text: failure)) }
         search.begin { [self] result in
             switch result {
             case .failure(let failure): end(failure)

@@ -38,14 +38,16 @@ package enum EtcdNumbers {
             guard let now = try conversation.open() else { throw EtcdFailure(text: "its answers have no date") }
             let horizon = min(cutoff, now * 1_000_000 - age.count / 1_000)
             let bound = EtcdScript.text(of: horizon)
-            let read = try conversation.ask("/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.lowWaterMark)]))
+            let read = try conversation.ask(
+                "/v3/kv/txn", EtcdRequest.transaction([EtcdRequest.range(EtcdKeys.lowWaterMark)]))
             let text = read.value.responses.first?.pair?.value ?? EtcdScript.text(of: 0)
             guard let lowWaterMark = EtcdScript.number(of: text), lowWaterMark <= LowWaterMark.highest else {
                 throw EtcdFailure(text: LowWaterMark.refusal)
             }
             if !isDry {
                 let isHigher = EtcdRequest.value(of: EtcdKeys.lowWaterMark, is: .greater, bound)
-                let raise = EtcdRequest.transaction(if: [isHigher], [], else: [EtcdRequest.put(EtcdKeys.lowWaterMark, bound)])
+                let raise = EtcdRequest.transaction(
+                    if: [isHigher], [], else: [EtcdRequest.put(EtcdKeys.lowWaterMark, bound)])
                 _ = try conversation.ask("/v3/kv/txn", raise)
             }
             report.lowWaterMark = max(lowWaterMark, horizon)
@@ -83,14 +85,14 @@ package enum EtcdNumbers {
     /// Requests that block, one after the other.
     private final class Conversation: @unchecked Sendable {
         private let loop: EventLoop
-        /// Used in turns of the loop only.
+        /// Used on the event loop of the loop only.
         private let client: HTTPClient
         private let search: EtcdSearch
         private var session: EtcdSession?
         private let answers = Monitor<[EtcdSession.Answer]>([])
 
         init(with address: NodeAddress) throws(EtcdFailure) {
-            if let failure = LibCurl.failure { throw EtcdFailure(text: failure) }
+            if let failure = libcurlLibrary.failure { throw EtcdFailure(text: failure) }
             do throws(EventLoop.SystemError) {
                 loop = try EventLoop()
                 client = HTTPClient(loop: loop)
@@ -98,7 +100,7 @@ package enum EtcdNumbers {
                     client, for: address, resolvers: address.members.map { [loop] in Resolver($0, loop: loop) })
                 try loop.start(
                     onTimer: {},
-                    onTurn: { [client, loop] in
+                    onIteration: { [client, loop] in
                         client.work()
                         if let deadline = client.deadline { loop.wake(at: deadline) }
                     })

@@ -61,10 +61,11 @@ extension EtcdScript {
                 return .answer(.identity(.server(NodeFacts(cluster: id, read: result, date: date))))
             }
         case (.replaceRecord(let text, let old), nil):
-            let place = EtcdKeys.record
+            let storeKey = EtcdKeys.record
             let isExpected =
-                old.map { EtcdRequest.value(of: place, is: .equal, [UInt8]($0.utf8)) } ?? EtcdRequest.isMissing(place)
-            let request = EtcdRequest.transaction(if: [isExpected], [EtcdRequest.put(place, [UInt8](text.utf8))])
+                old.map { EtcdRequest.value(of: storeKey, is: .equal, [UInt8]($0.utf8)) }
+                ?? EtcdRequest.isMissing(storeKey)
+            let request = EtcdRequest.transaction(if: [isExpected], [EtcdRequest.put(storeKey, [UInt8](text.utf8))])
             self.init(request: { _ in request }) { result, _ in .answer(result.succeeded ? .granted : .refused()) }
         case (.ask(.clock), nil), (.requestHandOver, nil), (.note, nil):
             preconditionFailure("etcd has no wall clock and no channels")
@@ -73,7 +74,7 @@ extension EtcdScript {
 
     private init(_ verb: Verb, of command: Command, _ label: String) {
         let (key, ownerID) = (command.key, command.ownerID)
-        let place = EtcdKeys.lock(key)
+        let storeKey = EtcdKeys.lock(key)
         let value = [UInt8]("\(ownerID) \(label)".utf8)
         switch verb {
         case .acquire(let milliseconds, let take):
@@ -81,7 +82,9 @@ extension EtcdScript {
         case .raise(let number):
             self.init(key) { _ in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(place, by: ownerID), [Self.raise(key, to: number)], else: [EtcdRequest.range(place)])
+                    if: Self.isHeld(storeKey, by: ownerID), [Self.raise(key, to: number)],
+                    else: [EtcdRequest.range(storeKey)]
+                )
             } answer: { result in
                 guard let response = result.responses.first else { return Self.tooFewResponses }
                 guard result.succeeded else { return response.pair == nil ? .missing : .refused() }
@@ -93,15 +96,15 @@ extension EtcdScript {
             self.init(repairing: key, ownerID, value, seconds: Self.seconds(milliseconds))
         case .release(.nothing):
             self.init(key) { _ in
-                EtcdRequest.transaction(if: Self.isHeld(place, by: ownerID), [EtcdRequest.delete(place)])
+                EtcdRequest.transaction(if: Self.isHeld(storeKey, by: ownerID), [EtcdRequest.delete(storeKey)])
             } answer: {
                 $0.succeeded ? .released : .missing
             }
         case .release(let keptKey):
             self.init(key, seconds: Self.seconds(keptKey.milliseconds)) { context in
                 EtcdRequest.transaction(
-                    if: Self.isHeld(place, by: ownerID), [EtcdRequest.put(place, nil, lease: context.lease)],
-                    else: [EtcdRequest.range(place)])
+                    if: Self.isHeld(storeKey, by: ownerID), [EtcdRequest.put(storeKey, nil, lease: context.lease)],
+                    else: [EtcdRequest.range(storeKey)])
             } answer: {
                 $0.succeeded ? .granted : $0.responses.first?.pair == nil ? .missing : .refused()
             }
@@ -124,11 +127,11 @@ extension EtcdScript {
     private static func seconds(_ milliseconds: Int64) -> Int64 { (milliseconds + 999) / 1_000 }
 
     /// The value of a lock is the owner ID, a space and a label.
-    private static func isHeld(_ place: [UInt8], by ownerID: OwnerID) -> [JSON] {
+    private static func isHeld(_ storeKey: [UInt8], by ownerID: OwnerID) -> [JSON] {
         let value = [UInt8](ownerID.description.utf8)
         return [
-            EtcdRequest.value(of: place, is: .greater, value),
-            EtcdRequest.value(of: place, is: .less, value + [UInt8(ascii: " ") + 1]),
+            EtcdRequest.value(of: storeKey, is: .greater, value),
+            EtcdRequest.value(of: storeKey, is: .less, value + [UInt8(ascii: " ") + 1]),
         ]
     }
 }
@@ -138,12 +141,12 @@ extension EtcdScript {
 extension EtcdScript {
     /// Takes the key if it is free.
     private init(taking key: [UInt8], _ value: [UInt8], seconds: Int64, _ take: Verb.Acquisition) {
-        let place = EtcdKeys.lock(key)
+        let storeKey = EtcdKeys.lock(key)
         let raise = take.number.map { [Self.raise(key, to: $0)] } ?? []
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: context.lease)] + raise,
-                else: [EtcdRequest.range(place)])
+                if: [EtcdRequest.isMissing(storeKey)], [EtcdRequest.put(storeKey, value, lease: context.lease)] + raise,
+                else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
             let responses = result.responses
             guard result.succeeded else {
@@ -160,38 +163,40 @@ extension EtcdScript {
     ///
     /// A lease runs from its grant. So a request that arrives late must not replace the lease of a later one.
     private init(extending key: [UInt8], _ ownerID: OwnerID, seconds: Int64) {
-        let place = EtcdKeys.lock(key)
+        let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: Self.isHeld(place, by: ownerID) + [
-                    Self.isNotLonger(place, than: seconds),
-                    EtcdRequest.revision(of: place, is: .less, context.revision + 1),
+                if: Self.isHeld(storeKey, by: ownerID) + [
+                    Self.isNotLonger(storeKey, than: seconds),
+                    EtcdRequest.revision(of: storeKey, is: .less, context.revision + 1),
                 ],
-                [EtcdRequest.put(place, nil, lease: context.lease)], else: [EtcdRequest.range(place)])
+                [EtcdRequest.put(storeKey, nil, lease: context.lease)], else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair else { return .answer(.missing) }
             guard pair.ownerID == ownerID else { return .answer(.refused()) }
-            return .instead(EtcdScript(extending: key, ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+            return .instead(
+                EtcdScript(extending: key, ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 
     private init(repairing key: [UInt8], _ ownerID: OwnerID, _ value: [UInt8], seconds: Int64) {
-        let place = EtcdKeys.lock(key)
+        let storeKey = EtcdKeys.lock(key)
         self.init(key: key, seconds: seconds) { context in
             EtcdRequest.transaction(
-                if: [EtcdRequest.isMissing(place)], [EtcdRequest.put(place, value, lease: context.lease)],
-                else: [EtcdRequest.range(place)])
+                if: [EtcdRequest.isMissing(storeKey)], [EtcdRequest.put(storeKey, value, lease: context.lease)],
+                else: [EtcdRequest.range(storeKey)])
         } outcome: { result, _ in
             if result.succeeded { return .answer(.granted) }
             guard let pair = result.responses.first?.pair, pair.ownerID == ownerID else { return .answer(.refused()) }
-            return .instead(EtcdScript(extending: key, ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
+            return .instead(
+                EtcdScript(extending: key, ownerID, seconds: max(seconds, EtcdLease.seconds(of: pair.lease))))
         }
     }
 
     /// Whether the present lease of a key has this TTL or a shorter one. Then a new lease ends later.
-    private static func isNotLonger(_ place: [UInt8], than seconds: Int64) -> JSON {
-        EtcdRequest.lease(of: place, is: .less, EtcdLease.firstID(seconds: seconds + 1))
+    private static func isNotLonger(_ storeKey: [UInt8], than seconds: Int64) -> JSON {
+        EtcdRequest.lease(of: storeKey, is: .less, EtcdLease.firstID(seconds: seconds + 1))
     }
 
     private static func remaining(of pair: EtcdPair?, _ answer: @escaping @Sendable (Nanoseconds) -> Answer) -> Outcome
@@ -228,8 +233,8 @@ extension EtcdScript {
 
     /// Stores the number if it is higher than the stored one, or than the low-water mark if there is none.
     private static func raise(_ key: [UInt8], to number: Int64) -> JSON {
-        let place = EtcdKeys.number(key)
-        let put = EtcdRequest.put(place, text(of: number))
+        let storeKey = EtcdKeys.number(key)
+        let put = EtcdRequest.put(storeKey, text(of: number))
         /// A comparison with a missing key is false, so that is asked first.
         func write(ifAbove bound: [UInt8], orMissing missing: JSON) -> JSON {
             let isLower = EtcdRequest.value(of: bound, is: .less, text(of: number))
@@ -241,7 +246,7 @@ extension EtcdScript {
                             EtcdRequest.transaction(if: [isLower], [put], else: [EtcdRequest.range(bound)]))
                     ]))
         }
-        return write(ifAbove: place, orMissing: write(ifAbove: EtcdKeys.lowWaterMark, orMissing: put))
+        return write(ifAbove: storeKey, orMissing: write(ifAbove: EtcdKeys.lowWaterMark, orMissing: put))
     }
 
     /// - Parameter response: That to ``raise(_:to:)``.
@@ -251,7 +256,7 @@ extension EtcdScript {
         if response["response_put"] != nil { return .granted }
         let stored = response.pair.flatMap { number(of: $0.value) }
         return stored.map { .tooLow($0) }
-            ?? .failed(.other, "the fencing number or the floor is no whole number of \(digits) digits")
+            ?? .failed(.other, "the fencing counter or the low-water mark is no whole number of \(digits) digits")
     }
 }
 

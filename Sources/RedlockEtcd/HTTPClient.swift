@@ -4,7 +4,7 @@ internal import RedlockIO
 internal import RedlockPlatform
 internal import RedlockCore
 
-/// POST requests by libcurl, in turns of the event loop. Connections are kept and used again. Redirects are not followed, and no proxy
+/// POST requests by libcurl, on the event loop. Connections are kept and used again. Redirects are not followed, and no proxy
 /// is used.
 @safe final class HTTPClient {
 
@@ -43,7 +43,7 @@ internal import RedlockCore
     static let bodyBytes = 1 << 20
 
     /// Whether libcurl is ready. It must be made so once in a process.
-    static let isReady = LibCurl.failure == nil && libcurl.curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
+    static let isReady = libcurlLibrary.failure == nil && libcurl.curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
 
     private let loop: EventLoop
     private var multi: UnsafeMutableRawPointer?
@@ -90,7 +90,7 @@ extension HTTPClient {
     /// - Parameters:
     ///   - limit: How long the request may take; nil for no limit.
     ///   - line: For a response without an end: takes each of its lines.
-    ///   - completion: Called once in a turn, but not if the request is cancelled.
+    ///   - completion: Called once on the event loop, but not if the request is cancelled.
     func post(
         _ path: String, _ body: String, to server: Server, within limit: Nanoseconds? = nil,
         line: (([UInt8]) -> Void)? = nil,

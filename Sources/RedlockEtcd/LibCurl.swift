@@ -2,23 +2,10 @@
 internal import CRedlockCurl
 internal import RedlockPlatform
 
-/// libcurl, which is loaded at its first use.
-enum LibCurl {
-    nonisolated(unsafe) fileprivate static let loaded = load()
-
-    /// Why the library cannot be used; nil if it can.
-    static var failure: String? { unsafe loaded.failure }
-
-    private static func load() -> (functions: redlock_libcurl, failure: String?) {
-        var functions = redlock_libcurl()
-        let failure = unsafe redlock_libcurl_load(&functions).map {
-            unsafe "\(String(cString: $0)); install libcurl4, version 7.88 or later"
-        }
-        keepOpenSSLAtExit()
-        return (functions, failure)
-    }
+let libcurlLibrary = unsafe DynamicLibrary(redlock_libcurl(), package: "libcurl4, version 7.88 or later") {
+    unsafe redlock_libcurl_load(&$0)
 }
 
-/// Its functions. Use them only if ``LibCurl/failure`` is nil.
-var libcurl: redlock_libcurl { unsafe LibCurl.loaded.functions }
+/// The functions of libcurl. Use them only if the library has no failure.
+var libcurl: redlock_libcurl { libcurlLibrary.functions }
 #endif

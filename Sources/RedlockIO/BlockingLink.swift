@@ -4,7 +4,7 @@ internal import RedlockPlatform
 /// One link to one node, on a loop of its own, for a thread that waits for each event.
 package final class BlockingLink: @unchecked Sendable {
     private let loop: EventLoop
-    /// Used in turns of the loop only.
+    /// Used on the event loop of the loop only.
     private let links: any NodeLinks
     private let events = Monitor<[LinkEvent]>([])
 
@@ -16,7 +16,7 @@ package final class BlockingLink: @unchecked Sendable {
         links = makeLinks(loop)
         try loop.start(
             onTimer: { [links] in links.timer() },
-            onTurn: { [links, loop] in
+            onIteration: { [links, loop] in
                 links.flush()
                 if let deadline = links.deadline { loop.wake(at: deadline) }
             })
@@ -35,12 +35,12 @@ package final class BlockingLink: @unchecked Sendable {
         events.wait(atMost: max(deadline - BootClock.nanoseconds, 0)) { $0.isEmpty ? nil : $0.removeFirst() }
     }
 
-    /// Sends the commands in one turn.
+    /// Sends the commands in one loop iteration.
     package func send(_ commands: [Command]) {
         loop.perform { for command in commands { self.links.send(command, to: NodeSet(0)) } }
     }
 
-    /// Reads the links in a turn of their loop. Do not call it after ``end()``.
+    /// Reads the links on the event loop of their loop. Do not call it after ``end()``.
     package func inspect<Value: Sendable>(_ body: @escaping @Sendable (any NodeLinks) -> Value?) -> Value? {
         let result = Monitor<Value??>(nil)
         loop.perform { result.update { $0 = body(self.links) } }

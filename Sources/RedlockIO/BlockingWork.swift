@@ -1,6 +1,6 @@
 internal import RedlockPlatform
 
-/// Runs work that may block on a thread of its own, and answers in a later turn of the event loop.
+/// Runs work that may block on a thread of its own, and answers in a later loop iteration of the event loop.
 ///
 /// Work cannot be interrupted, so that of a caller who has given up runs on. If the limit of threads is reached, the next caller
 /// gets the result of the latest one.
@@ -45,7 +45,7 @@ package final class BlockingWork<Value> {
     }
 }
 
-/// Passes a value through a thread or a task, which does not use it afterwards, to a turn of the loop.
+/// Passes a value through a thread or a task, which does not use it afterwards, to a loop iteration of the loop.
 struct Passage<Content>: @unchecked Sendable {
     let content: Content
 

@@ -3,7 +3,7 @@ internal import RedlockPlatform
 
 /// How a client names itself on the nodes, for people who look at them. No decision depends on it.
 package struct ClientIdentity: Hashable, Sendable {
-    /// Follows the token in the value of each key. Printable ASCII, at most ``Limits/labelBytes``; empty for none.
+    /// Follows the owner ID in the value of each key. Printable ASCII, at most ``Limits/labelBytes``; empty for none.
     package let label: String
     /// The name of its connections (`CLIENT SETNAME`), without spaces; nil for none.
     package let connectionName: String?

@@ -1,11 +1,9 @@
+internal import RedlockCore
 internal import RedlockPlatform
 
-/// Watches the sockets and a timer, and runs turns. Only the thread that is in a turn touches the state of the loop.
+/// One thread that waits for sockets and a timer. Only that thread touches the state of the loop, and of all links.
 ///
-/// The loop has a thread of its own, which waits for the sockets and the timer. A thread that requests a turn while no
-/// other is in one runs the turn itself, so that its command is sent without waking another thread. If the loop's
-/// thread wakes meanwhile, the caller serves the sockets for it. When the loop is busy, requests gather for the loop's
-/// thread instead: one turn for all of them, and one write to each node.
+/// An iteration serves the sockets that are ready, then the timer, then the actions of other threads, and ends with `onIteration`.
 ///
 /// A `Poller` watches the sockets, not Dispatch: on Linux, a Dispatch source loses events or corrupts memory when the
 /// peer of its socket hangs up (swift-corelibs-libdispatch #949 and #833).
@@ -20,40 +18,39 @@ internal import RedlockPlatform
         fileprivate let number: UInt64
     }
 
-    private struct Watch {
+    private struct Registration {
         let descriptor: Int32
         let handler: (_ writable: Bool) -> Void
     }
 
     /// Most bytes of one read from a socket.
     private static let readBytes = 16_384
-    /// Most events of one turn. The others wait for the next turn.
-    private static let eventsPerTurn = 64
-    /// How often a caller's thread serves the sockets in one turn before it leaves them to the loop's thread.
-    static let passesPerCaller = 8
+    /// Most events of one iteration. The others wait for the next.
+    private static let eventsPerIteration = 64
 
     package let time: TimeSource
     private let poller: Poller
-    let gate = TurnGate()
+    /// Whether the thread was woken and has not looked yet, so that further requests need no system call.
+    private let isWoken = Locked(false)
     /// Nil once the loop has stopped. Actions that will never run must not be kept, because they may hold a reference
     /// to the loop.
     private let actions = Locked<[@Sendable () -> Void]?>([])
 
-    // All properties below are used in a turn only.
+    // All properties below are used on the loop's thread only.
     /// Holds the bytes of one read, until the next read.
     package let readBuffer: UnsafeMutableRawBufferPointer
     /// Holds the plaintext of one TLS record, until the next is decrypted.
     private var plaintextBuffer: UnsafeMutableRawBufferPointer?
-    private var watches: [UInt64: Watch] = [:]
+    private var watches: [UInt64: Registration] = [:]
     private var lastWatch = Poller.timerExpiry
     /// When the timer expires. Nil if it is not set or has expired.
     private var timerDeadline: Int64?
     /// For `onTimer`: what arrived at the sockets by this time has been served. In nanoseconds of the time source.
     package private(set) var servedAt: Int64 = 0
-    private var onTurn: () -> Void = {}
+    private var onIteration: () -> Void = {}
     private var onTimer: () -> Void = {}
-    private var isBusy = false
-    private var turnThread: ThreadID?
+    private var isStopped = false
+    private var thread: ThreadID?
 
     /// An error of the operating system, usually that no descriptor is left.
     package struct SystemError: Error, CustomStringConvertible {
@@ -76,101 +73,50 @@ internal import RedlockPlatform
     }
 }
 
-// MARK: - Turns
+// MARK: - Iterations
 
 extension EventLoop {
     /// Starts the loop's thread, which keeps the loop alive until ``stop()``.
     ///
     /// - Parameters:
-    ///   - onTimer: Called in a turn after the time that ``wake(at:)`` set, when the sockets have been served.
-    ///   - onTurn: Called at the end of every turn, and again if another request or event has arrived meanwhile.
-    package func start(onTimer: @escaping () -> Void, onTurn: @escaping () -> Void) throws(SystemError) {
+    ///   - onTimer: Called after the time that ``wake(at:)`` set, when the sockets have been served.
+    ///   - onIteration: Called at the end of every iteration.
+    package func start(onTimer: @escaping () -> Void, onIteration: @escaping () -> Void) throws(SystemError) {
         self.onTimer = onTimer
-        self.onTurn = onTurn
+        self.onIteration = onIteration
         do throws(ThreadError) {
             try startThread("redlock-loop") { [self] in run() }
             if case .manual(let time) = time { time.register(self) }
         } catch {
             // The handlers refer to the owner of this loop: break the cycle.
             self.onTimer = {}
-            self.onTurn = {}
+            self.onIteration = {}
             throw SystemError(description: error.description)
         }
     }
 
-    /// Requests a turn. If no thread is in one, the turn runs on this thread at once, with this `onTurn`. Otherwise the
-    /// thread that is in a turn, or the loop's thread, does the work.
-    ///
-    /// If the loop's thread wakes while this thread is in the turn, this thread serves the sockets for it, and then
-    /// calls `onTurn` again. A busy loop does not do that.
-    package func requestTurn(_ onTurn: () -> Void) {
-        switch gate.requestEntry(onThisThread: true) {
-        case .entered:
-            turnThread = .current
-            runTurn(onTurn, isOwnThread: false)
-        case .wake:
-            poller.wake()
-        case .occupied, .alreadyWoken:
-            break
-        }
+    /// Causes an iteration, from any thread.
+    package func wakeNow() {
+        if !isWoken.withLock({ exchange(&$0, with: true) }) { poller.wake() }
     }
 
-    /// Requests a turn on another thread. Does nothing after ``stop()``.
-    package func requestTurnOnAnotherThread() {
-        if gate.requestEntry(onThisThread: false) == .wake { poller.wake() }
-    }
-
-    /// Runs an action in a turn on another thread. May be called from any thread. Does nothing after ``stop()``.
+    /// Runs an action on the loop's thread. May be called from any thread. Does nothing after ``stop()``.
     package func perform(_ action: @escaping @Sendable () -> Void) {
         actions.withLock { $0?.append(action) }
-        requestTurnOnAnotherThread()
+        wakeNow()
     }
 
-    /// Sets whether the loop is busy, so that requests gather for its thread. Call this in a turn.
-    package func setBusy(_ isBusy: Bool) {
-        self.isBusy = isBusy
-    }
+    package func preconditionOnLoop() { precondition(thread == .current, "the event loop is used by another thread") }
 
-    package func preconditionInTurn() {
-        // Reading this without a lock is safe: only a thread that is in a turn can find its own ID here.
-        precondition(turnThread == .current, "the event loop is used outside of a turn")
-    }
-
-    /// Stops the loop at the end of this turn, and releases the handlers.
+    /// Stops the loop at the end of this iteration, and releases the handlers.
     package func stop() {
-        preconditionInTurn()
+        preconditionOnLoop()
         precondition(watches.isEmpty, "a socket is still being watched")
-        gate.stop()
+        isStopped = true
         actions.withLock { $0 = nil }
         onTimer = {}
-        onTurn = {}
+        onIteration = {}
         if case .manual(let time) = time { time.forget(self) }
-        poller.wake()
-    }
-
-    /// Runs a turn to its end.
-    ///
-    /// A caller serves the sockets if the loop's thread has woken for them and waits. Usually the first nodes have
-    /// answered before the caller has sent to all. If the caller gets its own answer here, its task need not be woken,
-    /// and may not even have been suspended.
-    ///
-    /// - Parameter isOwnThread: Whether this is the loop's thread.
-    private func runTurn(_ onTurn: () -> Void, isOwnThread: Bool) {
-        var passes = isOwnThread ? 0 : Self.passesPerCaller
-        while true {
-            for action in takeActions() { action() }
-            onTurn()
-            if passes > 0, !isBusy, gate.isAwaited, serveReadyEvents() {
-                passes -= 1
-                continue
-            }
-            turnThread = nil
-            switch gate.leave(isBusy: isBusy, mayStay: isOwnThread) {
-            case .again: turnThread = .current
-            case .wake: return poller.wake()
-            case .left: return
-            }
-        }
     }
 
     private func takeActions() -> [@Sendable () -> Void] {
@@ -182,36 +128,18 @@ extension EventLoop {
     }
 
     private func run() {
-        unsafe withEventBuffer { buffer in
-            while true {
-                var events = unsafe wait(buffer, blocks: true)
-                switch gate.enter() {
-                case .entered: break
-                // The thread that was in the turn may have served these events.
-                case .enteredLate: unsafe events = wait(buffer, blocks: false)
-                case .stopped: return
-                }
-                turnThread = .current
-                unsafe serve(events, buffer)
-                runTurn(onTurn, isOwnThread: true)
+        thread = .current
+        unsafe withUnsafeTemporaryAllocation(of: Poller.Event.self, capacity: Self.eventsPerIteration) { buffer in
+            while !isStopped {
+                unsafe serve(wait(buffer, blocks: true), buffer)
+                isWoken.withLock { $0 = false }
+                for action in takeActions() { action() }
+                onIteration()
             }
         }
     }
 
-    /// Serves the sockets on a caller's thread. Returns false if there was no event.
-    private func serveReadyEvents() -> Bool {
-        unsafe withEventBuffer { buffer in
-            let events = unsafe wait(buffer, blocks: false)
-            unsafe serve(events, buffer)
-            return !events.isEmpty
-        }
-    }
-
     private typealias Events = UnsafeMutableBufferPointer<Poller.Event>
-
-    private func withEventBuffer<Result>(_ body: (Events) -> Result) -> Result {
-        unsafe withUnsafeTemporaryAllocation(of: Poller.Event.self, capacity: Self.eventsPerTurn, body)
-    }
 
     private func wait(_ buffer: Events, blocks: Bool) -> Events {
         unsafe Events(rebasing: buffer[..<poller.wait(buffer, blocks: blocks)])
@@ -265,9 +193,9 @@ extension EventLoop {
     package func watch(
         _ descriptor: Int32, _ interest: Interest, handler: @escaping (_ writable: Bool) -> Void
     ) throws(SystemError) -> WatchID {
-        preconditionInTurn()
+        preconditionOnLoop()
         lastWatch += 1
-        watches[lastWatch] = Watch(descriptor: descriptor, handler: handler)
+        watches[lastWatch] = Registration(descriptor: descriptor, handler: handler)
         guard poller.add(descriptor, as: lastWatch, writes: interest == .readAndWrite) else {
             let error = SystemError(description: "a watch of a socket: \(describeError(errno))")
             watches.removeValue(forKey: lastWatch)

@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// An event on a link to a node, delivered in a turn of the event loop.
+/// An event on a link to a node, delivered on the event loop.
 package enum LinkEvent {
     /// The link is open. The node accepted the client and described itself in the handshake.
     indirect case connected(Handshake)
@@ -20,7 +20,7 @@ package enum LinkEvent {
 /// event. Bytes, TLS, statements and batches are details of the link. Each node has a link for commands, and a second
 /// one for subscriptions while clients wait.
 ///
-/// Call all methods in turns of the event loop; handlers are called there too. A handler may be called before the
+/// Call all methods on the event loop; handlers are called there too. A handler may be called before the
 /// method that caused the event returns. Nodes are numbered as in the configuration.
 package protocol NodeLinks: AnyObject {
     /// Starts to open the link for commands. Commands that were taken for an earlier link are dropped.
@@ -44,7 +44,7 @@ package protocol NodeLinks: AnyObject {
     /// Takes a subscription to the channel of a key, or the end of one, for the link for subscriptions.
     func subscribe(_ isWanted: Bool, to key: [UInt8], at node: Int)
 
-    /// Sends all commands that were taken, with one write per node and link. Called at the end of every turn.
+    /// Sends all commands that were taken, with one write per node and link. Called at the end of every loop iteration.
     func flush()
 
     /// When to call ``timer()`` next, in nanoseconds of the loop's time source. Nil for never.

@@ -49,9 +49,9 @@ package final class ManualTime: Sendable {
         precondition(nanoseconds >= 0, "time does not go back")
         let target = self.nanoseconds + nanoseconds
         while true {
-            // A task may resume before the turn that resumed it has set the next deadline. Wait for the end of that
-            // turn.
-            for loop in loops { await loop.finishTurn() }
+            // A task may resume before the loop iteration that resumed it has set the next deadline. Wait for the end of that
+            // loop iteration.
+            for loop in loops { await loop.finishIteration() }
             let due = takeDue(until: target)
             for loop in due.loops { await loop.fireTimer() }
             if due.isLast { return }
@@ -94,15 +94,15 @@ package final class ManualTime: Sendable {
 }
 
 extension EventLoop {
-    /// Calls `onTimer` in a turn. Returns when the turn has ended or the loop has stopped.
-    func fireTimer() async { await inTurn { $0.timerIsDue() } }
+    /// Calls `onTimer` on the event loop. Returns when the loop iteration has ended or the loop has stopped.
+    func fireTimer() async { await onLoop { $0.timerIsDue() } }
 
-    /// Returns when the current turn has ended.
-    func finishTurn() async { await inTurn { _ in } }
+    /// Returns when the current loop iteration has ended.
+    func finishIteration() async { await onLoop { _ in } }
 
-    private func inTurn(_ body: @escaping @Sendable (EventLoop) -> Void) async {
+    private func onLoop(_ body: @escaping @Sendable (EventLoop) -> Void) async {
         await withCheckedContinuation { continuation in
-            let end = EndOfTurn(continuation)
+            let end = EndOfIteration(continuation)
             perform { [self] in
                 body(self)
                 // Resume only after the actions that `body` has caused.
@@ -113,7 +113,7 @@ extension EventLoop {
 
     /// Resumes the continuation when the last action that refers to this object has run or was dropped by a stopped
     /// loop.
-    private final class EndOfTurn: Sendable {
+    private final class EndOfIteration: Sendable {
         private let continuation: CheckedContinuation<Void, Never>
 
         init(_ continuation: CheckedContinuation<Void, Never>) {

@@ -19,7 +19,7 @@ private struct JSONReader {
     static let maximumMembers = 1_000
 
     let bytes: [UInt8]
-    var place = 0
+    var position = 0
 
     init(_ bytes: [UInt8]) {
         self.bytes = bytes
@@ -28,28 +28,28 @@ private struct JSONReader {
     mutating func document() throws(JSON.ParseError) -> JSON {
         let value = try value(depth: 0)
         skipSpace()
-        guard place == bytes.count else { throw error("something follows the document") }
+        guard position == bytes.count else { throw error("something follows the document") }
         return value
     }
 
     private func error(_ what: String) -> JSON.ParseError {
-        let line = bytes[..<min(place, bytes.count)].count { $0 == UInt8(ascii: "\n") } + 1
+        let line = bytes[..<min(position, bytes.count)].count { $0 == UInt8(ascii: "\n") } + 1
         return JSON.ParseError(description: "line \(line): \(what)")
     }
 
     private mutating func skipSpace() {
-        while place < bytes.count, [0x20, 0x0a, 0x0d, 0x09].contains(bytes[place]) { place += 1 }
+        while position < bytes.count, [0x20, 0x0a, 0x0d, 0x09].contains(bytes[position]) { position += 1 }
     }
 
     private mutating func peek() throws(JSON.ParseError) -> UInt8 {
         skipSpace()
-        guard place < bytes.count else { throw error("it ends too soon") }
-        return bytes[place]
+        guard position < bytes.count else { throw error("it ends too soon") }
+        return bytes[position]
     }
 
     private mutating func take(_ character: Unicode.Scalar) throws(JSON.ParseError) {
         guard try peek() == UInt8(ascii: character) else { throw error("'\(character)' is missing") }
-        place += 1
+        position += 1
     }
 
     private mutating func value(depth: Int) throws(JSON.ParseError) -> JSON {
@@ -90,7 +90,7 @@ private struct JSONReader {
     ) throws(JSON.ParseError) {
         try take(open)
         if try peek() == UInt8(ascii: close) {
-            place += 1
+            position += 1
             return
         }
         while true {
@@ -98,22 +98,22 @@ private struct JSONReader {
             if try peek() == UInt8(ascii: close) { break }
             try take(",")
         }
-        place += 1
+        position += 1
     }
 
     private mutating func word(_ word: String, _ value: JSON) throws(JSON.ParseError) -> JSON {
-        guard bytes[place...].starts(with: word.utf8) else { throw error("an unknown word") }
-        place += word.utf8.count
+        guard bytes[position...].starts(with: word.utf8) else { throw error("an unknown word") }
+        position += word.utf8.count
         return value
     }
 
     private mutating func number() throws(JSON.ParseError) -> JSON {
-        let start = place
-        while place < bytes.count, bytes[place] == UInt8(ascii: "-") || (0x30...0x39).contains(bytes[place]) {
-            place += 1
+        let start = position
+        while position < bytes.count, bytes[position] == UInt8(ascii: "-") || (0x30...0x39).contains(bytes[position]) {
+            position += 1
         }
-        let text = String(decoding: bytes[start..<place], as: UTF8.self)
-        if place < bytes.count, [UInt8(ascii: "."), UInt8(ascii: "e"), UInt8(ascii: "E")].contains(bytes[place]) {
+        let text = String(decoding: bytes[start..<position], as: UTF8.self)
+        if position < bytes.count, [UInt8(ascii: "."), UInt8(ascii: "e"), UInt8(ascii: "E")].contains(bytes[position]) {
             throw error("numbers are whole: no fraction, no exponent")
         }
         guard let number = Int64(text) else {
@@ -123,12 +123,12 @@ private struct JSONReader {
     }
 
     private mutating func string() throws(JSON.ParseError) -> String {
-        place += 1
+        position += 1
         var content: [UInt8] = []
         while true {
-            guard place < bytes.count else { throw error("a string does not end") }
-            let byte = bytes[place]
-            place += 1
+            guard position < bytes.count else { throw error("a string does not end") }
+            let byte = bytes[position]
+            position += 1
             switch byte {
             case UInt8(ascii: "\""):
                 guard let text = String(validating: content, as: UTF8.self) else { throw error("it is not UTF-8") }
@@ -141,9 +141,9 @@ private struct JSONReader {
     }
 
     private mutating func escape(into content: inout [UInt8]) throws(JSON.ParseError) {
-        guard place < bytes.count else { throw error("a string does not end") }
-        let byte = bytes[place]
-        place += 1
+        guard position < bytes.count else { throw error("a string does not end") }
+        let byte = bytes[position]
+        position += 1
         switch byte {
         case UInt8(ascii: "n"): content.append(0x0a)
         case UInt8(ascii: "t"): content.append(0x09)
@@ -152,11 +152,11 @@ private struct JSONReader {
         case UInt8(ascii: "f"): content.append(0x0c)
         case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): content.append(byte)
         case UInt8(ascii: "u"):
-            let digits = String(decoding: bytes[place..<min(place + 4, bytes.count)], as: UTF8.self)
+            let digits = String(decoding: bytes[position..<min(position + 4, bytes.count)], as: UTF8.self)
             guard digits.utf8.count == 4, let code = UInt32(digits, radix: 16), let scalar = Unicode.Scalar(code) else {
                 throw error("\\u\(digits) is no character")
             }
-            place += 4
+            position += 4
             content.append(contentsOf: String(scalar).utf8)
         default: throw error("an unknown escape")
         }

@@ -13,7 +13,9 @@ extension StoredKeys {
         guard knows(command) else { return (Self.unknownScript, .nothing) }
         for resource in resources { dropExpired(resource, at: reading) }
         let wall = Self.wall(reading)
-        let isForeign = resources.contains { held($0).map { $0.ownerID != command.ownerID || $0.form != .lock } ?? false }
+        let isForeign = resources.contains {
+            held($0).map { $0.ownerID != command.ownerID || $0.form != .lock } ?? false
+        }
         let isGone = resources.contains { held($0) == nil }
         func entry(_ milliseconds: Int64) -> Entry {
             Entry(ownerID: command.ownerID, expiresAt: wall + milliseconds, origin: origin)
@@ -21,34 +23,25 @@ extension StoredKeys {
         switch command.verb {
         case .acquire(let milliseconds, .plain):
             let current = keys[resources[0]]
-            guard current == nil || defects.setsOverOthers && current?.isReserved == false else {
-                return (.refused(), .nothing)
-            }
+            guard current == nil else { return (.refused(), .nothing) }
             set(entry(milliseconds), resources)
             return (.granted, .set(over: current))
         case .acquire(let milliseconds, let take):
             return acquire(command, entry(milliseconds), resources, number: take.number, wall)
         case .raise(let number):
-            guard !isGone && !isForeign || defects.raisesNumbersWithoutCheck else {
+            guard !isGone, !isForeign else {
                 return (isForeign ? .refused() : .missing, .nothing)
             }
-            for resource in resources { expireNumber(resource, wall) }
-            let answer = accept(number, resources, wall, isFirstWrite: true)
+            let answer = accept(number, resources, isFirstWrite: true)
             return (answer, answer == .granted ? .numbered(owner: held(resources[0])) : .nothing)
         case .extend(let milliseconds):
-            guard !isForeign || defects.raisesWithoutCheck else { return (.refused(), .nothing) }
-            guard isGone else { return prolong(entry(milliseconds), resources) }
-            guard defects.setsOnExtension else { return (.missing, .nothing) }
-            set(entry(milliseconds), resources)
-            return (.granted, .created)
+            guard !isForeign else { return (.refused(), .nothing) }
+            return isGone ? (.missing, .nothing) : prolong(entry(milliseconds), resources)
         case .repair(let milliseconds):
-            guard isForeign else { return prolong(entry(milliseconds), resources) }
-            guard defects.repairsOverOthers, case let other = held(resources[0]) else { return (.refused(), .nothing) }
-            set(entry(milliseconds), resources)
-            return (.granted, .set(over: other))
+            return isForeign ? (.refused(), .nothing) : prolong(entry(milliseconds), resources)
         case .release(.nothing): return release(command, resources, wall)
         case .release(let keptKey): return leave(keptKey, entry(keptKey.milliseconds), resources[0])
-        case nil: preconditionFailure("\(command.operation) changes no lock")
+        case nil: return execute(command, on: resources[0], origin: origin, at: reading)
         }
     }
 
@@ -58,7 +51,7 @@ extension StoredKeys {
         var deleted: Entry?
         for resource in resources {
             let entry = held(resource).flatMap {
-                $0.ownerID == command.ownerID && $0.form == .lock || defects.deletesWithoutCheck ? $0 : nil
+                $0.ownerID == command.ownerID && $0.form == .lock ? $0 : nil
             }
             if entry != nil { forget(resource) }
             deleted = deleted ?? entry
@@ -71,15 +64,17 @@ extension StoredKeys {
     {
         let current = held(resource)
         guard keptKey != .completionRecord(milliseconds: 0) else {
-            guard current?.form == .completionRecord, current?.ownerID == entry.ownerID else { return (.missing, .nothing) }
+            guard current?.form == .completionRecord, current?.ownerID == entry.ownerID else {
+                return (.missing, .nothing)
+            }
             forget(resource)
             return (.granted, .left)
         }
         if let current {
-            guard current.ownerID == entry.ownerID || defects.marksOverOthers && keptKey.isCompletionRecord else {
+            guard current.ownerID == entry.ownerID else {
                 return (.refused(), .nothing)
             }
-            if current.form == .completionRecord, !defects.marksOverOthers {
+            if current.form == .completionRecord {
                 return (keptKey.isCompletionRecord ? .granted : .refused(), .nothing)
             }
         } else if !keptKey.isCompletionRecord {
@@ -97,23 +92,17 @@ extension StoredKeys {
     ) -> (answer: Answer, effect: Effect) {
         if let error = memoryError { return (.error(error), .nothing) }
         if let refusal = refusal(of: command, resources, wall) {
-            if defects.keepsFreeNames { set(entry, resources.filter { held($0) == nil }) }
             return (refusal, .nothing)
         }
-        for resource in resources { expireNumber(resource, wall) }
         if let number, let refusal = refusal(resources, offer: number) { return (refusal, .nothing) }
-        let over = defects.setsOverOthers ? held(resources[0]) : nil
-        set(entry, defects.setsFirstName ? [resources[0]] : resources)
+        set(entry, resources)
         for resource in resources { leave(command, resource) }
-        return (number.map { accept($0, resources, wall) } ?? .granted, .set(over: over))
+        return (number.map { accept($0, resources) } ?? .granted, .set(over: nil))
     }
 
     /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue of each name.
     private mutating func refusal(of command: Command, _ resources: [Int], _ wall: Int64) -> Answer? {
-        let taken = resources.prefix(defects.checksFirstName ? 1 : .max).firstIndex {
-            guard let entry = held($0), !defects.setsOverOthers else { return false }
-            return !(defects.writersIgnoreReaders && entry.form == .sharedHolders(.share))
-        }
+        let taken = resources.firstIndex { held($0) != nil }
         if resources.count == 1, let completionRecord = held(resources[0]), completionRecord.form == .completionRecord {
             return .refused(.done, milliseconds: completionRecord.expiresAt - wall)
         }
@@ -152,17 +141,14 @@ extension StoredKeys {
     ///
     /// - Parameter isFirstWrite: Whether the script has not written yet. Later writes need no free memory.
     private mutating func accept(
-        _ number: Int64, _ resources: [Int], _ wall: Int64, isFirstWrite: Bool = false
+        _ number: Int64, _ resources: [Int], isFirstWrite: Bool = false
     ) -> Answer {
-        let resources = defects.numbersFirstName ? [resources[0]] : resources
         if let refusal = refusal(resources, offer: number) { return refusal }
         let top = resources.map { highest($0) }.max() ?? 0
-        if defects.countsGrants, !isFirstWrite { return count(resources[0]) }
-        guard number > top || defects.acceptsLowerNumbers else { return .tooLow(top) }
+        guard number > top else { return .tooLow(top) }
         if isFirstWrite, let error = memoryError { return .error(error) }
         for resource in resources {
-            recordChange(resource)
-            store(number, resource, wall)
+            setNumber(resource, to: number)
         }
         return .granted
     }
@@ -170,7 +156,7 @@ extension StoredKeys {
     /// Raises the expiry of all keys. A repair sets those that are missing.
     private mutating func prolong(_ entry: Entry, _ resources: [Int]) -> (answer: Answer, effect: Effect) {
         var effect = Effect.nothing
-        for resource in defects.extendsFirstName ? [resources[0]] : resources {
+        for resource in resources {
             if let current = held(resource) {
                 guard current.expiresAt < entry.expiresAt else { continue }
                 recordChange(resource)

@@ -20,11 +20,13 @@ extension StoredKeys {
         let want = Want(command.mode)
         let permit: UInt16? = if case .permit(let number, _) = command.mode { number } else { nil }
         let isSharedHolders = keys[resource]?.form == .sharedHolders(want)
-        let isOther = !isSharedHolders && held(resource).map { !(defects.readersIgnoreWriters && $0.form == .lock) } == true
+        let isOther = !isSharedHolders && held(resource) != nil
         var others = isSharedHolders ? sharedHolders[resource].filter { $0.expiresAt >= wall } : []
         // A holder is known by its permit too, but not to an operator.
         let own = others.firstIndex { $0.ownerID == command.ownerID && ($0.permit == permit || command.isForeign) }
-        if command.isAcquire || command.setsKey && own == nil, let error = memoryError { return (.error(error), .nothing) }
+        if command.isAcquire || command.setsKey && own == nil, let error = memoryError {
+            return (.error(error), .nothing)
+        }
         let ttl: Int64
         switch command.verb {
         case .acquire(let milliseconds, _):
@@ -51,18 +53,18 @@ extension StoredKeys {
         }
         let earlier = own.map { others.remove(at: $0).expiresAt } ?? 0
         others.append(
-            SharedHolder(ownerID: command.ownerID, expiresAt: max(command.isAcquire ? 0 : earlier, wall + ttl), permit: permit))
+            SharedHolder(
+                ownerID: command.ownerID, expiresAt: max(command.isAcquire ? 0 : earlier, wall + ttl), permit: permit))
         store(others, want, origin, resource, wall)
         guard command.isAcquire else { return (.granted, .nothing) }
         leave(command, resource)
         serveHead(
-            after: command, resource, mayShare: others.count < want.permits ?? .max && !defects.notifiesNoReader, wall)
+            after: command, resource, mayShare: others.count < want.permits ?? .max, wall)
         return (.granted, .nothing)
     }
 
     private func isTaken(_ permit: UInt16?, _ want: Want, _ others: [SharedHolder]) -> Bool {
-        guard case .permit(let count) = want, !defects.permitsAreUnlimited else { return false }
-        return defects.countsPermits ? others.count >= Int(count) : others.contains { $0.permit == permit }
+        want.permits != nil && others.contains { $0.permit == permit }
     }
 
     /// Why an acquire is refused; nil if it is granted. A request that is refused joins the queue.
@@ -98,7 +100,6 @@ extension StoredKeys {
     /// - Parameter room: How many requests like this one can get the resource now.
     private mutating func firstNotPassed(by command: Command, _ resource: Int, room: Int, _ wall: Int64) -> QueueEntry?
     {
-        guard !(defects.readersPassWriters && command.mode == .shared) else { return nil }
         for index in 0...Limits.passedWaiters {
             guard let other = entry(at: index, of: resource, before: command.order, wall) else { return nil }
             if other.waiter.want != Want(command.mode) || index + 1 >= room || index == Limits.passedWaiters {
@@ -114,9 +115,6 @@ extension StoredKeys {
         recordChange(resource)
         let last = sharedHolders.map(\.expiresAt).max()
         self.sharedHolders[resource] = sharedHolders
-        if defects.sharedHoldersShareExpiry, let last {
-            for index in sharedHolders.indices { self.sharedHolders[resource][index].expiresAt = last }
-        }
         keys[resource] = last.map {
             var entry = Entry(ownerID: OwnerID(number: 0), expiresAt: max($0, wall + 1), origin: origin)
             entry.form = .sharedHolders(want)

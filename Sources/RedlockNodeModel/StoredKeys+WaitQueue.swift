@@ -49,7 +49,7 @@ extension StoredKeys {
 
     mutating func join(_ command: Command, _ resource: Int, _ wall: Int64) {
         leave(command, resource)
-        guard case let lifetime = Int64(command.entry?.milliseconds ?? 0), lifetime > 0, !defects.keepsNoQueue else {
+        guard case let lifetime = Int64(command.entry?.milliseconds ?? 0), lifetime > 0 else {
             return
         }
         let end = position(of: command, resource)
@@ -74,7 +74,7 @@ extension StoredKeys {
         }
         let (order, form) = (head.waiter.order, keys[resource]?.form)
         let isFree = held(resource) == nil
-        if isFree, !defects.reservesNothing {
+        if isFree {
             recordChange(resource)
             keys[resource] = Entry(
                 ownerID: .anonymous, expiresAt: max(head.expiresAt, wall + 1), origin: Origin(attempt: -1))

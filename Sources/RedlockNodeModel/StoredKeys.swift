@@ -68,7 +68,6 @@ package struct StoredKeys: Sendable {
         case nothing
         case set(over: Entry?)
         case raised(Entry)
-        case created
         case deleted(Entry)
         /// A release deleted the entry of a holder.
         case freed
@@ -76,51 +75,6 @@ package struct StoredKeys: Sendable {
         case left
         /// A number was raised while this key existed.
         case numbered(owner: Entry?)
-    }
-
-    /// Deviations from Redis, for mutants on the server's side.
-    package struct Defects: Sendable {
-        package var deletesWithoutCheck = false
-        package var setsOverOthers = false
-        package var raisesWithoutCheck = false
-        package var setsOnExtension = false
-        package var repairsOverOthers = false
-        package var countsGrants = false
-        package var acceptsLowerNumbers = false
-        package var raisesNumbersWithoutCheck = false
-        /// Numbers expire four weeks after they were accepted, by the node's clock.
-        package var expiresNumbers = false
-        /// Old numbers are deleted without raising the low-water mark.
-        package var forgetsWithoutLowWaterMark = false
-        package var tellsNobody = false
-        /// A completion record replaces another client's lock or completion record.
-        package var marksOverOthers = false
-        /// Readers and writers do not see each other.
-        package var readersIgnoreWriters = false
-        package var writersIgnoreReaders = false
-        /// New readers are let in although a writer waits.
-        package var readersPassWriters = false
-        /// No request gets an entry in a wait queue.
-        package var keepsNoQueue = false
-        /// A free key is not reserved for the first request.
-        package var reservesNothing = false
-        /// The grant to a reader does not notify the next one.
-        package var notifiesNoReader = false
-        /// A node counts the holders of permits, and any of them will do.
-        package var countsPermits = false
-        /// Every random key is free, so each permit is.
-        package var permitsAreUnlimited = false
-        /// The shared holders of a key have one expiry, which every extension raises.
-        package var sharedHoldersShareExpiry = false
-        /// Of several names, a node looks only at the first, sets, extends, or numbers only the first.
-        package var checksFirstName = false
-        package var setsFirstName = false
-        package var extendsFirstName = false
-        package var numbersFirstName = false
-        /// A node that refuses several names sets those that are free.
-        package var keepsFreeNames = false
-
-        package init() {}
     }
 
     /// The scripts of the library. Those that always come with their text are left out.
@@ -148,8 +102,6 @@ package struct StoredKeys: Sendable {
     package internal(set) var lowWaterMark: Int64 = 0
     /// The text of the ``NodeRecord``.
     package var record: String?
-    /// The wall clock at the acceptance of each number, in milliseconds; for one defect.
-    var numberedAt: [Int64]
     var scripts: Set<Script> = []
     /// Whether commands are scripts that the server must be sent once. Only Redis has them.
     package var hasScripts = true
@@ -162,7 +114,6 @@ package struct StoredKeys: Sendable {
     package var errors: [String] = []
     /// Whether the server finds too little memory for the current command.
     package var isOutOfMemory = false
-    package var defects = Defects()
 
     /// Changes since ``forgetChanges()``, oldest first.
     package private(set) var changes: [Change] = []
@@ -174,7 +125,6 @@ package struct StoredKeys: Sendable {
         sharedHolders = Array(repeating: [], count: resources)
         queues = Array(repeating: Queue(), count: resources)
         numbers = Array(repeating: 0, count: resources)
-        numberedAt = Array(repeating: 0, count: resources)
     }
 
     private static let nanosecondsPerMillisecond: Int64 = 1_000_000
@@ -204,7 +154,6 @@ package struct StoredKeys: Sendable {
         sharedHolders.append([])
         queues.append(Queue())
         numbers.append(0)
-        numberedAt.append(0)
         return keys.count - 1
     }
 }
@@ -220,7 +169,8 @@ extension StoredKeys {
     mutating func recordChange(_ resource: Int) {
         changes.append(
             Change(
-                resource: resource, before: keys[resource], sharedHolders: sharedHolders[resource], number: numbers[resource],
+                resource: resource, before: keys[resource], sharedHolders: sharedHolders[resource],
+                number: numbers[resource],
                 lowWaterMark: lowWaterMark))
     }
 
@@ -272,13 +222,13 @@ extension StoredKeys {
     package func emptied() -> StoredKeys {
         var server = StoredKeys()
         (server.scripts, server.isReplica, server.errors) = (scripts, isReplica, errors)
-        (server.isOutOfMemory, server.defects) = (isOutOfMemory, defects)
+        server.isOutOfMemory = isOutOfMemory
         return server
     }
 
     package mutating func forgetScripts() { scripts = [] }
 
-    /// Deletes expired keys. Redis looks for them ten times a second, so a key that expired before the last look is gone for
+    /// Deletes expired keys. Redis looks for them ten times a second, so a key that expired before the last probe is gone for
     /// good.
     package mutating func sweepExpired(at reading: Int64) {
         for resource in keys.indices {
@@ -406,7 +356,7 @@ extension StoredKeys {
     /// and deletes the numbers at or below it.
     package mutating func forgetNumbers(olderThan age: Int64, at reading: Int64) {
         let horizon = (reading - age) / 1_000
-        if !defects.forgetsWithoutLowWaterMark { lowWaterMark = max(lowWaterMark, horizon) }
+        lowWaterMark = max(lowWaterMark, horizon)
         let cutoff = max(lowWaterMark, horizon)
         for resource in numbers.indices where numbers[resource] > 0 && numbers[resource] <= cutoff {
             forgetNumber(resource)
@@ -430,24 +380,6 @@ extension StoredKeys {
             return .error("FENCING the key of the number holds no whole number below \(Limits.highestFencingToken)")
         }
         return offer > Limits.highestFencingToken ? .error("FENCING the number offered is too high") : nil
-    }
-
-    mutating func store(_ number: Int64, _ resource: Int, _ wall: Int64) {
-        numbers[resource] = number
-        numberedAt[resource] = wall
-    }
-
-    mutating func expireNumber(_ resource: Int, _ wall: Int64) {
-        guard defects.expiresNumbers, numbers[resource] > 0, wall > numberedAt[resource] + 28 * 86_400_000 else {
-            return
-        }
-        numbers[resource] = 0
-    }
-
-    /// For a defect.
-    mutating func count(_ resource: Int) -> Answer {
-        numbers[resource] += 1
-        return .tooLow(numbers[resource])
     }
 
 }

@@ -1,4 +1,4 @@
-// Every other module gets the C library by `import RedlockPlatform`. docs/platforms.md says what differs between systems.
+// Every other module gets the C library by `import RedlockPlatform`.
 //
 // `canImport(Glibc) && !PORTABLE` chooses the calls that only Linux has. The other branches use POSIX, and
 // `make test-portable` runs them on Linux. No test has run a branch for Darwin or Musl.

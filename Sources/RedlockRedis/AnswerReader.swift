@@ -5,7 +5,7 @@ struct AnswerReader {
     /// What one reply answers.
     struct Expectation {
         let operation: Command.Operation
-        /// More than one for a ``Run``.
+        /// More than one for a ``BatchScript``.
         let count: Int32
 
         init(_ operation: Command.Operation, count: Int = 1) {
@@ -21,8 +21,8 @@ struct AnswerReader {
     private var gathered: [Reply] = []
     /// How many answers come before a reply that answers no command; negative if there is no such reply.
     private var answersBeforeSkip = -1
-    /// Whether no ``Run`` has failed. A proxy may refuse a script whose keys are on several of its servers.
-    private(set) var takesRuns = true
+    /// Whether no ``BatchScript`` has failed. A proxy may refuse a script whose keys are on several of its servers.
+    private(set) var takesBatches = true
 
     /// Drops the reply that follows those of all expected commands. False if an earlier one is still to be dropped.
     mutating func skipNextExpected() -> Bool {
@@ -58,7 +58,7 @@ struct AnswerReader {
         }
         switch expected[oldest].operation {
         case .verb(let verb) where expected[oldest].count > 1:
-            readRun(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
+            readBatch(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
         case .verb(let verb):
             answers.append(Answer(reply, to: verb))
         case .note: answers.append(reply == .ok ? .granted : .failed(NodeError(reply)))
@@ -82,10 +82,10 @@ struct AnswerReader {
         if oldest == expected.count { (expected, oldest) = ([], 0) }
     }
 
-    /// Asks for the plain script of each command that the run has not done. If there is an error, that script reports it.
-    private mutating func readRun(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
+    /// Asks for the plain script of each command that the batch script has not done. If there is an error, that script reports it.
+    private mutating func readBatch(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
         guard case .list(let results) = reply, results.count == count else {
-            takesRuns = false
+            takesBatches = false
             return answers += repeatElement(.failed(.unknownScript, NodeError(reply).text), count: count)
         }
         for result in results {

@@ -177,7 +177,7 @@ extension BlockingConnection {
 
     package mutating func ask(_ commands: [[[UInt8]]]) throws(Failure) -> [Reply] {
         var bytes: [UInt8] = []
-        for command in commands { formatter.format(command).append(to: &bytes) }
+        for command in commands { bytes += formatter.format(command) }
         return try ask(formatted: bytes, count: commands.count)
     }
 

@@ -1,21 +1,10 @@
-internal import CRedlockHiredis
 package import RedlockCore
 
-/// Formats commands for the wire. It reuses its buffers: each event loop has its own formatter.
+/// Turns the commands of the lock into those of Redis, and writes them in RESP.
 package struct CommandFormatter {
-    /// Most layouts that are kept. Each TTL needs two.
-    static let maximumLayouts = 16
-
-    private var text: [UInt8] = []
-    private var lengths: [Int] = []
-    /// Indices of the lock's key and of its owner ID among the arguments.
-    private var keyWord = 0
-    private var tokenWord = 0
-    private(set) var layouts: [(form: CommandLayout.Form, layout: CommandLayout)] = []
-    /// The last command that was written from a layout.
-    private var written: [UInt8] = []
-    /// The next layout replaces this one.
-    private var oldestLayout = 0
+    /// The words of the command that is being written, and their number.
+    private var words: [UInt8] = []
+    private var count = 0
     /// Follows the owner ID in the value of every key that is set: a space and the holder's label, or nothing.
     private let label: [UInt8]
     private let keys: KeySpace
@@ -29,38 +18,13 @@ package struct CommandFormatter {
     }
 
     /// Formats a command of the lock.
-    package mutating func format(_ command: Command) -> WireCommand {
-        guard let form = CommandLayout.Form(command) else { return spell(command) }
-        for index in layouts.indices where layouts[index].form == form {
-            layouts[index].layout.write(command, to: &written)
-            return WireCommand(bytes: written)
-        }
-        return layOut(command, form)
-    }
-
-    /// Spells the first command of a form, and keeps its layout. Inlined, it would make `format` copy every command.
-    @inline(never)
-    private mutating func layOut(_ command: Command, _ form: CommandLayout.Form)
-        -> WireCommand
-    {
-        let bytes = spell(command)
-        let layout = CommandLayout(bytes, lengths: lengths, keyWord: keyWord, tokenWord: tokenWord)
-        if layouts.count < Self.maximumLayouts {
-            layouts.append((form, layout))
-        } else {
-            layouts[oldestLayout] = (form, layout)
-            oldestLayout = (oldestLayout + 1) % Self.maximumLayouts
-        }
-        return bytes
-    }
-
-    private mutating func spell(_ command: Command) -> WireCommand {
+    package mutating func format(_ command: Command) -> [UInt8] {
         switch command.operation {
         case .verb(let verb):
             begin()
             if command.mode.hasSharedHolders { addShared(verb, of: command) } else { addExclusive(verb, of: command) }
             return end()
-        case .ask: return WireCommand(bytes: parts(of: command).flatMap(\.bytes))
+        case .ask: return parts(of: command).flatMap(\.self)
         case .replaceRecord(let text, let old):
             return format(
                 ["EVAL", Script.replaceRecord.source, "1"].words + [keys.record] + [text, old].compactMap { $0 }.words)
@@ -79,7 +43,7 @@ package struct CommandFormatter {
         switch verb {
         case .acquire(let milliseconds, .plain):
             add("SET")
-            add(key: command.key)
+            add(command.key)
             addValue(command)
             add(["NX", "PX", String(milliseconds)])
         case .acquire(let milliseconds, let take):
@@ -141,7 +105,7 @@ package struct CommandFormatter {
     private mutating func add(_ script: Script, keys: [[UInt8]], for command: Command) {
         add(command.scriptMode == .digest ? ["EVALSHA", script.digest] : ["EVAL", script.source])
         add(String(keys.count))
-        for key in keys { add(key: key) }
+        for key in keys { add(key) }
     }
 
     private mutating func add(_ words: [String]) {
@@ -149,7 +113,7 @@ package struct CommandFormatter {
     }
 
     /// Formats a command of the lock as commands of Redis, each of which gets one reply.
-    mutating func parts(of command: Command) -> [WireCommand] {
+    mutating func parts(of command: Command) -> [[UInt8]] {
         guard case .ask(let question) = command.operation else { return [format(command)] }
         let commands =
             switch question {
@@ -170,79 +134,68 @@ package struct CommandFormatter {
     }
 
     /// Formats a subscription to a key's channels, or the end of one: the channel of this process, and that of all.
-    package mutating func format(subscription isWanted: Bool, to key: [UInt8]) -> WireCommand {
+    package mutating func format(subscription isWanted: Bool, to key: [UInt8]) -> [UInt8] {
         let shared = Channel.name(of: key)
         return format([isWanted ? "SUBSCRIBE" : "UNSUBSCRIBE"].words + [shared + " \(keys.ownChannel)".utf8, shared])
     }
 
     /// Formats any other command.
-    package mutating func format(_ words: [String]) -> WireCommand { format(words.map { [UInt8]($0.utf8) }) }
+    package mutating func format(_ words: [String]) -> [UInt8] { format(words.map { [UInt8]($0.utf8) }) }
 
-    package mutating func format(_ words: [[UInt8]]) -> WireCommand {
+    package mutating func format(_ words: [[UInt8]]) -> [UInt8] {
         begin()
         for word in words { add(word) }
         return end()
     }
 
     private mutating func begin() {
-        text.removeAll(keepingCapacity: true)
-        lengths.removeAll(keepingCapacity: true)
+        words.removeAll(keepingCapacity: true)
+        count = 0
     }
 
-    private mutating func add(_ word: String) {
-        text.append(contentsOf: word.utf8)
-        lengths.append(word.utf8.count)
+    private mutating func add(_ word: String) { add(word.utf8) }
+
+    private mutating func add(_ bytes: some Collection<UInt8>) {
+        words.appendLine("$", bytes.count)
+        words += bytes
+        words.appendLineEnd()
+        count += 1
     }
 
-    private mutating func add(key: [UInt8]) {
-        keyWord = lengths.count
-        add(key)
+    private mutating func add(_ ownerID: OwnerID, label: [UInt8] = []) {
+        words.appendLine("$", OwnerID.digits + label.count)
+        ownerID.write(to: &words)
+        words += label
+        words.appendLineEnd()
+        count += 1
     }
 
-    private mutating func add(_ bytes: [UInt8]) {
-        text.append(contentsOf: bytes)
-        lengths.append(bytes.count)
-    }
+    /// Adds what the key is to hold.
+    private mutating func addValue(_ command: Command) { add(command.ownerID, label: label) }
 
-    private mutating func add(_ ownerID: OwnerID) {
-        tokenWord = lengths.count
-        ownerID.write(to: &text)
-        lengths.append(OwnerID.digits)
-    }
-
-    /// Adds what the key is to hold: the owner ID and the label.
-    private mutating func addValue(_ command: Command) {
-        tokenWord = lengths.count
-        command.ownerID.write(to: &text)
-        text.append(contentsOf: label)
-        lengths.append(OwnerID.digits + label.count)
-    }
-
-    private func end() -> WireCommand {
-        var formatted: UnsafeMutablePointer<CChar>?
-        let length = unsafe text.withUnsafeBytes { bytes in
-            unsafe withUnsafeTemporaryAllocation(of: UnsafePointer<CChar>?.self, capacity: lengths.count) { words in
-                var word = unsafe bytes.baseAddress?.assumingMemoryBound(to: CChar.self)
-                for index in lengths.indices {
-                    unsafe words[index] = word
-                    unsafe word = word?.advanced(by: lengths[index])
-                }
-                return unsafe redisFormatCommandArgv(
-                    &formatted, Int32(lengths.count), words.baseAddress, lengths)
-            }
-        }
-        // This fails only if there is no memory, which no Swift program survives.
-        guard length >= 0, let formatted = unsafe formatted else { preconditionFailure("out of memory") }
-        defer { unsafe redisFreeCommand(formatted) }
-        return unsafe WireCommand(bytes: [UInt8](UnsafeRawBufferPointer(start: formatted, count: Int(length))))
+    private func end() -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(words.count + 8)
+        bytes.appendLine("*", count)
+        bytes += words
+        return bytes
     }
 }
 
-/// The bytes of one command.
-package struct WireCommand {
-    package let bytes: [UInt8]
+extension [UInt8] {
+    fileprivate mutating func appendLine(_ mark: Unicode.Scalar, _ number: Int) {
+        append(UInt8(ascii: mark))
+        appendDigits(number)
+        appendLineEnd()
+    }
 
-    package func append(to buffer: inout [UInt8]) {
-        buffer.append(copying: bytes)
+    private mutating func appendDigits(_ number: Int) {
+        if number >= 10 { appendDigits(number / 10) }
+        append(UInt8(ascii: "0") + UInt8(number % 10))
+    }
+
+    fileprivate mutating func appendLineEnd() {
+        append(0x0d)
+        append(0x0a)
     }
 }

@@ -4,7 +4,7 @@ internal import RedlockPlatform
 
 /// One connection to the server of a node: a handshake, and then commands and their answers. Each reconnect makes a new object.
 ///
-/// Use it only in turns of the event loop; it calls its handler there.
+/// Use it only on the event loop; it calls its handler there.
 final class NodeConnection {
     /// The replies to the handshake so far.
     private struct Opening {
@@ -25,7 +25,7 @@ final class NodeConnection {
     private let identity: ClientIdentity
     private var formatter: CommandFormatter
     private let handler: (LinkEvent) -> Void
-    private let onFailedRun: () -> Void
+    private let onFailedBatch: () -> Void
     private var answerReader = AnswerReader()
     /// Whether it is for subscriptions.
     private let isListener: Bool
@@ -38,11 +38,11 @@ final class NodeConnection {
     init(
         to address: NodeAddress, keys: KeySpace, by connectors: Connectors, identity: ClientIdentity,
         addressOfMember: ((NodeAddress.Endpoint) -> NodeAddress)? = nil, isListener: Bool = false,
-        onFailedRun: @escaping () -> Void = {},
+        onFailedBatch: @escaping () -> Void = {},
         handler: @escaping (LinkEvent) -> Void
     ) {
         (self.address, self.keys, self.identity, self.isListener) = (address, keys, identity, isListener)
-        (self.onFailedRun, self.handler) = (onFailedRun, handler)
+        (self.onFailedBatch, self.handler) = (onFailedBatch, handler)
         formatter = CommandFormatter(label: identity.label, keys: keys)
         socket = RedisSocket(to: address, by: connectors)
         if keys.isOnCluster, let addressOfMember {
@@ -105,9 +105,9 @@ final class NodeConnection {
 
     func flush() { socket.flush() }
 
-    private func write(_ command: WireCommand, mayFollow: Bool = true) {
+    private func write(_ command: [UInt8], mayFollow: Bool = true) {
         redirects?.expectReply(to: command, mayFollow: mayFollow)
-        socket.write(command.bytes)
+        socket.write(command)
     }
 }
 
@@ -186,7 +186,7 @@ extension NodeConnection {
                     pushes.append(keys.untagged(push))
                 } else {
                     try answerReader.read(reply, andAllOf: source, into: &answers)
-                    if !answerReader.takesRuns { onFailedRun() }
+                    if !answerReader.takesBatches { onFailedBatch() }
                 }
             }
         } catch {

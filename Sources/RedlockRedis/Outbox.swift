@@ -1,10 +1,8 @@
 internal import RedlockCore
 
-/// The bytes of the commands that are sent at the end of the turn, gathered for each node.
+/// The bytes of the commands that are sent at the end of the loop iteration, gathered for each node.
 ///
 /// A command usually goes to all nodes, so nodes share their bytes while they are to get the same commands.
-///
-/// It is one struct for speed: Swift checks each use of a class's variable for exclusive access.
 struct Outbox {
     /// Nodes that are to get the same bytes.
     private struct Stream {
@@ -13,36 +11,36 @@ struct Outbox {
         /// What the bytes ask, for the reader of the replies.
         var expected: [AnswerReader.Expectation] = []
         /// The last commands, which are not in ``bytes`` yet.
-        var run = Run()
+        var batch = BatchScript()
 
-        mutating func append(_ words: WireCommand, _ operation: Command.Operation) {
-            words.append(to: &bytes)
+        mutating func append(_ words: [UInt8], _ operation: Command.Operation) {
+            bytes += words
             expected.append(AnswerReader.Expectation(operation))
         }
 
-        mutating func endRun(_ formatter: inout CommandFormatter) {
-            guard !run.commands.isEmpty else { return }
-            if Run.lengths.contains(run.commands.count) {
-                run.write(to: &bytes)
-                expected.append(AnswerReader.Expectation(run.commands[0].operation, count: run.commands.count))
+        mutating func endBatch(_ formatter: inout CommandFormatter) {
+            guard !batch.commands.isEmpty else { return }
+            if BatchScript.lengths.contains(batch.commands.count) {
+                bytes += formatter.format(batch.words)
+                expected.append(AnswerReader.Expectation(batch.commands[0].operation, count: batch.commands.count))
             } else {
-                for command in run.commands { append(formatter.format(command), command.operation) }
+                for command in batch.commands { append(formatter.format(command), command.operation) }
             }
-            run.removeAll()
+            batch.removeAll()
         }
     }
 
     private var formatter: CommandFormatter
     /// Each node is in at most one stream.
     private var streams: [Stream] = []
-    /// Buffers that were handed out, kept for their capacity. There are as many as streams in one turn: at most one
+    /// Buffers that were handed out, kept for their capacity. There are as many as streams in one loop iteration: at most one
     /// for each node.
     private var spare: [Stream] = []
-    /// The nodes that have refused a ``Run``. They never get another: a new connection begins with the releases that are owed, and
-    /// a run of them that fails would come after the next acquires.
-    var refusingRuns = NodeSet()
+    /// The nodes that have refused a ``BatchScript``. They never get another: a new connection begins with the releases that are owed, and
+    /// a batch script of them that fails would come after the next acquires.
+    var refusingBatches = NodeSet()
     /// The nodes whose last command, a question for their clock, is in no stream yet. The engine asks them one by one. That would
-    /// split their stream, and each later command of the turn would be formatted for each of them.
+    /// split their stream, and each later command of the loop iteration would be formatted for each of them.
     private var askedForClock = NodeSet()
 
     /// See ``CommandFormatter/init(label:keys:)``.
@@ -59,9 +57,9 @@ struct Outbox {
             return
         }
         addClockQuestions()
-        guard let form = Run.Form(command) else { return addAlone(command, for: targets) }
-        addAlone(command, for: addToRuns(command, form, targets.subtracting(refusingRuns)))
-        addAlone(command, for: targets.intersection(refusingRuns))
+        guard let form = BatchScript.Form(command) else { return addAlone(command, for: targets) }
+        addAlone(command, for: addToBatches(command, form, targets.subtracting(refusingBatches)))
+        addAlone(command, for: targets.intersection(refusingBatches))
     }
 
     @inline(__always)
@@ -76,26 +74,28 @@ struct Outbox {
         if !targets.isEmpty { add(formatter.format(command), command.operation, for: targets) }
     }
 
-    /// Adds a command to the runs of the streams that have only these nodes. Returns the other nodes. So the first command of a
-    /// turn is written at once, and a single caller pays nothing for runs.
-    private mutating func addToRuns(_ command: borrowing Command, _ form: Run.Form, _ targets: NodeSet) -> NodeSet {
+    /// Adds a command to the batch scripts of the streams that have only these nodes. Returns the other nodes. So the first command of a
+    /// loop iteration is written at once, and a single caller pays nothing for batch scripts.
+    private mutating func addToBatches(_ command: borrowing Command, _ form: BatchScript.Form, _ targets: NodeSet)
+        -> NodeSet
+    {
         var others = targets
         for index in streams.indices where streams[index].nodes.subtracting(targets).isEmpty {
-            if !streams[index].run.takes(form) { streams[index].endRun(&formatter) }
-            streams[index].run.append(copy command, form)
+            if !streams[index].batch.takes(form) { streams[index].endBatch(&formatter) }
+            streams[index].batch.append(copy command, form)
             others = others.subtracting(streams[index].nodes)
         }
         return others
     }
 
-    private mutating func add(_ words: WireCommand, _ operation: Command.Operation, for targets: NodeSet) {
+    private mutating func add(_ words: [UInt8], _ operation: Command.Operation, for targets: NodeSet) {
         var others = targets
         for index in streams.indices {
             let nodes = streams[index].nodes
             let apart = nodes.subtracting(targets)
             guard apart != nodes else { continue }
             others = others.subtracting(nodes)
-            streams[index].endRun(&formatter)
+            streams[index].endBatch(&formatter)
             if !apart.isEmpty {
                 streams[index].nodes = nodes.subtracting(apart)
                 begin(for: apart)
@@ -129,7 +129,7 @@ struct Outbox {
     /// Passes each node its bytes. Returns the nodes that got some.
     mutating func handOut(_ take: (_ node: Int, _ bytes: [UInt8], [AnswerReader.Expectation]) -> Void) -> NodeSet {
         addClockQuestions()
-        for index in streams.indices { streams[index].endRun(&formatter) }
+        for index in streams.indices { streams[index].endBatch(&formatter) }
         var all = NodeSet()
         for stream in streams {
             for node in stream.nodes { take(node, stream.bytes, stream.expected) }

@@ -59,7 +59,7 @@ package final class RedisLinks: NodeLinks {
                 addressOfMember: { [self] endpoint in
                     nodes[node].address.server(
                         endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
-                }, onFailedRun: { [self] in outbox.refusingRuns.insert(node) }, handler: handler)
+                }, onFailedBatch: { [self] in outbox.refusingBatches.insert(node) }, handler: handler)
         }
         nodes[node].link = link
         link.open(handler)

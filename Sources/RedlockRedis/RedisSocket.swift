@@ -4,7 +4,7 @@ internal import RedlockPlatform
 
 /// The bytes of one connection to a server, from the DNS lookup to the end: TCP or a Unix socket, TLS, and the parser of replies.
 ///
-/// Use it only in turns of the event loop; it calls its handlers there. hiredis formats commands and parses replies, but
+/// Use it only on the event loop; it calls its handlers there. hiredis formats commands and parses replies, but
 /// the socket is ours. The hiredis versions that distributions ship cannot set close-on-exec, try a second address or
 /// suppress SIGPIPE.
 final class RedisSocket {
@@ -18,8 +18,8 @@ final class RedisSocket {
         case closed
     }
 
-    /// Most reads from one connection in one turn, so that a node that floods us does not delay the others.
-    private static let readsPerTurn = 4
+    /// Most reads from one connection in one loop iteration, so that a node that floods us does not delay the others.
+    private static let readsPerIteration = 4
 
     private let loop: EventLoop
     private let connectors: Connectors
@@ -211,7 +211,7 @@ extension RedisSocket {
 
     private func read() {
         let buffer = unsafe loop.readBuffer
-        for _ in 0..<Self.readsPerTurn where descriptor >= 0 {
+        for _ in 0..<Self.readsPerIteration where descriptor >= 0 {
             let count = unsafe recv(descriptor, buffer.baseAddress, buffer.count, 0)
             if count > 0 {
                 let bytes = unsafe UnsafeRawBufferPointer(rebasing: buffer[..<count])

@@ -72,61 +72,7 @@ protocol ReplySource {
             }
         case .anything: break
         }
-        // Most replies are one of a few constants: represent these without an allocation.
-        unsafe functions.pointee.createString = { task, text, length in
-            if unsafe task?.pointee.type == REDIS_REPLY_STATUS, unsafe task?.pointee.parent == nil, length == 2,
-                let text = unsafe text, unsafe text[0] == 0x4f, unsafe text[1] == 0x4b
-            {
-                return unsafe Plain.ok.object
-            }
-            return unsafe ReplyReader.defaults.createString(task, text, length)
-        }
-        unsafe functions.pointee.createNil = { task in
-            unsafe task?.pointee.parent == nil ? Plain.null.object : ReplyReader.defaults.createNil(task)
-        }
-        unsafe functions.pointee.createInteger = { task, number in
-            if unsafe task?.pointee.parent == nil, let plain = Plain(number) { return unsafe plain.object }
-            return unsafe ReplyReader.defaults.createInteger(task, number)
-        }
-        unsafe functions.pointee.freeObject = { object in
-            if unsafe Plain(object) == nil { unsafe ReplyReader.defaults.freeObject(object) }
-        }
         unsafe reader.pointee.fn = unsafe functions
-    }
-
-    /// Replies without an allocation: hiredis passes on a small number instead of a pointer to an object.
-    private enum Plain: UInt {
-        case ok = 1
-        case null
-        case minusOne
-        case zero
-        case one
-
-        init?(_ number: Int64) {
-            switch number {
-            case -1: self = .minusOne
-            case 0: self = .zero
-            case 1: self = .one
-            default: return nil
-            }
-        }
-
-        init?(_ object: UnsafeMutableRawPointer?) {
-            self.init(rawValue: UInt(bitPattern: object))
-        }
-
-        /// Never the address of an object, because the first page of memory is not mapped.
-        var object: UnsafeMutableRawPointer? { unsafe UnsafeMutableRawPointer(bitPattern: rawValue) }
-
-        var reply: Reply {
-            switch self {
-            case .ok: .ok
-            case .null: .null
-            case .minusOne: .integer(-1)
-            case .zero: .integer(0)
-            case .one: .integer(1)
-            }
-        }
     }
 
     deinit {
@@ -174,7 +120,6 @@ protocol ReplySource {
         }
         bytesSinceReply = unsafe reader.pointee.len - reader.pointee.pos
         hasReplied = true
-        if let plain = unsafe Plain(object) { return plain.reply }
         defer { unsafe freeReplyObject(object) }
         return unsafe Reply(object.assumingMemoryBound(to: redisReply.self).pointee, content)
     }

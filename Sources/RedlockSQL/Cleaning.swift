@@ -14,7 +14,7 @@ struct Cleaning {
     static let pause: Int64 = 5_000_000_000
 
     /// The key after which the next page begins, as hexadecimal digits; nil before the first take.
-    private var place: String?
+    private var cursor: String?
     private var takes = 0
     private var due = Int64.min
     private var pauseEnd = Int64.min
@@ -24,21 +24,21 @@ struct Cleaning {
         // What a pause leaves is not made up for at once.
         takes = min(takes + 1, Self.pageRows)
         // A short process cleans one page only. The rows of its predecessors are near its own key, or before it.
-        if place == nil { place = key.prefix(Int.random(in: 0...key.count)).hexadecimal }
+        if cursor == nil { cursor = key.prefix(Int.random(in: 0...key.count)).hexadecimal }
     }
 
-    /// Returns the place of a clean-up that is to begin now; nil if none is due.
+    /// Returns the cursor of a clean-up that is to begin now; nil if none is due.
     ///
     /// - Parameter isIdle: Whether no command waits.
     mutating func begin(isIdle: Bool, at now: Int64) -> String? {
         guard now >= pauseEnd, takes >= Self.pageRows / 2 || takes > 0 && isIdle && now >= due else { return nil }
         takes = max(takes - Self.pageRows / 2, 0)
         due = now + Self.interval
-        return place
+        return cursor
     }
 
     /// - Parameter last: The last key of the page; nil if the page was empty.
-    mutating func end(at last: String?) { place = last ?? "" }
+    mutating func end(at last: String?) { cursor = last ?? "" }
 
     mutating func fail(at now: Int64) { pauseEnd = now + Self.pause }
 }

@@ -46,12 +46,12 @@ struct SQLBatch {
         defer { plan() }
         var rest = zip(statements, results).flatMap { $0.split($1) }[...]
         var undecided: [Int] = []
-        for (place, index) in open.enumerated() {
+        for (position, index) in open.enumerated() {
             let script = scripts[index]
             let own = Array(rest.prefix(script.statements.count))
             rest = rest.dropFirst(own.count)
             // If the release of the same key has been carried out already, nobody would release the key again.
-            let isLast = place + 1 == open.count || scripts[open[place + 1]].key != script.key
+            let isLast = position + 1 == open.count || scripts[open[position + 1]].key != script.key
             if decisionsLeft > 0, isLast, let sequel = script.sequel(own) {
                 scripts[index] = sequel
                 undecided.append(index)
@@ -72,22 +72,22 @@ struct SQLBatch {
             repetitionsLeft -= 1
             return
         }
-        guard failure.scope != .server, let place = failure.statement.flatMap(place(of:)) else {
+        guard failure.scope != .server, let position = failure.statement.flatMap(position(of:)) else {
             for index in open { answers[index] = .failed(failure.kind, failure.reason) }
             open = []
             return
         }
         // The client repeats other commands itself, but the key of a release that fails would stay until it expires.
-        if failure.scope == .briefWait, scripts[open[place]].isRelease, waitsLeft > 0 {
+        if failure.scope == .briefWait, scripts[open[position]].isRelease, waitsLeft > 0 {
             waitsLeft -= 1
             return
         }
-        answers[open.remove(at: place)] = .failed(failure.kind, failure.reason)
+        answers[open.remove(at: position)] = .failed(failure.kind, failure.reason)
         repetitionsLeft = Self.repetitions
     }
 
     /// Which open command a statement belongs to.
-    private func place(of statement: Int) -> Int? {
+    private func position(of statement: Int) -> Int? {
         var end = 0
         return open.firstIndex { index in
             end += scripts[index].statements.count

@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// One connection to a SQL server, made with the client library of its store. It works in turns of the event loop, and calls its
+/// One connection to a SQL server, made with the client library of its store. It works on the event loop, and calls its
 /// handler there.
 protocol SQLConnection: AnyObject {
     func open()

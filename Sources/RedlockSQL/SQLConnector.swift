@@ -23,7 +23,7 @@ struct SQLConnector<Handle> {
         (dials, self.connect) = (BlockingWork(loop: loop, threads: Self.threads), connect)
     }
 
-    /// Answers in a later turn of the event loop. A new call replaces an earlier one that was not answered.
+    /// Answers in a later loop iteration of the event loop. A new call replaces an earlier one that was not answered.
     func dial(_ address: NodeAddress, _ answer: @escaping (Outcome) -> Void) {
         dials.run(
             { [connect] in Outcome { () throws(DialFailure) in try connect(address) } },

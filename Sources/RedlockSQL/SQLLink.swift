@@ -68,9 +68,9 @@ final class SQLLink {
     func flush() {
         // A fast server ends a transaction at once.
         while case .idle = phase {
-            if let place = cleaning.begin(isIdle: queue.isEmpty, at: time.nanoseconds) {
+            if let position = cleaning.begin(isIdle: queue.isEmpty, at: time.nanoseconds) {
                 phase = .cleaning
-                connection.run([.clean(after: place)])
+                connection.run([.clean(after: position)])
             } else if queue.isEmpty {
                 return
             } else {
@@ -118,8 +118,8 @@ final class SQLLink {
             run(batch)
         case (.rolledBack(let failure), .busy(var batch)):
             // The table may have moved, and only a new connection finds it.
-            if failure.scope == .server, let place = failure.statement,
-                batch.statements.dropFirst(place).first == .facts
+            if failure.scope == .server, let position = failure.statement,
+                batch.statements.dropFirst(position).first == .facts
             {
                 return end(failure.reason, .turnedAway)
             }

@@ -1,6 +1,10 @@
 package import RedlockCore
 package import RedlockIO
 
+#if PostgreSQL || MySQL
+internal import RedlockPlatform
+#endif
+
 /// The links to nodes that are SQL servers.
 package final class SQLLinks: NodeLinks {
     /// Subscriptions of one client at one node. The server searches all of them for each message.
@@ -34,10 +38,10 @@ package final class SQLLinks: NodeLinks {
     /// Loads the client library of a node, and blocks for that long. Returns why it cannot be used.
     package static func prepare(_ address: NodeAddress) -> String? {
         #if PostgreSQL
-        if address.store == .postgreSQL { return LibPQ.failure }
+        if address.store == .postgreSQL { return libpqLibrary.failure }
         #endif
         #if MySQL
-        if address.store == .mariaDB { return LibMariaDB.failure }
+        if address.store == .mariaDB { return libmariadbLibrary.failure }
         #endif
         return nil
     }
@@ -109,7 +113,7 @@ package final class SQLLinks: NodeLinks {
     }
 
     package func flush() {
-        // Answers may come at once, and lead to more commands for a node that has had its turn.
+        // Answers may come at once, and lead to more commands for a node that has had its loop iteration.
         repeat { flushEach() } while nodes.contains(where: { $0.link?.hasWork == true || $0.listener?.hasWork == true })
     }
 

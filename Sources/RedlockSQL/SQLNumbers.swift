@@ -27,19 +27,21 @@ package enum SQLNumbers {
         try SQLTable.checkPrimary(at: address)
         let table = try SQLTable.open(address)
         let line = try table.run("SELECT (\(table.clock)), number FROM \(table.name) WHERE resource = ''")
-        guard let now = line[0], let lowWaterMark = line[1] else { throw SQLTable.Failure("the table lacks its first line") }
+        guard let now = line[0], let lowWaterMark = line[1] else {
+            throw SQLTable.Failure("the table lacks its first line")
+        }
         guard lowWaterMark <= LowWaterMark.highest else { throw SQLTable.Failure(LowWaterMark.refusal) }
         let horizon = min(cutoff, now - age.count / 1_000)
         if !isDry {
             try table.run("UPDATE \(table.name) SET number = \(horizon) WHERE resource = '' AND number < \(horizon)")
         }
         var report = Report(lowWaterMark: max(lowWaterMark, horizon))
-        var place: String? = ""
-        while let last = place {
+        var cursor: String? = ""
+        while let last = cursor {
             let page = try table.forgetNumbers(upTo: horizon, prefix: prefix, after: last, isDry: isDry)
             report.numbers += page[0] ?? 0
             report.deleted += page[1] ?? 0
-            place = page.row.last.flatMap { $0 }
+            cursor = page.row.last.flatMap { $0 }
             progress(report)
         }
     }

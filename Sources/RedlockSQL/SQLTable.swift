@@ -81,6 +81,6 @@ protocol BlockingTable {
     /// Deletes the old numbers of one page. Reads how many numbers it has, how many are deleted, and its last key. Both places are
     /// keys, as hexadecimal digits.
     func forgetNumbers(
-        upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool
+        upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult
 }

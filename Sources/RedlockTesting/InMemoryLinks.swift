@@ -4,7 +4,7 @@ internal import RedlockIO
 internal import RedlockNodeModel
 internal import RedlockPlatform
 
-/// The links of one `Redlock` to nodes in memory. Used in turns of its loop, but for ``nodesChanged()``.
+/// The links of one `Redlock` to nodes in memory. Used on the event loop of its loop, but for ``nodesChanged()``.
 final class InMemoryLinks: NodeLinks, @unchecked Sendable {
     fileprivate enum Request {
         case shakeHands

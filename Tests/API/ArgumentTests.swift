@@ -146,7 +146,7 @@ func absentNodes(_ count: Int) -> [String] {
     private func isInOrder(_ error: RedlockError) -> Bool { error.code == .unavailable }
 
     @Test(
-        "A ttl outside its limits is refused",
+        "A TTL outside its limits is refused",
         arguments: [Duration.zero, .milliseconds(-5), .milliseconds(9), .milliseconds(300_001), .seconds(Int64.max)])
     func invalidTTL(ttl: Duration) async throws {
         let error = try await refusal(ttl: ttl)
@@ -156,12 +156,12 @@ func absentNodes(_ count: Int) -> [String] {
         #expect(error.message.contains("from \(Duration.milliseconds(10)) to \(Duration.seconds(15))"))
     }
 
-    @Test("A ttl at its limits is accepted", arguments: [Duration.milliseconds(10), .seconds(15)])
+    @Test("A TTL at its limits is accepted", arguments: [Duration.milliseconds(10), .seconds(15)])
     func extremeTTL(ttl: Duration) async throws {
         #expect(isInOrder(try await refusal(ttl: ttl)))
     }
 
-    @Test("The configured limits of the ttl apply")
+    @Test("The configured limits of the TTL apply")
     func ttlLimits() async throws {
         let limits = Duration.seconds(2) ... .seconds(3)
         #expect(try await refusal(ttl: .seconds(1)) { $0.ttlLimits = limits }.code == .invalidArgument)

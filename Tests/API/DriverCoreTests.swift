@@ -34,7 +34,7 @@ import Testing
         #expect(core.begin(clock, into: &directives))
         let (deadline, decided) = (core.engine.nextDeadline, clock.now())
         while clock.now() - decided < Limits.lateWrite {}
-        core.wrote(clock, mayHaveSent: true)
+        core.wrote(clock)
         #expect(core.engine.nextDeadline >= deadline + Limits.lateWrite)
     }
 

@@ -68,10 +68,6 @@ import Testing
                 .heldByAnother, .contender,
                 "another client holds the lock, and other tasks of this process are ahead in the queue"
             ),
-            (
-                .heldByAnother, .lostHolder,
-                "another client holds the lock, or this process does: it has not released a lease that it lost"
-            ),
             (.cancelled, .holder, "the task was cancelled; this process holds the lock itself"),
             (
                 .unavailable, .contender,

@@ -74,7 +74,7 @@ struct InMemoryTests {
         await redlock.shutdown()
     }
 
-    @Test("a lease that is renewed outlives its ttl, and is lost when a majority stops")
+    @Test("a lease that is renewed outlives its TTL, and is lost when a majority stops")
     func autoRenew() async throws {
         let (clock, nodes, redlock) = try make()
         let lease = try await redlock.acquire("invoice:42", ttl: .seconds(10), autoRenew: true)
@@ -192,7 +192,7 @@ struct InMemoryTests {
     func oneNode() async throws {
         let nodes = InMemoryNodes(3)
         let token = nodes[0].occupy("a", for: .seconds(60))
-        #expect(nodes.keys(of: "a").map { $0?.token } == [token, nil, nil])
+        #expect(nodes.keys(of: "a").map { $0?.ownerID } == [token, nil, nil])
         nodes.occupy("a", for: .seconds(60))
         nodes[2].takeAway("a")
         #expect(nodes.keys(of: "a").map { $0 == nil } == [false, false, true])
@@ -204,7 +204,7 @@ struct InMemoryTests {
         let nodes = InMemoryNodes(3)
         nodes.occupy("a", for: .seconds(60))
         #expect(nodes.keys(of: "a").allSatisfy { $0.map { $0.remaining > .seconds(50) } ?? false })
-        #expect(nodes.holder(of: "a") == nodes.keys(of: "a")[0]?.token)
+        #expect(nodes.holder(of: "a") == nodes.keys(of: "a")[0]?.ownerID)
         nodes[0].forget()
         #expect(nodes.keys(of: "a").map { $0 == nil } == [true, false, false])
         #expect(nodes.isHeld("a"))

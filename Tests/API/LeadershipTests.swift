@@ -43,7 +43,7 @@ struct LeadershipTests {
         }
     }
 
-    @Test("a hand-over ends the term, and the next in line leads", .timeLimit(.minutes(1)), arguments: [0, 1, 2])
+    @Test("a hand-over ends the term, and the next in the queue leads", .timeLimit(.minutes(1)), arguments: [0, 1, 2])
     func handOverOnRequest(asker: Int) async throws {
         let nodes = InMemoryNodes(3)
         let processes = try (0..<3).map { _ in try Redlock(nodes: nodes) }

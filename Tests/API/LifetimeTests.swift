@@ -1,3 +1,4 @@
+import RedlockTesting
 import Testing
 
 @testable import Redlock
@@ -18,5 +19,27 @@ import Testing
         // The loop's thread releases the driver when it ends.
         for _ in 0..<6_000 where driver != nil { try await Task.sleep(for: .milliseconds(10)) }
         #expect(driver == nil)
+    }
+
+    @Test("A quorum decides a release, and the shutdown waits for the slowest node")
+    func slowestVote() async throws {
+        let clock = ManualClock()
+        let nodes = InMemoryNodes(3, clock: clock)
+        let redlock = try Redlock(nodes: nodes)
+        let lease = try await redlock.acquire("report")
+        await nodes.wait { $0.keys(of: "report").allSatisfy { $0 != nil } }
+        nodes[2].delay(by: .milliseconds(100))
+        await lease.release()
+        #expect(nodes.keys(of: "report")[2] != nil)
+
+        let time = Task {
+            while !Task.isCancelled {
+                try await Task.sleep(for: .milliseconds(1))
+                await clock.advance(by: .milliseconds(1))
+            }
+        }
+        await redlock.shutdown()
+        #expect(!nodes.hasKey("report"))
+        time.cancel()
     }
 }

@@ -2,12 +2,12 @@ import Redlock
 import RedlockTesting
 import Testing
 
-/// What docs/one-server.md promises.
+/// What docs/getting-started.md promises.
 @Suite("A lock with one server")
 struct OneServerTests {
     private let clock = ManualClock()
 
-    @Test("a holder keeps its lock through a short outage, and loses it in one of a whole ttl")
+    @Test("a holder keeps its lock through a short outage, and loses it in one of a whole TTL")
     func outage() async throws {
         let nodes = InMemoryNodes(1, clock: clock)
         let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), autoRenew: true)

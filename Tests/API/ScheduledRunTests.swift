@@ -2,7 +2,7 @@ import Testing
 
 @testable import Redlock
 
-@Suite("The slot of a schedule")
+@Suite("The run of a schedule")
 struct ScheduledRunTests {
     /// Tuesday, 2026-12-01T03:00Z, in seconds.
     private static let three: Int64 = 1_796_094_000

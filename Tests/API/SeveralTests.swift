@@ -21,7 +21,7 @@ struct SeveralTests {
         #expect(MemoryLayout<Resource?>.size == MemoryLayout<[UInt8]>.size)
     }
 
-    @Test("have one token on all nodes, and are free again after the release")
+    @Test("have one owner ID on all nodes, and are free again after the release")
     func held() async throws {
         let nodes = InMemoryNodes(3)
         let redlock = try Redlock(nodes: nodes)

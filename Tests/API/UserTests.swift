@@ -2,7 +2,7 @@ import Redlock
 import RedlockTesting
 import Testing
 
-/// A service that locks, as small as it can be: what docs/testing.md tests.
+/// A service that locks, as small as it can be: what docs/guides/testing.md tests.
 actor Payments {
     let redlock: Redlock
     private(set) var paid: [String] = []
@@ -20,7 +20,7 @@ actor Payments {
     }
 }
 
-/// The tests of docs/testing.md, which show how a service that locks is tested.
+/// The tests of docs/guides/testing.md, which show how a service that locks is tested.
 @Suite("Tests of a service that locks")
 struct UnitTests {
     @Test("a first try, as README.md has it")
@@ -148,7 +148,7 @@ struct UnitTests {
         for redlock in others + [holder] { await redlock.shutdown() }
     }
 
-    @Test("a job runs once a day, and again when the nodes have forgotten its slot")
+    @Test("a job runs once a day, and again when the nodes have forgotten its run")
     func slots() async throws {
         let clock = ManualClock()
         let redlock = try Redlock(nodes: InMemoryNodes(3, clock: clock))

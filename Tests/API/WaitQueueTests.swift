@@ -36,7 +36,7 @@ private final class Scene: Sendable {
         return lease
     }
 
-    /// Lets a process ask, and returns when all nodes have this many requests in the line. It releases at once if it gets the lock.
+    /// Lets a process ask, and returns when all nodes have this many requests in the queue. It releases at once if it gets the lock.
     @discardableResult
     func queue(
         _ process: Int, as index: Int, _ resource: Resource = "r", _ kind: LockKind<Lease> = .exclusive,
@@ -48,8 +48,8 @@ private final class Scene: Sendable {
             grants.withLock { $0.append(process) }
             await lease.release()
         }
-        // Without the clock guard, a process has no rank before its first retry.
-        while !processes[0].configuration.clockGuard, nodes[0].queueLength(of: resource) < index {
+        // Without the clock watch, a process has no rank before its first retry.
+        while !processes[0].configuration.watchesClocks, nodes[0].queueLength(of: resource) < index {
             await nodes.wait { $0.waiters(for: resource) == index }
             await clock.advance(by: .milliseconds(50))
         }
@@ -74,8 +74,8 @@ private final class Scene: Sendable {
 @Suite("The line of a resource", .timeLimit(.minutes(1)))
 struct WaitQueueTests {
     @Test("Processes get a lock in the order in which they came, and learn their places", arguments: [true, false])
-    func order(clockGuard: Bool) async throws {
-        let scene = try Scene(processes: 7) { configuration, _ in configuration.clockGuard = clockGuard }
+    func order(watchesClocks: Bool) async throws {
+        let scene = try Scene(processes: 7) { configuration, _ in configuration.watchesClocks = watchesClocks }
         let lease = try await scene.hold(0)
         var tasks: [Task<Void, any Error>] = []
         for process in 1...6 { tasks.append(await scene.queue(process, as: process)) }
@@ -112,7 +112,7 @@ struct WaitQueueTests {
         #expect(scene.order == [1, 0])
     }
 
-    @Test("A writer that waits keeps new readers out, whatever its ttl, until it is gone")
+    @Test("A writer that waits keeps new readers out, whatever its TTL, until it is gone")
     func writer() async throws {
         let scene = try Scene(processes: 3)
         let reader = try await scene.hold(0, "r", .shared)
@@ -237,7 +237,7 @@ struct WaitQueueTests {
         try await scene.end()
     }
 
-    @Test("The length of a line does not count a node that refuses everything")
+    @Test("The length of a queue does not count a node that refuses everything")
     func refusingNode() async throws {
         let scene = try Scene(processes: 2)
         let lease = try await scene.hold(0)
@@ -250,7 +250,7 @@ struct WaitQueueTests {
         try await scene.end()
     }
 
-    @Test("The next in line gets the lock at once if the first has left")
+    @Test("The next in the queue gets the lock at once if the first has left")
     func firstLeaves() async throws {
         let scene = try Scene(processes: 4)
         let lease = try await scene.hold(0)
@@ -262,7 +262,7 @@ struct WaitQueueTests {
         #expect(scene.order == [2, 3])
     }
 
-    @Test("A request that cannot reach a quorum leaves the line of the other nodes")
+    @Test("A request that cannot reach a quorum leaves the queue of the other nodes")
     func outage() async throws {
         let scene = try Scene(processes: 2)
         let lease = try await scene.hold(0)

@@ -70,7 +70,7 @@ struct ComparedLoads {
 /// A baseline, which blocks, on a thread of its own.
 final class Baseline: @unchecked Sendable {
     private let baseline: any CommandBaseline
-    private let queue = DispatchQueue(label: "redlock-bench.floor")
+    private let queue = DispatchQueue(label: "redlock-bench.baseline")
 
     init(_ baseline: any CommandBaseline) {
         self.baseline = baseline

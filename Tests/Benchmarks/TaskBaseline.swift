@@ -24,7 +24,7 @@ final class TaskBaseline: Locking, @unchecked Sendable {
     private let wishes = Locked<[Wish]>([])
     /// Signalled for the first request of a batch, and at the end.
     private let bell = DispatchSemaphore(value: 0)
-    private let queue = DispatchQueue(label: "redlock-bench.task-floor")
+    private let queue = DispatchQueue(label: "redlock-bench.task-baseline")
 
     init(_ baseline: WireBaseline) {
         self.baseline = baseline

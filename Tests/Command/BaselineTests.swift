@@ -12,24 +12,26 @@ import Testing
         var formatter = CommandFormatter()
         var bytes: [UInt8] = []
         let command = Command(operation, key: Array(key.utf8), ownerID: OwnerID(number: 0))
-        formatter.format(command).append(to: &bytes)
+        bytes += formatter.format(command)
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// The bytes of a command, with zeros instead of the token.
+    /// The bytes of a command, with zeros instead of the owner ID.
     private func text(_ words: [String]) -> String {
         let digits = String(repeating: "0", count: 40)
         return String(
-            decoding: WireBaseline.bytes(words.map { $0.utf8.count == 40 && $0 != Script.release.digest ? digits : $0 }),
+            decoding: WireBaseline.bytes(
+                words.map { $0.utf8.count == 40 && $0 != Script.release.digest ? digits : $0 }),
             as: UTF8.self)
     }
 
-    @Test("The acquires of a baseline are the library's, byte for byte, except for the token")
+    @Test("The acquires of a baseline are the library's, byte for byte, except for the owner ID")
     func commands() {
         let commands = BaselineCommands(keyPrefix: "baseline:", depth: 12)
         #expect(commands.acquires.count == 12 && commands.releases.count == 12)
         for index in [0, 9, 11] {
-            #expect(text(commands.acquires[index]) == formatted(.verb(.acquire(milliseconds: 10_000)), "baseline:\(index)"))
+            #expect(
+                text(commands.acquires[index]) == formatted(.verb(.acquire(milliseconds: 10_000)), "baseline:\(index)"))
         }
     }
 

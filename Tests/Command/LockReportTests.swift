@@ -86,7 +86,7 @@ import Testing
         #expect(Array(self.report("aabb-").nodes) == [0, 1])
     }
 
-    @Test("a break needs digits that name one token, or a whole token if the list of holders is cut")
+    @Test("a break needs digits that name one owner ID, or a whole owner ID if the list of holders is cut")
     func breaking() throws {
         func made(_ keys: [KeyReport], _ digits: String) throws -> Break? {
             try Break([1], keys, lists: [], digits: digits)
@@ -94,7 +94,9 @@ import Testing
         let two = [1, 2].map { KeyReport(value: .lock(OwnerID(number: $0), label: "holder \($0)")) }
         #expect(throws: Break.AmbiguousToken.self) { try made(two, "0") }
         #expect(try made(two, "\(OwnerID(number: 2))")?.label == "holder 2")
-        let unlisted = try [0, 1].map { try made([readers(count: Limits.reportedHolders + $0)], "\(OwnerID(number: 9))") }
+        let unlisted = try [0, 1].map {
+            try made([readers(count: Limits.reportedHolders + $0)], "\(OwnerID(number: 9))")
+        }
         #expect(unlisted.map { $0 != nil } == [false, true])
     }
 

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedlockAdmin
 
-@Suite("Findings about fencing numbers")
+@Suite("Findings about fencing counters")
 struct NumberFindingTests {
     private static let (low, high) = (StoredNumber.number(5), StoredNumber.number(Limits.fencingProposal + 1))
 
@@ -15,7 +15,9 @@ struct NumberFindingTests {
         expected.resources = [[UInt8]("r".utf8)]
         let reports = numbers.indices.map { index in
             var server = ServerReport()
-            if let number = numbers[index] { (server.numbers, server.lowWaterMark) = ([number], lowWaterMarks?[index] ?? .missing) }
+            if let number = numbers[index] {
+                (server.numbers, server.lowWaterMark) = ([number], lowWaterMarks?[index] ?? .missing)
+            }
             return NodeReport(node: "\(index)", host: nil, outcome: .success(server))
         }
         return SetFindings.numbers(reports, expected, lists: lists ?? [NodeSet(first: numbers.count)])
@@ -44,14 +46,17 @@ struct NumberFindingTests {
             findings(list + list, lists: [old, NodeSet(first: 6).subtracting(old)]).flatMap(\.nodes) == ["0", "3"])
     }
 
-    @Test("A floor beyond clocks is right if other floors confirm it, and then confirms a number")
+    @Test("A low-water mark beyond clocks is right if other low-water marks confirm it, and then confirms a number")
     func lowWaterMarks() {
         let (high, missing) = (Self.high, StoredNumber.missing)
         #expect(findings([high, missing, missing], lowWaterMarks: [high, high, high]).isEmpty)
-        #expect(findings([missing, missing, missing], lowWaterMarks: [high, missing, missing]).map(\.code) == [.badLowWaterMark])
+        #expect(
+            findings([missing, missing, missing], lowWaterMarks: [high, missing, missing]).map(\.code) == [
+                .badLowWaterMark
+            ])
     }
 
-    @Test("A floor that stands for a number needs witnesses for that resource")
+    @Test("A low-water mark that stands for a number needs witnesses for that resource")
     func lowWaterMarkAmongNumbers() {
         let (high, missing) = (Self.high, StoredNumber.missing)
         let found = findings([Self.low, missing, Self.low], lowWaterMarks: [high, high, missing])

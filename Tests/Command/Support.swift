@@ -22,7 +22,7 @@ struct Answers {
     ]
     var cpu: [String: String] = [:]
     var settings = ["appendfsync": "always", "no-appendfsync-on-rewrite": "no"]
-    /// Refusals by the ACL rule of the right.
+    /// Refusals by the ACL rule of the permission.
     var refusals: [String: String] = [:]
     /// The reply to a client without a password, if the URL has one.
     var stranger: Reply? = .error("NOAUTH Authentication required.")
@@ -45,7 +45,9 @@ struct Answers {
 
     var made: NodeAnswers {
         let settings = self.settings.sorted { $0.key < $1.key }.flatMap { [Reply.text($0.key), .text($0.value)] }
-        func reply(_ reply: Reply, needs right: String) -> Reply { refusals[right].map { .error($0) } ?? reply }
+        func reply(_ reply: Reply, needs permission: String) -> Reply {
+            refusals[permission].map { .error($0) } ?? reply
+        }
         func info(_ fields: [String: String]) -> Reply { reply(Self.text(fields), needs: "+info") }
         let time = reply(.list([.text(String(Self.wall / 1_000_000)), .text("0")]), needs: "+time")
         let record =

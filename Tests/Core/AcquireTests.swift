@@ -65,7 +65,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
         }
     }
 
-    @Test("Every node gets the same key, token and ttl")
+    @Test("Every node gets the same key, owner ID and TTL")
     func sameCommand() {
         play(nodes: 3) { script in
             script.acquire("invoice:42", ttl: .microseconds(10_500_001))
@@ -78,7 +78,7 @@ let vetoes = [1: 1, 2: 1, 3: 2, 4: 2, 5: 3, 6: 3, 7: 4]
     }
 
     @Test(
-        "Validity is the ttl less one percent and two milliseconds",
+        "Validity is the TTL less one percent and two milliseconds",
         arguments: [
             (Nanoseconds.milliseconds(10), Nanoseconds.microseconds(7_900)),
             (.milliseconds(50), .microseconds(47_500)),

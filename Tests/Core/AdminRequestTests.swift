@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedlockCore
 
-/// Questions of people: who holds a lock, and the release of a lock by its token.
+/// Questions of people: who holds a lock, and the release of a lock by its owner ID.
 @Suite struct AdminRequestTests {
     private let key = [UInt8]("resource".utf8)
 
@@ -13,7 +13,7 @@ import Testing
         }
     }
 
-    @Test("a look reads every node once, and tells who holds the lock")
+    @Test("a probe reads every node once, and tells who holds the lock")
     func look() throws {
         try play { script in
             let lock = script.acquire()
@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test("a lock is released by its token, and a successor keeps its keys")
+    @Test("a lock is released by its owner ID, and a successor keeps its keys")
     func release() throws {
         try play { script in
             let first = script.acquire()
@@ -152,6 +152,7 @@ import Testing
         try play { script in
             let open = script.adminRequest(.look([key]))
             script.shutdown()
+            script.advance(by: .seconds(1))
             let ended = try #require(script.answers(open))
             #expect(ended.allSatisfy { $0.failure != nil })
             let late = script.adminRequest(.look([key]))

@@ -13,7 +13,7 @@ import Testing
         return lock
     }
 
-    /// A lease that is detached, and its token.
+    /// A lease that is detached, and its owner ID.
     private func detached(_ script: Script) throws -> OwnerID {
         let lock = held(script)
         let ownerID = try #require(script.engine.ownerID(of: lock))

@@ -111,7 +111,7 @@ import Testing
         }
     }
 
-    @Test("a fencing number is raised once on each server")
+    @Test("a fencing counter is raised once on each server")
     func raise() {
         Self.play { script in
             script.acquire(attempts: 1, wallClock: 1_000)
@@ -158,7 +158,7 @@ import Testing
     func firstAway() {
         Self.play { script in
             script.disconnect(0, "no such host")
-            script.advance(by: Self.maximumTTLLimit - Nanoseconds(1))
+            script.advance(by: Self.maximumTTL - Nanoseconds(1))
             script.acquire("early")
             #expect(script.sent(1).isEmpty)
             script.advance(by: Nanoseconds(1))
@@ -177,7 +177,7 @@ import Testing
     func firstBack() {
         Self.play { script in
             Self.reconnect(script, 0, Self.server("a"))
-            script.advance(by: Self.maximumTTLLimit * 2)
+            script.advance(by: Self.maximumTTL * 2)
             script.acquire()
             #expect(script.asked == [1, 0, 1])
             #expect(Self.pairs(script) == [[1, 0]])
@@ -189,7 +189,7 @@ import Testing
         Self.play(nodes: 5, aliases: false) { script in
             for node in 0..<5 { script.connected(node, Self.server(node < 3 ? "a" : "\(node)")) }
             script.disconnect(0, "no such host")
-            script.advance(by: Self.maximumTTLLimit)
+            script.advance(by: Self.maximumTTL)
             script.acquire()
             #expect(script.sent(1).count == 1)
             #expect(script.sent(2).isEmpty)
@@ -203,7 +203,7 @@ import Testing
             Self.reconnect(script, 1, Self.server("b", up: .seconds(9_000)))
             script.acquire()
             #expect(script.sent(1).isEmpty)
-            script.advance(by: Self.maximumTTLLimit)
+            script.advance(by: Self.maximumTTL)
             script.acquire("later")
             #expect(script.sent(1).count == 1)
         }
@@ -214,29 +214,29 @@ import Testing
         var names = ServerNames()
         var other = ServerNames()
         let now = Instant(nanoseconds: 1_000_000_000)
-        for number in 0...Limits.recentServers { names.met("\(number)", at: now, remembering: Self.maximumTTLLimit) }
-        other.met("0", at: now, remembering: Self.maximumTTLLimit)
+        for number in 0...Limits.recentServers { names.met("\(number)", at: now, remembering: Self.maximumTTL) }
+        other.met("0", at: now, remembering: Self.maximumTTL)
         #expect(names.shared(with: other, at: now) == nil)
-        other.met("1", at: now, remembering: Self.maximumTTLLimit)
-        #expect(names.shared(with: other, at: now) == now + Self.maximumTTLLimit)
-        #expect(names.shared(with: other, at: now + Self.maximumTTLLimit) == nil)
+        other.met("1", at: now, remembering: Self.maximumTTL)
+        #expect(names.shared(with: other, at: now) == now + Self.maximumTTL)
+        #expect(names.shared(with: other, at: now + Self.maximumTTL) == nil)
     }
 
     @Test("two nodes that shared several servers are names of one until the last of these is forgotten")
     func severalShared() {
         var names = ServerNames()
         let start = Instant(nanoseconds: 0)
-        names.met("a", at: start, remembering: Self.maximumTTLLimit)
-        names.met("b", at: start + .seconds(1), remembering: Self.maximumTTLLimit)
-        names.left(at: start + .seconds(2), remembering: Self.maximumTTLLimit)
-        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.maximumTTLLimit)
+        names.met("a", at: start, remembering: Self.maximumTTL)
+        names.met("b", at: start + .seconds(1), remembering: Self.maximumTTL)
+        names.left(at: start + .seconds(2), remembering: Self.maximumTTL)
+        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.maximumTTL)
     }
 
     @Test("nodes that do not identify their server keep their votes")
     func unknown() {
         Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, .server(NodeFacts())) }
-            script.advance(by: Self.maximumTTLLimit)
+            script.advance(by: Self.maximumTTL)
             script.acquire()
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
         }
@@ -249,7 +249,7 @@ import Testing
             Self.reconnect(script, 0, Self.server("b"))
             script.advance(by: .seconds(10))
             Self.reconnect(script, 1, Self.server("c"))
-            script.advance(by: Self.maximumTTLLimit - .seconds(1))
+            script.advance(by: Self.maximumTTL - .seconds(1))
             #expect(!script.engine.nodes.isUsable(2, at: script.now))
             script.advance(by: .seconds(2))
             #expect(script.engine.nodes.isUsable(2, at: script.now))
@@ -273,7 +273,7 @@ import Testing
         var batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
         var sessions = [NodeSession(), NodeSession()]
         for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, &batch) }
-        #expect(sessions[1].alias == Alias(first: 0, until: batch.now + Self.maximumTTLLimit))
+        #expect(sessions[1].alias == Alias(first: 0, until: batch.now + Self.maximumTTL))
     }
 
     @Test("Names that have swapped their servers are aliases until both servers are forgotten")
@@ -281,8 +281,8 @@ import Testing
         let start = Instant(nanoseconds: 0)
         func names(_ first: String, _ second: String, after seconds: Int64) -> ServerNames {
             var names = ServerNames()
-            names.met(first, at: start, remembering: Self.maximumTTLLimit)
-            names.met(second, at: start + .seconds(seconds), remembering: Self.maximumTTLLimit)
+            names.met(first, at: start, remembering: Self.maximumTTL)
+            names.met(second, at: start + .seconds(seconds), remembering: Self.maximumTTL)
             return names
         }
         let (one, other) = (names("a", "b", after: 10), names("b", "a", after: 5))

@@ -97,15 +97,6 @@ struct ClientClocksTests {
         }
     }
 
-    @Test("An attempt that may be older than it seems keeps the time at which it asked the nodes")
-    func askedAt() {
-        let start = Instant(nanoseconds: 0) + .seconds(5)
-        var attempt = Attempt(number: 1, ownerID: OwnerID(number: 1), start: start, tally: Tally(nodes: 1))
-        for _ in 0..<2 { attempt.moveStart(back: .seconds(1)) }
-        #expect(attempt.start == start - .seconds(2))
-        #expect(attempt.askedAt == start)
-    }
-
     @Test("An attempt that may have expired is abandoned")
     func oldAttempt() {
         Self.play { script, _ in
@@ -128,7 +119,7 @@ struct ClientClocksTests {
         }
     }
 
-    @Test("Without the clock guard, client clocks are not compared")
+    @Test("Without the clock watch, client clocks are not compared")
     func guardOff() {
         RedlockCoreTests.play { script in
             script.wallLead = .zero

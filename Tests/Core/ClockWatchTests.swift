@@ -218,7 +218,7 @@ struct ClockWatchTests {
         }
     }
 
-    @Test("A small clock jump bars the node for a short time")
+    @Test("A small clock jump quarantines the node for a short time")
     func smallJump() throws {
         try Self.play { script in
             Self.settle(script)
@@ -240,7 +240,7 @@ struct ClockWatchTests {
         }
     }
 
-    @Test("An extension by a shorter ttl does not change the nodes that a lease depends on")
+    @Test("An extension by a shorter TTL does not change the nodes that a lease depends on")
     func shorterExtension() {
         Self.play { script in
             Self.settle(script)
@@ -415,12 +415,12 @@ struct ClockWatchTests {
         arguments: [0, 1, 10_000, 500_000] as [Int64])
     func quarantineLength(partsPerMillion: Int64) {
         for gain in [Nanoseconds.milliseconds(3), .seconds(1), .seconds(86_400), Nanoseconds(Int64.max / 4)] {
-            let length = Rules().clockQuarantine(
+            let length = Rules.clockQuarantine(
                 gainedAtLeast: gain, atMost: gain, partsPerMillion: partsPerMillion, maximumTTL: .seconds(86_400))
             #expect(length! > .zero && length! <= .seconds(86_400))
         }
         #expect(
-            Rules().clockQuarantine(
+            Rules.clockQuarantine(
                 gainedAtLeast: .milliseconds(2), atMost: .seconds(1), partsPerMillion: partsPerMillion,
                 maximumTTL: .seconds(60)) == nil)
     }
@@ -463,7 +463,7 @@ struct ClockWatchTests {
         "The gain that a clock is allowed is drift / (1 − drift), rounded up",
         arguments: [(0, 0), (1, 2), (10_000, 10_102), (200_000, 250_000), (500_000, 1_000_000)] as [(Int64, Int64)])
     func allowedGain(drift: Int64, gain: Int64) {
-        #expect(Rules().clockGain(partsPerMillion: drift) == gain)
+        #expect(Rules.clockGain(partsPerMillion: drift) == gain)
     }
 
     @Test("A jump is forgotten after the maximum TTL, and the same sample can show the next", arguments: [false, true])
@@ -480,7 +480,7 @@ struct ClockWatchTests {
         #expect(isJump(at: 61, ahead: jumpsAgain ? 7_200 : 3_600) == jumpsAgain)
     }
 
-    @Test("A slow answer is no sign of a jump, and a jump bars the node from when it is seen")
+    @Test("A slow answer is no sign of a jump, and a jump quarantines the node from when it is seen")
     func slowSamples() {
         Self.play(nodes: 1) { script in
             // The node reads its clock at once, and the answer is slow.

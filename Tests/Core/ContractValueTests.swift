@@ -5,7 +5,6 @@ import Testing
 
 /// The small values that pass between the core and the links, and the arithmetic at its bounds.
 @Suite struct ContractValueTests {
-    private let rules = Rules()
     private let origin = Instant(nanoseconds: 0)
 
     @Test("A number after another prefix is no count of permits")
@@ -17,7 +16,9 @@ import Testing
     @Test("A delayed release leaves what is left of its time, and still deletes a completion record")
     func delayed() {
         func keptKey(_ milliseconds: Int64) -> Verb? {
-            Command.completionRecord(OwnerID(number: 1), key: [1], milliseconds: milliseconds).delayed(by: .milliseconds(5)).verb
+            Command.completionRecord(OwnerID(number: 1), key: [1], milliseconds: milliseconds).delayed(
+                by: .milliseconds(5)
+            ).verb
         }
         #expect(keptKey(6) == .release(keeping: .completionRecord(milliseconds: 1)))
         #expect(keptKey(5) == .release())
@@ -41,40 +42,26 @@ import Testing
         #expect(quorum.isMetInOneList(by: NodeSet(3)))
         #expect(quorum.spare(among: NodeSet(first: 4)) == 0)
         #expect(Quorum(nodes: 3, lists: []).spare(among: NodeSet(first: 3)) == 1)
-        #expect(Tally(nodes: 2).unanimous.votes == [.granted, .granted])
     }
 
     @Test("Random pauses reach the end of their range, and not beyond")
     func pauses() {
-        let fallbacks = [500_000_000, 500_000_001].map { rules.fallbackDelay(.seconds(1), random: $0) }
+        let fallbacks = [500_000_000, 500_000_001].map { Rules.fallbackDelay(.seconds(1), random: $0) }
         #expect(fallbacks == [.milliseconds(1_500), .seconds(1)])
-        #expect(rules.repairDelay(ttl: Nanoseconds(40), repairs: 0, random: 2) == Nanoseconds(1))
-    }
-
-    @Test("An extension becomes urgent after half of its time")
-    func urgency() {
-        let lefts = [2, 1].map {
-            rules.extendsFirst(passed: Nanoseconds(2), left: Nanoseconds($0), hasExtendedLast: true)
-        }
-        #expect(lefts == [false, true])
-    }
-
-    @Test("Groups of leases extend first at 64ths of a third of the ttl, 40 of them apart")
-    func spreading() {
-        let times = (0..<3).map { rules.firstExtension(regular: origin + .seconds(64), ttl: .seconds(192), group: $0) }
-        #expect(times.map { $0 - origin } == [.seconds(64), .seconds(24), .seconds(47)])
+        #expect(Rules.repairDelay(ttl: Nanoseconds(40), repairs: 0, random: 2) == Nanoseconds(1))
     }
 
     @Test("The last number of a clock is plausible, and the last number of all is not")
     func lastNumbers() {
-        #expect(rules.isPlausible(number: Limits.fencingProposal, proposed: 0, isConfirmed: false))
-        #expect(rules.highestPlausible(among: [Limits.highestFencingToken, Limits.highestFencingToken, 1], spare: 1) == 1)
+        #expect(Rules.isPlausible(number: Limits.fencingProposal, proposed: 0, isConfirmed: false))
+        #expect(
+            Rules.highestPlausible(among: [Limits.highestFencingToken, Limits.highestFencingToken, 1], spare: 1) == 1)
     }
 
-    @Test("A small gain bars a node in proportion, and one of the whole drift for the maximum TTL")
+    @Test("A small gain quarantines a node in proportion, and one of the whole drift for the maximum TTL")
     func clockQuarantine() {
         let lengths = [12, 602].map {
-            rules.clockQuarantine(
+            Rules.clockQuarantine(
                 gainedAtLeast: .milliseconds(3), atMost: .milliseconds($0), partsPerMillion: 10_000,
                 maximumTTL: .seconds(60))
         }

@@ -48,7 +48,7 @@ import Testing
             #expect(!script.engine.requests.isHolding)
             _ = script.hold()
             #expect(script.engine.health(at: script.now).commands == 3)
-            #expect(script.engine.requests.isHolding && script.engine.waiting.counts.all == 1)
+            #expect(script.engine.requests.isHolding && script.engine.requests.waiting.counts.all == 1)
         }
     }
 
@@ -155,7 +155,7 @@ import Testing
             let lock = script.acquire(wallClock: 1)
             script.reply(0, .tooLow(5))
             let wanted = [(1, 1), (1, 0), (0, 1)].map {
-                script.engine.requests.isWanted(.raise(lock, attempt: $0, round: $1))
+                script.engine.requests.locks.wants(.raise(lock, attempt: $0, round: $1))
             }
             #expect(wanted == [true, false, false])
         }

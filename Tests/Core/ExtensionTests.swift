@@ -164,7 +164,7 @@ import Testing
         }
     }
 
-    @Test("An extension by a shorter ttl does not shorten the lease")
+    @Test("An extension by a shorter TTL does not shorten the lease")
     func shorterTTL() {
         play(nodes: 1) { script in
             let lock = script.hold(ttl: .seconds(10))
@@ -175,7 +175,7 @@ import Testing
         }
     }
 
-    @Test("An extension by a longer ttl lengthens the lease")
+    @Test("An extension by a longer TTL lengthens the lease")
     func longerTTL() {
         play(nodes: 1) { script in
             let lock = script.hold(ttl: .seconds(10))
@@ -368,7 +368,7 @@ extension ExtensionTests {
 // MARK: - Automatic extension
 
 extension ExtensionTests {
-    @Test("A renewed lease is extended after each third of its ttl")
+    @Test("A renewed lease is extended after each third of its TTL")
     func selfExtension() {
         play(nodes: 3) { script in
             let lock = script.hold(ttl: .seconds(9), autoRenew: true)
@@ -488,7 +488,7 @@ extension ExtensionTests {
         }
     }
 
-    @Test("A lease is renewed a third of the ttl after the last round began, however late that was won")
+    @Test("A lease is renewed a third of the TTL after the last round began, however late that was won")
     func slowRounds() {
         play(nodes: 1) { script in
             script.acquire(ttl: .seconds(9), autoRenew: true)

@@ -214,7 +214,7 @@ import Testing
             script.reply(3, .tooLow(8_000))
             for node in [0, 1, 3] { #expect(script.operations(node).last == .verb(.raise(to: 9_001))) }
             for node in [2, 4] { #expect(script.sent(node).count == 1) }
-            #expect(Set((0..<5).map { script.sent($0)[0].token }) == Set(script.sent(1).map(\.token)))
+            #expect(Set((0..<5).map { script.sent($0)[0].ownerID }) == Set(script.sent(1).map(\.ownerID)))
             script.reply(0, .granted)
             script.reply(1, .granted)
             #expect(script.news() == [])
@@ -331,7 +331,8 @@ import Testing
     @Test(
         "A number that no clock can have proposed is a failed vote if only a minority reports it",
         arguments: [
-            (Int64(1 << 53) - 2), Limits.highestFencingToken, Limits.highestFencingToken - 1, Limits.fencingProposal + 1,
+            (Int64(1 << 53) - 2), Limits.highestFencingToken, Limits.highestFencingToken - 1,
+            Limits.fencingProposal + 1,
         ])
     func implausibleNumber(number: Int64) {
         play(nodes: 5) { script in
@@ -398,8 +399,8 @@ import Testing
     func nearProposal() {
         let proposed = Limits.fencingProposal + 7
         let highest = proposed + Limits.fencingCountersMissed
-        #expect(Rules().isPlausible(number: highest, proposed: proposed, isConfirmed: false))
-        #expect(!Rules().isPlausible(number: highest + 1, proposed: proposed, isConfirmed: false))
+        #expect(Rules.isPlausible(number: highest, proposed: proposed, isConfirmed: false))
+        #expect(!Rules.isPlausible(number: highest + 1, proposed: proposed, isConfirmed: false))
     }
 
     @Test(
@@ -655,7 +656,7 @@ import Testing
 
     @Test("A double represents every number exactly")
     func largestNumber() {
-        #expect(Command.lowWaterMarkKey == "redlock:fencing-floor")
+        #expect(Command.lowWaterMarkKey == "redlock:fencing-low-water-mark")
         // A double keeps every digit of such a number.
         #expect(Limits.highestFencingToken < 1 << 53 && Limits.fencingProposal < Limits.highestFencingToken)
     }
@@ -686,8 +687,7 @@ import Testing
     func witness(beyond: Int64) {
         let number = Limits.fencingProposal + 2 * Limits.fencingCountersMissed
         let other = number - Limits.fencingCountersMissed - beyond
-        let rules = Policy(Parameters(nodes: 3)).rules
-        #expect(rules.highestPlausible(among: [number, other], spare: 1) == (beyond == 0 ? number : other))
+        #expect(Rules.highestPlausible(among: [number, other], spare: 1) == (beyond == 0 ? number : other))
     }
 
     @Test("A reading of the wall clock advances with the boot clock")

@@ -65,7 +65,7 @@ import Testing
         }
     }
 
-    @Test("A completion record is given up after one ttl, and each node that is away is owed it once")
+    @Test("A completion record is given up after one TTL, and each node that is away is owed it once")
     func givenUp() {
         play { script in
             let lock = hold(script)
@@ -99,7 +99,8 @@ import Testing
 
     @Test("What a release leaves does not last longer because it is late, and is not missed when it is over")
     func late() {
-        let command = Command(.verb(.release(keeping: .lock(milliseconds: 1_500))), key: [1], ownerID: OwnerID(number: 1))
+        let command = Command(
+            .verb(.release(keeping: .lock(milliseconds: 1_500))), key: [1], ownerID: OwnerID(number: 1))
         #expect(
             [1, 2].map { command.delayed(by: .seconds($0)).operation } == [
                 .verb(.release(keeping: .lock(milliseconds: 500))), .verb(.release()),
@@ -135,7 +136,9 @@ import Testing
         }
     }
 
-    @Test("A slot is done if more nodes than may fail say so, and the others get the longest completion record, within its limit")
+    @Test(
+        "A run is done if more nodes than may fail say so, and the others get the longest completion record, within its limit"
+    )
     func done() {
         play(nodes: 5) { script in
             script.disconnect(0)
@@ -145,11 +148,15 @@ import Testing
             #expect(script.news() == [], "the quorum is out of reach, but the reason is not known")
             script.reply(3, .refused(.done, milliseconds: 6_000))
             #expect(refusal(script) == .alreadyDone)
-            #expect(script.operations(4).last == .verb(.release(keeping: .completionRecord(milliseconds: 367 * 86_400_000))))
+            #expect(
+                script.operations(4).last == .verb(.release(keeping: .completionRecord(milliseconds: 367 * 86_400_000)))
+            )
         }
     }
 
-    @Test("If the node that could confirm a completion record is away, the slot counts as done, and no node gets the completion record")
+    @Test(
+        "If the node that could confirm a completion record is away, the run counts as done, and no node gets the completion record"
+    )
     func unconfirmed() {
         play { script in
             script.disconnect(0)
@@ -190,7 +197,7 @@ import Testing
         }
     }
 
-    /// A letter for each node: a completion record with one of two tokens, a short one, a long lock, a foreign key, no key, or `-` for no answer.
+    /// A letter for each node: a completion record with one of two owner IDs, a short one, a long lock, a foreign key, no key, or `-` for no answer.
     private func keys(_ letters: String) -> [KeyReport?] {
         let values: [Character: StoredValue] = [
             "1": .done(OwnerID(number: 1), label: ""), "2": .done(OwnerID(number: 2), label: ""),
@@ -228,7 +235,7 @@ import Testing
         #expect(LockReport([reserved, reserved] + keys(".")).state == .reserved)
     }
 
-    @Test("The token of a slot deletes all of its completion records, and an old token only its own")
+    @Test("The owner ID of a run deletes all of its completion records, and an old owner ID only its own")
     func oldCompletionRecord() throws {
         #expect(throws: Break.AmbiguousToken.self) { try Break([1], keys("l2."), lists: [], digits: "00") }
         for (number, count) in [(1, 1), (2, 2)] {
@@ -268,11 +275,15 @@ import Testing
         play(nodes: 1) { script in
             let lock = script.acquire(mode: .permit(0, of: 256))
             script.reply(0, .granted)
-            let request = script.machine(of: lock).request
+            let permit = script.machine(of: lock).request.mode
             script.release(lock)
-            var requests = script.engine.requests
-            let permits = (0..<2).map { _ in requests.takeReleasedPermit(for: request) }
-            #expect(permits[0] != nil && permits[1] == nil)
+            script.reply(0, .granted)
+            let modes = (0..<2).map { _ in
+                let next = script.acquire(mode: .permit(0, of: 256))
+                script.reply(0, .granted)
+                return script.machine(of: next).request.mode
+            }
+            #expect(modes[0] == permit && modes[1] != permit)
         }
     }
 
@@ -321,10 +332,15 @@ import Testing
     func neverAsked(isCompletionRecord: Bool) {
         play { script in
             script.disconnect(2)
-            let lock = script.acquire(mode: isCompletionRecord ? .once : .exclusive, minimumHold: isCompletionRecord ? nil : Self.hour)
+            let lock = script.acquire(
+                mode: isCompletionRecord ? .once : .exclusive, minimumHold: isCompletionRecord ? nil : Self.hour)
             script.reply(0..<2, .granted)
             script.beginWork(lock)
-            if isCompletionRecord { script.finish(lock, .succeeded, remembered: Self.hour) } else { script.release(lock) }
+            if isCompletionRecord {
+                script.finish(lock, .succeeded, remembered: Self.hour)
+            } else {
+                script.release(lock)
+            }
             #expect(script.engine.nodes.owedReleases(of: 2) == (isCompletionRecord ? 1 : 0))
         }
     }

@@ -38,7 +38,9 @@ import Testing
         }
     }
 
-    @Test("The backlog waits until a stalled node has answered all that timed out, although its in-flight limit has capacity before")
+    @Test(
+        "The backlog waits until a stalled node has answered all that timed out, although its in-flight limit has capacity before"
+    )
     func capacityDuringStall() {
         play(nodes: 1, { $0.inFlightLimit = 4...4 }) { script in
             for key in ["a", "b", "c", "d", "e"] { script.acquire(key, wait: .seconds(5), attempts: 1) }
@@ -65,7 +67,9 @@ import Testing
     @Test("A front waits only briefly for capacity if a request behind it is overdue, and so does its successor")
     func hurried() {
         play(nodes: 1, narrow) { script in
-            func wait(_ lock: LockID) -> Nanoseconds { script.engine.requests.deadlines[Int(lock.index)] - script.now }
+            func wait(_ lock: LockID) -> Nanoseconds {
+                script.engine.requests.locks.deadlines[Int(lock.index)] - script.now
+            }
             script.acquire("other")
             let cancelled = script.acquire(wait: .seconds(60))
             let (first, second) = (script.acquire(wait: .seconds(60)), script.acquire(wait: .seconds(60)))
@@ -77,7 +81,7 @@ import Testing
         }
     }
 
-    @Test("An extension that waited for capacity asks the nodes for its own ttl, by which its validity is counted")
+    @Test("An extension that waited for capacity asks the nodes for its own TTL, by which its validity is counted")
     func ttlInBacklog() {
         play(nodes: 1, narrow) { script in
             let lock = hold("a", script)
@@ -101,13 +105,14 @@ import Testing
 
     @Test("The end of the maximum hold is no overload, although an extension waits for capacity")
     func maximumHoldInBacklog() {
-        play(nodes: 1, { ($0.inFlightLimit, $0.nodeTimeout, $0.silenceTimeout) = (1...1, .seconds(60), .seconds(60)) }) {
+        play(nodes: 1, { ($0.inFlightLimit, $0.nodeTimeout, $0.silenceTimeout) = (1...1, .seconds(60), .seconds(60)) })
+        {
             script in
             let lock = script.hold(maximumHold: .seconds(5))
             script.acquire("b")
             script.extend(lock)
             script.advance(by: .seconds(5))
-            #expect(script.machine(of: lock).lossReason == .maximumHold && overloads(script) == 0)
+            #expect(script.machine(of: lock).state == .lost(.maximumHold) && overloads(script) == 0)
         }
     }
 
@@ -115,7 +120,7 @@ import Testing
     func firstSpread() {
         play(nodes: 1, narrow) { script in
             let times = ["a", "b"].map {
-                script.machine(of: hold($0, autoRenew: true, script)).readHold(\.nextExtension)
+                script.machine(of: hold($0, autoRenew: true, script)).hold.nextRenewal
             }
             #expect(times[0] == script.now + .seconds(3) && times[1] != times[0])
         }
@@ -368,22 +373,6 @@ import Testing
         }
     }
 
-    @Test("Lost leases are found by any of their names, each once")
-    func lostLeases() {
-        func request(_ names: UInt8...) -> AcquireRequest {
-            let key = names.count == 1 ? names : NameList.joined(names.map { [$0] })
-            return AcquireRequest(
-                key: key, ttl: .zero, deadline: .distantFuture, mode: key == names ? .exclusive : .several)
-        }
-        var lost = LostLeases()
-        for (index, request) in [request(1, 2), request(2), request(3)].enumerated() { lost.insert(index, request) }
-        #expect(lost.overlapping(request(1, 2)) == [0, 1])
-        lost.remove(0, request(1, 2))
-        #expect(lost.overlapping(request(1)) == [])
-        #expect(lost.overlapping(request(2)) == [1])
-        #expect(lost.count == 2)
-    }
-
     @Test("A request without a wait does not share the long wait for capacity of the request ahead of it")
     func overdue() {
         play(nodes: 1, narrow) { script in
@@ -426,36 +415,19 @@ import Testing
         }
     }
 
-    @Test("The check notices a backlog that is out of date")
-    func check() {
-        play(nodes: 1, narrow) { script in
-            _ = hold("a", script)
-            var engine = script.engine
-            engine.requests.backlog.addExtension(0, due: script.now)
-            #expect(engine.check() == .capacity)
-            script.acquire("b")
-            engine = script.engine
-            engine.requests.backlog.addExtension(0, due: script.now)
-            #expect(engine.check() == .backlog)
-        }
-    }
-
     // MARK: Spreading
 
-    @Test("The first extensions of many leases are spread over a third of the ttl, and those of few are not")
+    @Test("The first extensions of many leases are spread over a third of the TTL, and those of few are not")
     func spreading() {
         play(nodes: 1) { script in
             let locks = (0..<300).map { hold("\($0)", autoRenew: true, script) }
-            let instants = locks.compactMap { script.engine.requests.locks[Int($0.index)].readHold(\.nextExtension) }
+            let instants = locks.map { script.machine(of: $0).hold.nextRenewal }
             let regular = script.now + .seconds(3)
             #expect(instants.prefix(Limits.inFlightLimit.lowerBound).allSatisfy { $0 == regular })
             #expect(instants.allSatisfy { script.now < $0 && $0 <= regular })
             #expect(Set(instants).count == 5)
         }
-        let regular = Instant(nanoseconds: 0) + .seconds(3)
-        let all = (0..<200).map { Rules().firstExtension(regular: regular, ttl: .seconds(9), group: $0) }
-        #expect(Set(all).count == Limits.extensionInstants - 1)
-        #expect(all.allSatisfy { Instant(nanoseconds: 0) < $0 && $0 <= regular })
+
     }
 
     // MARK: A process that is late
@@ -510,28 +482,6 @@ import Testing
             script.serve(0)
             for number in 0..<8 { script.acquire("\(number)") }
             #expect(script.unanswered(0).count == 3 + atOnce)
-        }
-    }
-
-    @Test("The pace is measured until no attempt waits any more")
-    func paceOfBacklog() {
-        var backlog = Backlog()
-        let start = Instant(nanoseconds: 0)
-        for index in 0..<2 { backlog.addAttempt(index, requestedAt: start) }
-        for instant in [start, start + .seconds(1)] { backlog.pace.advance(to: instant, nodeTimeout: .seconds(1)) }
-        backlog.remove(0)
-        #expect(backlog.pace.takesLonger(2, than: .seconds(1)))
-        backlog.remove(1)
-        #expect(!backlog.pace.takesLonger(2, than: .seconds(1)))
-    }
-
-    @Test("An empty backlog admits nothing")
-    func emptyBacklog() {
-        play { script in
-            var engine = script.engine
-            var batch = Batch(context: script.context)
-            let isAdmitted = engine.requests.admitNext(&engine.nodes, &engine.waiting, &batch)
-            #expect(!isAdmitted)
         }
     }
 

@@ -119,22 +119,6 @@ import Testing
         }
     }
 
-    @Test("An extension after the loss reports votes that arrived after the loss")
-    func lateVote() {
-        play(nodes: 3) { script in
-            let lock = script.acquire(ttl: .seconds(1))
-            script.reply(0...1, .granted)
-            script.advance(by: .milliseconds(900))
-            guard case .lost(_, let loss)? = script.news().last else { return script.complain("not lost") }
-            #expect(loss.votes == [.granted, .granted, .timedOut])
-            script.reply(2, .refused())
-            let caller = script.extend(lock)
-            let votes: [Vote] = [.granted, .granted, .heldByAnother]
-            #expect(
-                script.news() == [.notExtended(lock, ExtensionRefusal(reason: .lost, votes: votes), [caller])])
-        }
-    }
-
     @Test("If an extension can no longer succeed, it still detects that a quorum lost the key")
     func missingOnQuorum() {
         play(nodes: 4) { script in

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedlockCore
 
-/// Keys that disappear before they expire, because a clock went forward and back between two looks.
+/// Keys that disappear before they expire, because a clock went forward and back between two probes.
 struct LostKeyTests {
     private static func play(
         nodes: Int = 5, lossMargin: Nanoseconds? = nil, watchesClocks: Bool = true, script: (Script) throws -> Void
@@ -52,18 +52,6 @@ struct LostKeyTests {
         script.reply(node, answer)
     }
 
-    @Test("A successor bars no node if a quorum has lost the keys of the lease before it")
-    func successorOfTakenLease() {
-        Self.play { script in
-            script.extend(Self.hold(script, [0, 1, 2, 3, 4]))
-            for node in 0..<5 { Self.reply(script, node, node < 3 ? .missing : .error("ERR busy")) }
-            script.acquire()
-            script.reply(3, .granted)
-            script.reply(4, .refused(milliseconds: 1_000))
-            #expect(script.inQuarantine == [])
-        }
-    }
-
     @Test("A node that is quarantined for a lost key is reported")
     func reported() {
         Self.play { script in
@@ -83,11 +71,13 @@ struct LostKeyTests {
             for node in 0..<3 { script.reply(node, script.execute(script.unanswered(node)[0], on: node)) }
             Self.strobe(script, 0)
             script.serve(0)
-            guard case .keyGone = Self.quarantine(script, of: 0)?.reason else { return script.complain("not quarantined") }
+            guard case .keyGone = Self.quarantine(script, of: 0)?.reason else {
+                return script.complain("not quarantined")
+            }
         }
     }
 
-    @Test("If clocks are not watched, a key that is gone bars no node")
+    @Test("If clocks are not watched, a key that is gone quarantines no node")
     func unwatched() {
         Self.play(nodes: 3, watchesClocks: false) { script in
             let lock = script.acquire(wallClock: 1_000)
@@ -225,7 +215,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("A node that lost the key is no longer a guard, even if other nodes are silent")
+    @Test("A node that lost the key is no longer a confirmed node, even if other nodes are silent")
     func noGuard() {
         Self.play { script in
             let lock = Self.hold(script, [0, 1, 2])
@@ -260,7 +250,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("A key that is missing on all nodes was deleted, and bars no node")
+    @Test("A key that is missing on all nodes was deleted, and quarantines no node")
     func deletedEverywhere() {
         Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
@@ -330,7 +320,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("An ordinary release bars no node")
+    @Test("An ordinary release quarantines no node")
     func ordinaryRelease() {
         Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
@@ -353,73 +343,6 @@ struct LostKeyTests {
             #expect(script.unanswered(0).map(\.operation) == [.verb(.release())])
             for node in 0..<5 { script.serve(node) }
             #expect(Self.quarantine(script, of: 0) == nil)
-        }
-    }
-
-    @Test("An attempt after a lost lease reveals the lost key, if clocks are watched", arguments: [false, true])
-    func afterLostLease(isWatched: Bool) {
-        Self.play(lossMargin: .seconds(5), watchesClocks: isWatched) { script in
-            let lost = Self.hold(script, [0, 1, 2, 3, 4])
-            Self.strobe(script, 0)
-            for _ in 1...5 {
-                script.advance(by: .seconds(1))
-                for node in 0...4 { script.serve(node) }
-            }
-            guard case .lost(lost, let loss)? = script.news().last else { return script.complain("not lost") }
-            #expect(loss.reason == .notExtended)
-            let successor = script.acquire(ttl: .seconds(10), wait: .seconds(4))
-            for node in 0...4 { script.serve(node) }
-            #expect(Self.quarantine(script, of: 0) == nil, "a SET that is refused does not say whose the key is")
-            // From the second attempt on, nodes report the remaining life of the key.
-            for _ in 1...20 where Self.quarantine(script, of: 0) == nil {
-                script.advance(by: .milliseconds(80))
-                for node in 0...4 { script.serve(node) }
-            }
-            #expect((Self.quarantine(script, of: 0) != nil) == isWatched)
-            script.cancel(successor)
-            script.release(lost)
-        }
-    }
-
-    @Test("A key that lives longer because a failed extension reached its node is not taken for another's")
-    func prolongedKey() {
-        Self.play(lossMargin: .seconds(5)) { script in
-            let lost = Self.hold(script, [0, 1, 2, 3, 4])
-            func pass(_ time: Nanoseconds) {
-                script.advance(by: time)
-                for node in 0...4 { script.serve(node) }
-            }
-            for _ in 1...3 { pass(.seconds(1)) }
-            script.extend(lost)
-            script.serve(0)
-            for node in 1...4 {
-                while let command = script.unanswered(node).first {
-                    script.reply(node, command.isExtension ? .error("ERR busy") : script.execute(command, on: node))
-                }
-            }
-            for _ in 1...2 { pass(.seconds(1)) }
-            guard case .lost(lost, _)? = script.news().last else { return script.complain("not lost") }
-            let successor = script.acquire(ttl: .seconds(10), wait: .seconds(4))
-            for _ in 1...40 { pass(.milliseconds(80)) }
-            #expect(Self.quarantine(script, of: 0) == nil)
-            script.cancel(successor)
-            script.release(lost)
-        }
-    }
-
-    @Test(
-        "A key that refuses a successor counts as that of the lost lease only if its name and its expiry fit",
-        arguments: [([], 5_100, true), ([], 5_101, false), (["resource", "other"], 5_100, false)]
-            as [([String], Int64, Bool)])
-    func keyOfLostLease(names: [String], remaining: Int64, isInQuarantine: Bool) {
-        Self.play(lossMargin: .seconds(5)) { script in
-            _ = Self.hold(script, [0, 1, 2, 3, 4])
-            Self.serve(script, tenths: 50)
-            // The keys end within a TTL and a node timeout after the grant.
-            script.acquire(names: names)
-            Self.reply(script, 0, .granted)
-            Self.reply(script, 1, .refused(milliseconds: remaining))
-            #expect((Self.quarantine(script, of: 0) != nil) == isInQuarantine)
         }
     }
 
@@ -458,20 +381,8 @@ struct LostKeyTests {
 
     // MARK: Uptimes
 
-    @Test("A key that refuses a successor does not count as that of a lost lease of several names")
-    func lostLeaseOfSeveralNames() {
-        Self.play(lossMargin: .seconds(5)) { script in
-            script.acquire(names: ["other", "resource"])
-            Self.serve(script, tenths: 50)
-            script.acquire()
-            Self.reply(script, 0, .granted)
-            Self.reply(script, 1, .refused(milliseconds: 5_000))
-            #expect(script.inQuarantine == [])
-        }
-    }
-
     @Test(
-        "A raise that finds no key bars no node if no other node has the key, or if it may have expired",
+        "A raise that finds no key quarantines no node if no other node has the key, or if it may have expired",
         arguments: [(1, 0), (3, 9_898)])
     func raiseWithoutEvidence(nodes: Int, age: Int) {
         Self.play(nodes: nodes) { script in
@@ -483,21 +394,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("The votes of a lease include those that come after a guard was distrusted")
-    func voteAfterDistrust() throws {
-        try Self.play { script in
-            let lock = script.acquire()
-            for node in 0..<4 { script.serve(node) }
-            var lease = try #require(script.machine(of: lock).hold).value
-            var context = script.context
-            context.generator = SplitMix64(seed: 1)
-            _ = lease.distrust(0, .timedOut, endingBefore: .distantFuture, context.policy)
-            lease.countLateVote(.granted, of: 4, at: &context)
-            #expect(lease.lastVotes == .counts((.timedOut, 1), (.granted, 4)))
-        }
-    }
-
-    @Test("After an extension by another ttl, the drift of that ttl counts")
+    @Test("After an extension by another TTL, the drift of that TTL counts")
     func driftOfExtension() {
         Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
@@ -524,19 +421,6 @@ struct LostKeyTests {
         }
     }
 
-    @Test("The expiry in a refusal that is read late is counted from when the successor asked")
-    func lateRefusalOfSuccessor() {
-        Self.play(lossMargin: .seconds(5)) { script in
-            _ = Self.hold(script, [0, 1, 2, 3, 4])
-            Self.serve(script, tenths: 50)
-            script.acquire()
-            Self.reply(script, 0, .granted)
-            script.pause(for: .milliseconds(200))
-            Self.reply(script, 1, .refused(milliseconds: 5_000))
-            #expect(script.inQuarantine == [0])
-        }
-    }
-
     @Test("A node that restarts between its grant and the raise is not quarantined for a lost key")
     func restartBeforeRaise() {
         Self.play(nodes: 3) { script in
@@ -551,7 +435,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("A key that is missing after a restart bars no node if the lease was extended before, either")
+    @Test("A key that is missing after a restart quarantines no node if the lease was extended before, either")
     func restartAfterExtension() {
         Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
@@ -567,33 +451,6 @@ struct LostKeyTests {
         }
     }
 
-    @Test("A node that has restarted since a lease was lost is not quarantined for granting its successor")
-    func restartBeforeSuccessor() {
-        Self.play(lossMargin: .seconds(5)) { script in
-            _ = Self.hold(script, [0, 1, 2, 3, 4])
-            Self.serve(script, tenths: 50)
-            script.disconnect(0)
-            script.advance(by: .milliseconds(50))
-            script.connected(0, .server(NodeFacts("another", up: .zero)))
-            script.acquire()
-            Self.reply(script, 0, .granted)
-            Self.reply(script, 1, .refused(milliseconds: 4_000))
-            #expect(script.inQuarantine == [])
-        }
-    }
-
-    @Test("The grant that reveals a lost key does not count for the successor")
-    func revealingGrant() {
-        Self.play(lossMargin: .seconds(5)) { script in
-            _ = Self.hold(script, [0, 1, 2, 3, 4])
-            Self.serve(script, tenths: 50)
-            let successor = script.acquire()
-            Self.reply(script, 1, .refused(milliseconds: 4_000))
-            Self.reply(script, 0, .granted)
-            #expect(script.inQuarantine == [0] && script.machine(of: successor).attempt?.tally.granted == NodeSet())
-        }
-    }
-
     @Test("A key that is gone at a second raise bars its node too, from then on")
     func secondRaise() {
         Self.play(nodes: 3) { script in
@@ -603,18 +460,6 @@ struct LostKeyTests {
             let expected = Quarantine(
                 .keyGone(early: .milliseconds(9_898)), since: script.now, until: script.now + .seconds(60))
             #expect(Self.quarantine(script, of: 0) == expected)
-        }
-    }
-
-    @Test("A node that grants the successor of a lost lease is quarantined with the time that the old key had left")
-    func earlyAtSuccessor() {
-        Self.play(lossMargin: .seconds(5)) { script in
-            _ = Self.hold(script, [0, 1, 2, 3, 4])
-            Self.serve(script, tenths: 50)
-            script.acquire()
-            Self.reply(script, 0, .granted)
-            Self.reply(script, 1, .refused(milliseconds: 4_000))
-            #expect(Self.quarantine(script, of: 0)?.reason == .keyGone(early: .milliseconds(4_898)))
         }
     }
 

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RedlockCore
 
-/// What the engine keeps after requests have ended, and what it copies. A service runs for months.
+/// What the engine keeps after requests have ended. A service runs for months.
 @Suite struct MemoryTests {
     @Test("Resources that were used once leave nothing behind")
     func names() {
@@ -26,23 +26,13 @@ import Testing
         }
     }
 
-    @Test("A request that has ended keeps neither its name nor its attempt")
-    func ended() {
-        play(nodes: 1) { script in
-            let lock = script.acquire(attempts: 1)
-            script.refuse(0)
-            script.serve(0)
-            #expect(script.machine(of: lock).request.key.isEmpty && script.machine(of: lock).attempt == nil)
-        }
-    }
-
     @Test("A request that is alone with its resource needs no contention")
     func alone() {
         play(nodes: 1) { script in
             let lock = script.hold()
-            #expect(Heap(of: script.engine.waiting).contentions == 0)
+            #expect(Heap(of: script.engine.requests.waiting).contentions == 0)
             script.release(lock)
-            #expect(Heap(of: script.engine.waiting).contentions == 0)
+            #expect(Heap(of: script.engine.requests.waiting).contentions == 0)
         }
     }
 
@@ -59,40 +49,6 @@ import Testing
         #expect(Heap(of: waiters).largestBuffer <= Limits.keptElements)
     }
 
-    @Test("A boxed value with one owner is changed in place")
-    func inPlace() {
-        var value = OnHeap(1)
-        var optional = Boxed(wrappedValue: 1)
-        let before = Heap(of: (value, optional)).objects
-        value.value = 2
-        optional.wrappedValue = 2
-        #expect(Heap(of: (value, optional)).objects == before)
-    }
-
-    @Test("An attempt and a lease are changed in place", arguments: Stage.allCases)
-    func machineInPlace(stage: Stage) {
-        play(nodes: 1) { script in
-            let lock = script.acquire(ttl: .seconds(1))
-            stage.reach(with: lock, script)
-            var machine = script.machine(of: lock)
-            // The first change makes a copy, because the engine has the other.
-            let objects = (0..<2).map { _ in
-                #expect(machine.changeHold { _ in true } ?? machine.changeAttempt { _ in true } ?? false)
-                return Heap(of: machine).objects
-            }
-            #expect(objects[0] == objects[1])
-        }
-    }
-
-    enum Stage: CaseIterable {
-        case acquiring, held, lost, releasing
-
-        func reach(with lock: LockID, _ script: Script) {
-            if self != .acquiring { script.serve(0) }
-            if self == .lost { script.advance(by: .seconds(1)) }
-            if self == .releasing { script.release(lock) }
-        }
-    }
 }
 
 /// What a value keeps on the heap, found by reflection.
@@ -102,13 +58,11 @@ private struct Heap {
     /// The largest capacity of an array, in elements.
     private(set) var largestBuffer = 0
     private(set) var contentions = 0
-    private(set) var objects: [ObjectIdentifier] = []
 
     init(of value: Any) { visit(value) }
 
     private mutating func visit(_ value: Any) {
         let mirror = Mirror(reflecting: value)
-        if mirror.displayStyle == .class { objects.append(ObjectIdentifier(value as AnyObject)) }
         if mirror.displayStyle == .dictionary { entries += mirror.children.count }
         if let array = value as? any Buffer { largestBuffer = max(largestBuffer, array.capacity) }
         if value is Contention { contentions += 1 }

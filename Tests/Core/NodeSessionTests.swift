@@ -532,7 +532,8 @@ import Testing
                 script.reply(0...1, .granted)
             }
             script.connected(2)
-            #expect(script.operations(2) == [.verb(.acquire(milliseconds: 10_000)), .verb(.extend(milliseconds: 20_000))])
+            #expect(
+                script.operations(2) == [.verb(.acquire(milliseconds: 10_000)), .verb(.extend(milliseconds: 20_000))])
         }
     }
 
@@ -540,10 +541,10 @@ import Testing
     func cancelledTake() {
         play(nodes: 1, connected: false) { script in
             let lock = script.acquire()
-            #expect(script.engine.requests.isWanted(.attempt(lock, number: 1)))
-            #expect(!script.engine.requests.isWanted(.attempt(lock, number: 0)))
+            #expect(script.engine.requests.locks.wants(.attempt(lock, number: 1)))
+            #expect(!script.engine.requests.locks.wants(.attempt(lock, number: 0)))
             script.cancel(lock)
-            #expect(!script.engine.requests.isWanted(.attempt(lock, number: 1)))
+            #expect(!script.engine.requests.locks.wants(.attempt(lock, number: 1)))
         }
     }
 }
@@ -733,7 +734,7 @@ import Testing
         }
     }
 
-    @Test("An owed release is sent even after the ttl")
+    @Test("An owed release is sent even after the TTL")
     func lateRelease() {
         play(nodes: 1) { script in
             let lock = script.hold(ttl: .seconds(10))

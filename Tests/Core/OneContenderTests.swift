@@ -58,7 +58,7 @@ import Testing
         }
     }
 
-    @Test("A release hands over in the same batch, with a fresh token")
+    @Test("A release hands over in the same batch, with a fresh owner ID")
     func handover() {
         play(nodes: 3) { script in
             let first = script.acquire()
@@ -68,7 +68,9 @@ import Testing
             script.release(first)
             for node in 0..<3 {
                 #expect(
-                    script.unanswered(node).map(\.operation) == [.verb(.release()), .verb(.acquire(milliseconds: 10_000))])
+                    script.unanswered(node).map(\.operation) == [
+                        .verb(.release()), .verb(.acquire(milliseconds: 10_000)),
+                    ])
                 #expect(script.unanswered(node)[0].ownerID != script.unanswered(node)[1].ownerID)
             }
             serveAll(script)
@@ -206,8 +208,8 @@ import Testing
             #expect(script.engine.requests.locks.count == 0)
             for node in 0..<3 { #expect(script.asked[node] == 2) }
             script.advance(by: Limits.contentionLinger)
-            #expect(script.engine.waiting.counts.all == 0)
-            #expect(script.engine.waiting.counts.listening == 0)
+            #expect(script.engine.requests.waiting.counts.all == 0)
+            #expect(script.engine.requests.waiting.counts.listening == 0)
         }
     }
 
@@ -215,9 +217,9 @@ import Testing
     func noContention() {
         play(nodes: 3) { script in
             let lock = script.hold()
-            #expect(script.engine.waiting.counts.all == 1)
+            #expect(script.engine.requests.waiting.counts.all == 1)
             script.release(lock)
-            #expect(script.engine.waiting.counts.all == 0)
+            #expect(script.engine.requests.waiting.counts.all == 0)
         }
     }
 }
@@ -285,24 +287,6 @@ extension OneContenderTests {
             script.reply(0..<3, .refused())
             #expect(refusal(of: lock, script)?.reason == .heldByAnother)
             #expect(refusal(of: lock, script)?.ahead == nil)
-        }
-    }
-
-    @Test("A refusal says that this process has an unreleased lost lease")
-    func behindLostLease() {
-        play(nodes: 1) { script in
-            let lost = script.hold(ttl: .seconds(10), maximumHold: .seconds(5))
-            script.advance(by: .seconds(5))
-            let lock = script.acquire(attempts: 1)
-            script.reply(0, .refused())
-            #expect(refusal(of: lock, script)?.ahead == .lostHolder)
-            script.release(lost)
-            script.reply(0, .missing)
-            script.reply(0, .granted)
-            let later = script.acquire(attempts: 1)
-            script.reply(0, .refused())
-            #expect(refusal(of: later, script)?.ahead == nil)
-            #expect(script.engine.waiting.counts.all == 0)
         }
     }
 

@@ -198,7 +198,7 @@ import Testing
         pauses.detectPause(at: Instant(nanoseconds: 0) + .seconds(9))
         pauses.expectCall(at: .distantFuture)
         pauses.detectPause(at: Instant(nanoseconds: 0) + .seconds(3_600))
-        #expect(pauses.isEmpty)
+        #expect(pauses.sum(since: .distantPast, atLeast: .zero) == nil)
     }
 
     @Test("If an attempt expires during a pause, the refusal names the pause")
@@ -290,14 +290,6 @@ import Testing
             guard case .atRisk(let report)? = script.risks.first else { return script.complain("no risk") }
             #expect(report.votes == .counts((.pending, 3)))
         }
-    }
-
-    @Test("An attempt that begins when a pause ends has its votes")
-    func votesFromEndOfPause() {
-        var attempt = Attempt(
-            number: 1, ownerID: OwnerID(number: 1), start: Instant(nanoseconds: 5), tally: Tally(nodes: 1))
-        attempt.tally.record(.granted, of: 0)
-        #expect([5, 6].map { attempt.votes(on: Instant(nanoseconds: $0)) } == [[.granted], [.pending]])
     }
 
     @Test("The caller of an extension that finds the keys gone after a pause learns of the pause")

@@ -1,4 +1,3 @@
-import RedlockNodeModel
 import Testing
 
 @testable import RedlockCore
@@ -53,38 +52,6 @@ import Testing
         #expect(watch.wakeTime(for: now) == now, "the engine gets on again")
     }
 
-    /// Without a limit the engine never returned from the timer event.
-    @Test("A lock that stays due does not block the timers of other locks")
-    func otherLocks() {
-        play(defect: .staleDeadline) { script in
-            script.mayStayDue = true
-            let begin = script.now
-            script.acquire("stale", autoRenew: true)
-            for node in 0..<3 { script.reply(node, .granted) }
-            script.pause(for: .seconds(2))
-            script.acquire("other", autoRenew: true)
-            for node in 0..<3 { script.reply(node, .granted) }
-            // The first extension of the stale lease fails, which puts its holder at risk.
-            script.pause(until: begin + .milliseconds(3_334))
-            script.timer()
-            for node in 0..<3 { script.reply(node, .error("LOADING")) }
-            #expect(script.risks.count == 1)
-            script.pause(until: begin + .milliseconds(5_000))
-            script.timer()
-            #expect(script.nextDeadline <= script.now, "the rule is broken")
-            #expect(script.engineDueParts == ["a lock"])
-            // The second extension of the stale lease also fails.
-            for node in 0..<3 { script.reply(node, .error("LOADING")) }
-            // The other lease is due for its extension, behind the stale one.
-            let sent = script.extensions(of: "other")
-            #expect(sent == 0)
-            script.pause(until: begin + .milliseconds(5_334))
-            script.timer()
-            #expect(script.extensions(of: "other") == 3)
-            script.mayStayDue = false
-        }
-    }
-
     @Test("An engine without a due deadline reports no due part")
     func nothingDue() {
         play { script in
@@ -136,14 +103,4 @@ extension Script {
         return copy.dueParts(at: now)
     }
 
-    /// How many extensions were sent for this key, to all nodes.
-    fileprivate func extensions(of key: String) -> Int {
-        (0..<nodeCount).reduce(0) { count, node in
-            count
-                + sent(node).count {
-                    guard case .verb(.extend) = $0.operation else { return false }
-                    return $0.key == [UInt8](key.utf8)
-                }
-        }
-    }
 }

@@ -146,7 +146,7 @@ import Testing
         }
     }
 
-    @Test("The slot of an ended lock is reused with another generation")
+    @Test("The run of an ended lock is reused with another generation")
     func reusedSlot() {
         play(nodes: 1) { script in
             let first = script.hold()

@@ -242,9 +242,9 @@ import Testing
             let lock = script.acquire()
             script.reply(0..<2, .granted)
             script.advance(by: .milliseconds(100))
-            #expect(script.machine(of: lock).hold?.value.activity.nextRepair ?? .distantFuture < .distantFuture)
+            #expect(script.machine(of: lock).hold.repairDeadline < .distantFuture)
             script.reply(2, .granted)
-            #expect(script.machine(of: lock).hold?.value.activity.nextRepair == .distantFuture)
+            #expect(script.machine(of: lock).hold.repairDeadline == .distantFuture)
         }
     }
 
@@ -283,37 +283,23 @@ import Testing
     }
 
     /// A lease on nodes 0 and 1, which node 2 has refused.
-    private func bareHold(_ script: Script) throws -> Hold {
+    private func bareHold(_ script: Script) -> Hold {
         let lock = script.acquire()
         script.reply(0..<2, .granted)
         script.reply(2, .refused())
-        return try #require(script.machine(of: lock).hold).value
+        return script.machine(of: lock).hold
     }
 
-    @Test(
-        "A repair begins only when it is due, and while the other keys have a millisecond left",
-        arguments: [(0, nil), (9_999_000, 1), (9_999_001, nil)] as [(Int64, Int64?)])
-    func repairTimes(microseconds: Int64, milliseconds: Int64?) throws {
-        try play { script in
-            var hold = try bareHold(script)
-            var context = Context(
-                now: script.now + .microseconds(microseconds), policy: script.engine.policy,
-                generator: SplitMix64(seed: 1))
-            let repair = hold.beginRepair(isHeld: true, at: &context)
-            #expect(repair?.milliseconds == milliseconds)
-        }
-    }
-
-    @Test("A quarantined node stays a guard only if its key outlasts the quarantine")
-    func distrustedGuard() throws {
-        try play { script in
-            let hold = try bareHold(script)
-            func isUnguarded(barring node: Int, for time: Nanoseconds) -> Bool {
+    @Test("A quarantined node stays confirmed only if its key outlasts the quarantine")
+    func distrustedNode() {
+        play { script in
+            let hold = bareHold(script)
+            func isTakenBack(from node: Int, for time: Nanoseconds) -> Bool {
                 var hold = hold
-                return hold.distrust(node, .timedOut, endingBefore: script.now + time, script.engine.policy)
+                return hold.distrust(node, .failed(.timedOut), endingBefore: script.now + time)
             }
-            #expect(isUnguarded(barring: 0, for: hold.ttl))
-            #expect(!isUnguarded(barring: 0, for: hold.ttl - Nanoseconds(1)) && !isUnguarded(barring: 2, for: hold.ttl))
+            #expect(isTakenBack(from: 0, for: hold.ttl))
+            #expect(!isTakenBack(from: 0, for: hold.ttl - Nanoseconds(1)) && !isTakenBack(from: 2, for: hold.ttl))
         }
     }
 
@@ -323,12 +309,12 @@ import Testing
             let lock = script.hold()
             script.extend(lock)
             script.reply(0..<2, .granted)
-            #expect(script.machine(of: lock).hold?.value.keys(on: 2) != nil)
+            #expect(script.machine(of: lock).hold.keys(on: 2) != nil)
             script.reply(2, .error("LOADING"))
-            #expect(script.machine(of: lock).hold?.value.keys(on: 2) != nil)
+            #expect(script.machine(of: lock).hold.keys(on: 2) != nil)
             script.extend(lock)
             script.reply(2, .missing)
-            #expect(script.machine(of: lock).hold?.value.keys(on: 2) == nil)
+            #expect(script.machine(of: lock).hold.keys(on: 2) == nil)
         }
     }
 
@@ -457,7 +443,7 @@ extension RepairTests {
         }
     }
 
-    @Test("A node that granted is a guard, even if it fails to raise its number")
+    @Test("A node that granted is a confirmed node, even if it fails to raise its number")
     func guardWithoutRaise() {
         play(nodes: 5) { script in
             script.acquire(wallClock: 1_000)

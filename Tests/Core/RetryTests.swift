@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test("Every attempt has its own token")
+    @Test("Every attempt has its own owner ID")
     func freshToken() throws {
         try play(nodes: 1) { script in
             script.acquire(wait: .seconds(60))

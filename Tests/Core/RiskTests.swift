@@ -4,7 +4,7 @@ import Testing
 @testable import RedlockCore
 
 @Suite struct RiskTests {
-    private func risk(_ news: RiskNews?) -> Risk? {
+    private func risk(_ news: Script.RiskNews?) -> Risk? {
         if case .atRisk(let report) = news { report.risk } else { nil }
     }
 
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    /// Why a node is neither a guard nor repaired.
+    /// Why a node is neither a confirmed node nor repaired.
     enum Absence: CaseIterable {
         case down, hanging, quarantined, overloaded
     }
@@ -140,13 +140,13 @@ import Testing
 
     /// Times in milliseconds.
     @Test(
-        "The time allowed for a repair is a share of the ttl",
+        "The time allowed for a repair is a share of the TTL",
         arguments: [
             (ttl: 10_000, nodeTimeout: 100, time: 2_000), (1_000, 100, 200), (500, 100, 150), (300, 100, 120),
             (10_000, 2_000, 3_000), (10_000, 60_000, 4_000),
         ] as [(ttl: Int64, nodeTimeout: Int64, time: Int64)])
     func repairTime(ttl: Int64, nodeTimeout: Int64, time: Int64) {
-        let repairTime = Rules().repairTime(
+        let repairTime = Rules.repairTime(
             ttl: .milliseconds(ttl), nodeTimeout: .milliseconds(nodeTimeout))
         #expect(repairTime == .milliseconds(time))
     }
@@ -247,7 +247,7 @@ import Testing
         }
     }
 
-    @Test("A node that fails is no longer a guard after the next extension")
+    @Test("A node that fails is no longer a confirmed node after the next extension")
     func lostGuard() {
         play(nodes: 3) { script in
             let lock = script.hold()

@@ -3,18 +3,16 @@ import Testing
 @testable import RedlockCore
 
 @Suite struct RulesTests {
-    private let rules = Rules()
 
     @Test("Any two quorums share a node, and no smaller quorum would", arguments: 1...Limits.nodes)
     func quorumSize(nodes: Int) {
-        let quorum = rules.quorum(of: nodes)
+        let quorum = Rules.quorum(of: nodes)
         #expect(2 * quorum > nodes)
         #expect(2 * (quorum - 1) <= nodes)
-        #expect(rules.extensionQuorum(of: nodes) == quorum)
     }
 
     @Test(
-        "The drift is a share of the ttl plus two milliseconds",
+        "The drift is a share of the TTL plus two milliseconds",
         arguments: [
             (Nanoseconds.milliseconds(3), Int64(0), Nanoseconds.milliseconds(2)),
             (.milliseconds(10), 10_000, .microseconds(2_100)),
@@ -23,63 +21,26 @@ import Testing
             (.seconds(86_400), 500_000, .milliseconds(43_200_002)),
         ])
     func drift(ttl: Nanoseconds, parts: Int64, drift: Nanoseconds) {
-        #expect(rules.drift(of: ttl, partsPerMillion: parts) == drift)
-    }
-
-    @Test("Validity counts from the start of the attempt, whenever it is decided")
-    func validityStart() {
-        let start = Instant(nanoseconds: 1_000)
-        for decided in [start, start + .seconds(5), start + .seconds(50)] {
-            let end = rules.validUntil(
-                start: start, wonAt: decided, ttl: .seconds(10), drift: .milliseconds(102))
-            #expect(end == start + .milliseconds(9_898))
-        }
-    }
-
-    @Test("An attempt never uses an earlier token")
-    func freshToken() {
-        let old = OwnerID(number: 1)
-        let new = OwnerID(number: 2)
-        #expect(rules.ownerID(previous: old, fresh: new) == new)
-        #expect(rules.ownerID(previous: nil, fresh: new) == new)
-    }
-
-    @Test("All nodes that were asked or repaired get the release")
-    func releaseTargets() {
-        let asked = NodeSet(first: 5)
-        #expect(rules.nodesToRelease(asked: asked, granted: NodeSet(first: 2), repaired: NodeSet()) == asked)
-        #expect(rules.nodesToRelease(asked: asked, granted: NodeSet(), repaired: NodeSet()) == asked)
-        #expect(
-            rules.nodesToRelease(asked: NodeSet(first: 3), granted: NodeSet(first: 3), repaired: NodeSet(4))
-                == NodeSet(first: 3).union(NodeSet(4)))
+        #expect(Rules.drift(of: ttl, partsPerMillion: parts) == drift)
     }
 
     @Test(
         "The pause before a retry is within its bounds for every random number",
         arguments: [0, 1, 6, 7, 8, UInt64.max] as [UInt64])
     func retryPauseBounds(random: UInt64) {
-        let pause = rules.retryDelay(Nanoseconds(100), jitter: Nanoseconds(7), random: random)
+        let pause = Rules.retryDelay(Nanoseconds(100), jitter: Nanoseconds(7), random: random)
         #expect(pause == Nanoseconds(100 + Int64(random % 8)))
-        #expect(rules.retryDelay(Nanoseconds(100), jitter: .zero, random: random) == Nanoseconds(100))
+        #expect(Rules.retryDelay(Nanoseconds(100), jitter: .zero, random: random) == Nanoseconds(100))
     }
 
     @Test("A lease may be extended only before its end")
     func extensionLimit() {
         let end = Instant(nanoseconds: 1_000)
-        #expect(rules.mayExtend(validUntil: end, now: end - Nanoseconds(1)))
-        #expect(!rules.mayExtend(validUntil: end, now: end))
-        #expect(!rules.mayExtend(validUntil: end, now: end + Nanoseconds(1)))
+        #expect(Rules.mayExtend(validUntil: end, now: end - Nanoseconds(1)))
+        #expect(!Rules.mayExtend(validUntil: end, now: end))
+        #expect(!Rules.mayExtend(validUntil: end, now: end + Nanoseconds(1)))
     }
 
-    @Test(
-        "An extension is too late with less than a node timeout, and less than a tenth of the ttl, before the loss",
-        arguments: [(10_000, 100), (500, 50)] as [(Int64, Int64)])
-    func tooLate(ttl: Int64, bound: Int64) {
-        let verdicts = [bound - 1, bound].map {
-            rules.isTooLate(left: .milliseconds($0), ttl: .milliseconds(ttl), .milliseconds(100))
-        }
-        #expect(verdicts == [true, false])
-    }
 }
 
 @Suite struct VoteTests {
@@ -104,7 +65,7 @@ import Testing
         arguments: 1...Limits.nodes)
     func quorum(nodes: Int) {
         let policy = Policy(Parameters(nodes: nodes))
-        let needed = Rules().quorum(of: nodes)
+        let needed = Rules.quorum(of: nodes)
         for granted in 0...nodes {
             for refused in 0...nodes - granted {
                 for failed in 0...nodes - granted - refused {
@@ -130,34 +91,17 @@ import Testing
 // MARK: - Repair
 
 extension RulesTests {
-    @Test("A repair is for the remaining time, rounded down")
-    func repairTime() {
-        let rules = Rules()
-        #expect(rules.repairMilliseconds(left: .milliseconds(7_500), ttl: .seconds(10)) == 7_500)
-        #expect(rules.repairMilliseconds(left: Nanoseconds(7_499_999_999), ttl: .seconds(10)) == 7_499)
-        #expect(rules.repairMilliseconds(left: Nanoseconds(999_999), ttl: .seconds(10)) == 0)
-    }
-
     @Test("The pauses between repairs grow and are random")
     func repairPauses() {
-        let rules = Rules()
         for (repairs, half) in [(0, 250), (1, 500), (2, 1_000), (3, 1_000), (1_000, 1_000)] as [(Int, Int64)] {
-            let least = rules.repairDelay(ttl: .seconds(10), repairs: repairs, random: 0)
-            let most = rules.repairDelay(ttl: .seconds(10), repairs: repairs, random: UInt64(half * 1_000_000))
+            let least = Rules.repairDelay(ttl: .seconds(10), repairs: repairs, random: 0)
+            let most = Rules.repairDelay(ttl: .seconds(10), repairs: repairs, random: UInt64(half * 1_000_000))
             #expect(least == .milliseconds(half))
             #expect(most == .milliseconds(half * 2))
         }
-        #expect(rules.repairDelay(ttl: .milliseconds(3), repairs: 0, random: .max) > .zero)
+        #expect(Rules.repairDelay(ttl: .milliseconds(3), repairs: 0, random: .max) > .zero)
     }
 
-    @Test("Only a held lease whose last extension succeeded is repaired")
-    func repairCondition() {
-        let rules = Rules()
-        #expect(rules.mayRepair(isHeld: true, isExtending: false, hasFailed: false))
-        #expect(!rules.mayRepair(isHeld: false, isExtending: false, hasFailed: false))
-        #expect(!rules.mayRepair(isHeld: true, isExtending: true, hasFailed: false))
-        #expect(!rules.mayRepair(isHeld: true, isExtending: false, hasFailed: true))
-    }
 }
 
 /// Quorums of one list of nodes, and of an old and a new one.
@@ -165,7 +109,7 @@ extension RulesTests {
     private func set(_ nodes: Int...) -> NodeSet { nodes.reduce(into: NodeSet()) { $0.insert($1) } }
 
     /// Old: nodes 0 to 2. New: nodes 2 to 6.
-    private var joint: Quorum { Quorum(joining: Quorum(2, of: set(0, 1, 2)), Quorum(3, of: set(2, 3, 4, 5, 6))) }
+    private var joint: Quorum { Quorum(nodes: 7, lists: [set(0, 1, 2), set(2, 3, 4, 5, 6)]) }
 
     @Test("a joint quorum needs enough nodes of both lists")
     func needsBothLists() {
@@ -183,8 +127,8 @@ extension RulesTests {
 
     @Test("any two joint quorums, and a joint one and one of either list, share a node")
     func overlap() {
-        let old = Quorum(2, of: set(0, 1, 2))
-        let new = Quorum(3, of: set(2, 3, 4, 5, 6))
+        let old = Quorum(nodes: 7, lists: [set(0, 1, 2)])
+        let new = Quorum(nodes: 7, lists: [set(2, 3, 4, 5, 6)])
         let sets = (0..<128).map { bits in
             (0..<7).reduce(into: NodeSet()) { if bits >> $1 & 1 == 1 { $0.insert($1) } }
         }
@@ -198,7 +142,7 @@ extension RulesTests {
     @Test("a list with one node more always shares a node with the list before", arguments: 1..<Limits.nodes)
     func oneNodeMore(nodes: Int) {
         // Two sets of this many nodes that share none would need more nodes than there are.
-        #expect(Rules().quorum(of: nodes) + Rules().quorum(of: nodes + 1) > nodes + 1)
+        #expect(Rules.quorum(of: nodes) + Rules.quorum(of: nodes + 1) > nodes + 1)
     }
 
     @Test("majorities of two lists meet exactly if no two of them are without a common node", arguments: 1...4, 1...4)
@@ -218,10 +162,10 @@ extension RulesTests {
 
     @Test("a node is to spare if any one may fail; a list in which all are needed has none to spare")
     func spare() {
-        let quorum = Quorum(2, of: set(0, 1, 2))
+        let quorum = Quorum(nodes: 7, lists: [set(0, 1, 2)])
         #expect(quorum.hasSpare(among: set(0, 1, 2)))
         #expect(!quorum.hasSpare(among: set(0, 2)))
-        #expect(Quorum(2, of: set(0, 1)).hasSpare(among: set(0, 1)))
+        #expect(Quorum(nodes: 7, lists: [set(0, 1)]).hasSpare(among: set(0, 1)))
         #expect(joint.hasSpare(among: set(0, 1, 2, 3, 4, 5)))
         #expect(!joint.hasSpare(among: set(0, 1, 2, 3, 4)), "the new list has exactly a quorum")
     }

@@ -5,14 +5,14 @@ import Testing
 
 /// Plays a script to an engine, and checks at its end that every caller got its answer: see ``Script/finish()``.
 func play(
-    nodes: Int = 3, seed: UInt64 = 1, connected: Bool = true, defect: Defect? = nil,
+    nodes: Int = 3, seed: UInt64 = 1, connected: Bool = true,
     at location: SourceLocation = #_sourceLocation,
     _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void
 ) rethrows {
     var parameters = Parameters(nodes: nodes)
     parameters.reports = true
     change(&parameters)
-    let stage = Script(parameters, defect: defect, seed: seed, at: location)
+    let stage = Script(parameters, seed: seed, at: location)
     stage.start()
     if connected { for node in 0..<nodes { stage.connected(node) } }
     try script(stage)
@@ -33,6 +33,11 @@ final class Script {
         case lost(LockID, Loss)
         case released(LockID)
         case closed
+    }
+
+    enum RiskNews: Hashable {
+        case atRisk(RiskReport)
+        case recovered(validUntil: Instant)
     }
 
     private struct Node {
@@ -98,8 +103,6 @@ final class Script {
     private(set) var doubts: [Instant] = []
     /// How far the client's wall clock is ahead of its boot clock; nil if the shell does not read it.
     var wallLead: Nanoseconds?
-    /// Whether the engine may still be due after a timer event. True only in tests of broken rules.
-    var mayStayDue = false
     /// Whether several requests may listen to one channel.
     var sharesChannels = false
     private(set) var rounds: [BroadcastID: NodeSet] = [:]
@@ -114,11 +117,12 @@ final class Script {
     /// What each admin request was answered; nil while it is under way.
     private var adminRequests: [[AdminRequest.Answers]?] = []
     private var closedCount = 0
+    private var awaitsVotes = false
     private let seed: UInt64
     private let location: SourceLocation
 
-    init(_ parameters: Parameters, defect: Defect? = nil, seed: UInt64, at location: SourceLocation) {
-        engine = Engine(parameters, defect: defect)
+    init(_ parameters: Parameters, seed: UInt64, at location: SourceLocation) {
+        engine = Engine(parameters)
         generator = SplitMix64(seed: seed)
         nodes = (0..<parameters.nodes).map { Node(server: Server(name: "node-\($0)")) }
         self.seed = seed
@@ -189,7 +193,7 @@ extension Script {
         handle(.finish(lock, end, remembered: remembered))
     }
 
-    /// Adopts a lease by its token.
+    /// Adopts a lease by its owner ID.
     @discardableResult
     func adopt(_ ownerID: OwnerID, ttl: Nanoseconds = .seconds(10), fencingToken: Int64? = nil) -> LockID {
         let lock = engine.newLock()!
@@ -410,6 +414,7 @@ extension Script {
             complain("together: \(words(together)); apart: \(words(apart))")
         }
         for directive in together { carryOut(directive) }
+        _ = endVotes()
     }
 
     private func pieces(of input: Input) -> [Input] {
@@ -498,7 +503,9 @@ extension Script {
             nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return .granted
         case .acquire(let milliseconds, .numbered(let number)):
-            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID) }
+            if let held {
+                return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID)
+            }
             nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return accept(number, of: command.key, on: node)
         case .raise(let number):
@@ -506,7 +513,9 @@ extension Script {
             guard held.ownerID == command.ownerID else { return .refused(milliseconds: 1) }
             return accept(number, of: command.key, on: node)
         case .acquire(let milliseconds, .contended):
-            if let held { return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID) }
+            if let held {
+                return .refused(milliseconds: (held.expiry - now).millisecondsRoundedUp, owner: held.ownerID)
+            }
             nodes[node].keys[command.key] = (command.ownerID, now + .milliseconds(milliseconds))
             return .granted
         case .extend(let milliseconds):
@@ -581,7 +590,7 @@ extension Script {
 
     func timer() {
         handle(.timer())
-        if !mayStayDue, engine.nextDeadline <= now { complain("the timer never comes to rest") }
+        if engine.nextDeadline <= now { complain("the timer never comes to rest") }
     }
 }
 
@@ -599,14 +608,21 @@ extension Script {
         engine.handle(input, at: now, wall: wall, using: &generator, into: &directives)
         check()
         for directive in directives { carryOut(directive) }
+        directives += endVotes()
         // Read the deadline as a shell does after every turn, to set its timer.
         _ = engine.nextDeadline
         return directives
     }
 
+    private func endVotes() -> [Directive] {
+        guard awaitsVotes, rounds.isEmpty else { return [] }
+        awaitsVotes = false
+        return handle(.votesEnded)
+    }
+
     /// The check reads every request, so scripts with thousands of them are checked only when none is left.
     private func check() {
-        guard engine.requests.locks.indices.count <= 200 || isClosed, let invariant = engine.check() else { return }
+        guard engine.requests.locks.count <= 200 || isClosed, let invariant = engine.check() else { return }
         complain("it does not hold that \(invariant.rawValue)")
     }
 
@@ -658,6 +674,8 @@ extension Script {
             note(answer)
         case .report(let report):
             reports.append(report)
+        case .awaitVotes:
+            awaitsVotes = true
         case .closed:
             closedCount += 1
             told.append(.closed)

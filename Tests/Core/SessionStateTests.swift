@@ -47,7 +47,8 @@ import Testing
     }
 
     @Test(
-        "The in-flight limit does not grow by an answer that took a quarter of the node timeout", arguments: [24, 25] as [Int64])
+        "The in-flight limit does not grow by an answer that took a quarter of the node timeout",
+        arguments: [24, 25] as [Int64])
     func slowAnswerAndInFlightLimit(delay: Int64) {
         var session = connected()
         for _ in 0..<2 { _ = session.submit(entry()) }
@@ -70,7 +71,8 @@ import Testing
         #expect(session.clock.answeredAt == instant(80) && session.clock.offset == .seconds(1))
     }
 
-    @Test("A small jump that later samples still show bars the node anew, because younger keys may end early too")
+    @Test(
+        "A small jump that later samples still show quarantines the node anew, because younger keys may end early too")
     func jumpShownAgain() {
         var watch = ClockWatch()
         // The clock gains as much as it may.
@@ -94,10 +96,10 @@ import Testing
         #expect(quarantine?.since == instant(80))
     }
 
-    @Test("No jump bars a node for more than the maximum TTL")
+    @Test("No jump quarantines a node for more than the maximum TTL")
     func longestBar() {
         let gain = Nanoseconds.milliseconds(3) - Nanoseconds(1)
-        let length = Rules().clockQuarantine(
+        let length = Rules.clockQuarantine(
             gainedAtLeast: gain, atMost: gain, partsPerMillion: 10_000, maximumTTL: .milliseconds(100))
         #expect(length == .milliseconds(100))
     }
@@ -160,7 +162,7 @@ import Testing
 
     // MARK: The clock
 
-    /// For how long the last of these samples bars a node. Each is its clock's lead in milliseconds, a second after the one before.
+    /// For how long the last of these samples quarantines a node. Each is its clock's lead in milliseconds, a second after the one before.
     private mutating func lasting(after leads: [Int64]) -> Nanoseconds? {
         parameters.driftPartsPerMillion = 0
         var (watch, jump) = (ClockWatch(), ClockWatch.Jump?.none)

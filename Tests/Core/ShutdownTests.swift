@@ -179,13 +179,13 @@ import Testing
         }
     }
 
-    @Test("A request after the shutdown frees its slot")
+    @Test("A request after the shutdown frees its run")
     func freedSlot() {
         play(nodes: 1) { script in
             script.shutdown()
             let locks = (1...10).map { _ in script.acquire() }
             #expect(Set(locks).count == 10)
-            #expect(script.engine.requests.locks.indices.count == 1)
+            #expect(script.engine.requests.locks.count == 0)
         }
     }
 
@@ -197,7 +197,7 @@ import Testing
                 script.acquire()
             }
             let news = script.news()
-            guard news.count == 2, news.first == .closed, case .refused(_, let refusal) = news[1] else {
+            guard news.count == 2, news.last == .closed, case .refused(_, let refusal) = news[0] else {
                 Issue.record("\(news)")
                 return
             }

@@ -6,7 +6,7 @@ import Testing
 @Suite struct StoredValueTests {
     private func value(_ text: String) -> StoredValue { StoredValue([UInt8](text.utf8)) }
 
-    @Test("a token is read from its digits")
+    @Test("an owner ID is read from its digits")
     func digits() {
         var generator: any RandomNumberGenerator = SplitMix64(seed: 1)
         for _ in 0..<100 {
@@ -20,13 +20,14 @@ import Testing
         }
     }
 
-    @Test("a value is a token with or without a label; anything else belongs to others")
+    @Test("a value is an owner ID with or without a label; anything else belongs to others")
     func values() {
         let ownerID = OwnerID(number: 7)
         #expect(value("\(ownerID)") == .lock(ownerID, label: ""))
         #expect(value("\(ownerID) web-3 pid=7") == .lock(ownerID, label: "web-3 pid=7"))
         #expect(value("redlock:done \(ownerID) web-3") == .done(ownerID, label: "web-3"))
-        for text in ["", "foreign", "\(ownerID)x", "redlock:readers \(ownerID)", "redlock:permits x\n", "redlock:done"] {
+        for text in ["", "foreign", "\(ownerID)x", "redlock:readers \(ownerID)", "redlock:permits x\n", "redlock:done"]
+        {
             #expect(value(text) == .other([UInt8](text.utf8)), "\(text)")
         }
     }

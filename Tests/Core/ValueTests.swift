@@ -20,7 +20,7 @@ import Testing
         }
     }
 
-    @Test("Tokens are unique")
+    @Test("Owner IDs are unique")
     func uniqueTokens() {
         var generator: any RandomNumberGenerator = SplitMix64(seed: 2)
         var seen = Set<String>()
@@ -28,7 +28,7 @@ import Testing
         #expect(seen.count == 10_000)
     }
 
-    @Test("Every digit of a token is random")
+    @Test("Every digit of an owner ID is random")
     func randomDigits() {
         var generator: any RandomNumberGenerator = SplitMix64(seed: 3)
         var seen = [Set<Character>](repeating: [], count: 40)
@@ -49,7 +49,7 @@ import Testing
         #expect(text(OwnerID(using: &generator)) == "0123456789abcdeffedcba98765432100000a001")
     }
 
-    @Test("A token's digits are appended to the buffer")
+    @Test("An owner ID's digits are appended to the buffer")
     func appendedDigits() {
         var bytes: [UInt8] = [0x20]
         OwnerID(number: 0xff).write(to: &bytes)

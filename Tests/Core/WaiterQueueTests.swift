@@ -18,16 +18,16 @@ import Testing
     func agrees(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var queue = WaiterQueue()
-        var model: [(index: Int, index: WaiterQueue.Index)] = []
+        var model: [(index: Int, link: WaiterQueue.Index)] = []
         for index in 0..<300 {
             if model.isEmpty || random.next() % 5 < 3 {
                 model.append((index, queue.append(waiter(index))))
             } else {
-                let keeping = model.remove(at: Int(random.next() % UInt64(model.count)))
-                #expect(queue.remove(keeping.index).index == keeping.index)
+                let left = model.remove(at: Int(random.next() % UInt64(model.count)))
+                #expect(queue.remove(left.link).index == left.index)
             }
             #expect(entries(queue) == model.map(\.index))
-            #expect(queue.ends?.oldest == model.first?.index && queue.ends?.newest == model.last?.index)
+            #expect(queue.first == model.first?.link)
             #expect(queue.isEmpty == model.isEmpty)
         }
     }

@@ -108,7 +108,8 @@ import Testing
             script.tell(0)
             script.refuseAll { $0 == 2 ? .refused(.waiter, milliseconds: 9, ahead: 1) : .granted }
             #expect(script.isGranted(lock) && script.sent(2).last?.entry?.milliseconds == 0)
-            #expect(script.sent(2).last?.ownerID != script.lastAcquire?.ownerID && script.sent(0).last?.isAcquire == true)
+            #expect(
+                script.sent(2).last?.ownerID != script.lastAcquire?.ownerID && script.sent(0).last?.isAcquire == true)
         }
     }
 
@@ -368,7 +369,7 @@ import Testing
                 script.refuse(0)
                 while !script.unanswered(0).isEmpty { script.reply(0, .missing) }
             }
-            #expect(script.engine.waiting.counts.listening == Limits.watchedResources)
+            #expect(script.engine.requests.waiting.counts.listening == Limits.watchedResources)
         }
     }
 

@@ -3,12 +3,12 @@ import RedlockPlatform
 import RedlockServers
 import Testing
 
-/// The permissions that docs/operations.md recommends: they are enough, and each one is needed.
+/// The permissions that docs/operations/checklist.md recommends: they are enough, and each one is needed.
 @Suite("Access permissions")
 struct AccessTests {
     /// The line of an ACL file, as the page shows it: `user redlock on >PASSWORD …`.
     private static let rules: [String] = {
-        let page = TextFile.lines(of: "docs/operations.md")
+        let page = TextFile.lines(of: "docs/operations/checklist.md")
         let line = page.first { $0.hasPrefix("    user redlock ") } ?? ""
         return line.split(separator: " ").dropFirst().map { $0 == ">PASSWORD" ? ">secret" : String($0) }
     }()
@@ -85,11 +85,11 @@ struct AccessTests {
         let job = try cluster.start(
             """
             export REDLOCK_NODES=\(urls[0]) REDLOCK_KEY_PREFIX=lock:
-            $R init $LOOK
+            $R init
             $RUN --every 1d report -- sh -ec '
                 $R doctor $LOOK --node-timeout 1m --max-ttl 60s; $R list $LOOK | grep report@; $R status $LOOK report
                 owner=$($R status $LOOK --json report | grep -o "owner_id.:.[0-9a-f]*" | head -n 1 | cut -c 12-)
-                $R break $LOOK --owner $owner report@$REDLOCK_SLOT'
+                $R break $LOOK --owner $owner report@$REDLOCK_RUN'
             """)
         await job.expect(exit: 0, ["is held by", "deleted on 1 of 1"])
     }
@@ -102,9 +102,9 @@ struct AccessTests {
                 && !$0.hasPrefix("+@")
                 && !notifications.contains($0)
         })
-    func needed(_ right: String) async throws {
-        let (cluster, urls) = try await cluster(Self.rules + ["-" + right.dropFirst()])
-        #expect(try await !works(cluster, urls, wait: .seconds(1)), "it works without \(right)")
+    func needed(_ permission: String) async throws {
+        let (cluster, urls) = try await cluster(Self.rules + ["-" + permission.dropFirst()])
+        #expect(try await !works(cluster, urls, wait: .seconds(1)), "it works without \(permission)")
     }
 
     @Test("Readers need sorted sets , and exclusive locks do not", arguments: ["", "-@sortedset"])

@@ -30,7 +30,7 @@ struct BreakTests {
         await #expect(throws: RedlockError.self) { try await lease.extend() }
         #expect(await lease.waitForLoss()?.code == .lost)
 
-        // The token is that of a lease that is over. Its successor stays.
+        // The owner ID is that of a lease that is over. Its successor stays.
         #expect(try await holder.breakLock("r", ownerID: token) == 0)
         #expect(try await waiter.status(of: "r").state == .held)
         try await next.extend()
@@ -71,7 +71,7 @@ struct BreakTests {
         for node in cluster.nodes { node.command("SET", "r", "\(Self.token) web-3 pid=7", "PX", "600000") }
     }
 
-    @Test("the command deletes the key of the token alone, and says what is left")
+    @Test("the command deletes the key of the owner ID alone, and says what is left")
     func command() async throws {
         let cluster = try await startCluster(nodes: 3)
         hold(cluster)

@@ -182,7 +182,7 @@ struct ClusterTests {
                 "\(line) --partitions \(second) r \(line.hasPrefix("$RUN") ? "-- true" : "")", exits: 69,
                 saying: "have --partitions \(first), and this one has \(second)")
         }
-        // The procedure in docs/sentinel-and-cluster.md.
+        // The procedure in docs/operations/topologies.md.
         try cluster.owner(of: "{redlock}").command("DEL", "{redlock}redlock:partitions")
         try await cluster.expect("$RUN -n --partitions \(second) r -- true")
     }

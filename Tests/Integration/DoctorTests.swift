@@ -162,22 +162,18 @@ struct DoctorTests {
 // MARK: - Permissions
 
 extension DoctorTests {
-    /// The rules that docs/operations.md shows.
+    /// The rules that docs/operations/checklist.md shows.
     private static let rules: [String] = {
-        let line = TextFile.lines(of: "docs/operations.md").first { $0.hasPrefix("    user redlock ") } ?? ""
+        let line = TextFile.lines(of: "docs/operations/checklist.md").first { $0.hasPrefix("    user redlock ") } ?? ""
         return line.split(separator: " ").dropFirst().map { $0 == ">PASSWORD" ? ">secret" : String($0) }
     }()
 
-    @Test("The doctor tries the same permissions as the page lists, in its ACL rule and its table")
+    @Test("The doctor tries the same permissions as the ACL rule of the page has")
     func samePermissions() {
         #expect(
             Set(Permission.all.map(\.rule))
                 == Set(Self.rules.filter { $0.hasPrefix("+") && $0 != "+config|get" && $0 != "+scan" }))
-        let rows = TextFile.lines(of: "docs/operations.md").filter { $0.hasPrefix("| `+") }
-        for right in Permission.all {
-            let rule = right.rule.split(separator: "|").joined(separator: "\\|")
-            #expect(rows.contains { $0.contains("`\(rule)`") }, "\(right.rule) has no row")
-        }
+
     }
 
     @Test("The user from the page has all permissions, and its probes fill no log")

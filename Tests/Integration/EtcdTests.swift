@@ -28,7 +28,7 @@ struct EtcdTests {
         }
     }
 
-    @Test("A ttl of less than 5 s is refused with the reason")
+    @Test("A TTL of less than 5 s is refused with the reason")
     func shortest() async throws {
         let server = try await EtcdServer.start()
         let redlock = try Redlock.patient([server.url])
@@ -43,7 +43,7 @@ struct EtcdTests {
         func request(_ verb: Verb, leaseOf seconds: Int64) throws -> JSON {
             let id = EtcdLease.firstID(seconds: 30) + seconds
             try server.ask("/v3/lease/grant", .record(["ID": .string("\(id)"), "TTL": .string("\(seconds)")]))
-            let script = EtcdScript(Command(.verb(verb), key: [UInt8]("r".utf8), token: OwnerID(number: 1)))
+            let script = EtcdScript(Command(.verb(verb), key: [UInt8]("r".utf8), ownerID: OwnerID(number: 1)))
             return script.request!(EtcdScript.Context(lease: id, revision: try server.transactionCount() ?? 0))
         }
         try server.ask("/v3/kv/txn", try request(.acquire(milliseconds: 30_000), leaseOf: 100))

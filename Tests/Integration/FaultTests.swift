@@ -164,7 +164,7 @@ struct FaultTests {
         await redlock.shutdown()
     }
 
-    @Test("The votes say what was wrong with each node, and repeat no password and no token")
+    @Test("The votes say what was wrong with each node, and repeat no password and no owner ID")
     func evidence() async throws {
         let cluster = try await startCluster(nodes: 3, options: ["--rename-command", "SET", ""])
         Fault.refused.befall(cluster.nodes[0])

@@ -3,18 +3,14 @@ import RedlockHost
 import RedlockServers
 import Testing
 
-/// Runs the examples of docs/fencing.md as printed: each refuses a token that is lower than one it has seen.
+/// Runs the examples of docs/guides/fencing.md as printed: each refuses a token that is lower than one it has seen.
 @Suite("Resources that check a fencing token")
 struct FencedResourceTests {
     /// The last code block in this language on the page.
     private func example(_ language: String) throws -> String {
-        let lines = TextFile.lines(of: "docs/fencing.md")
+        let lines = TextFile.lines(of: "docs/guides/fencing.md")
         let start = try #require(lines.lastIndex { $0 == "```" + language })
         return lines[(start + 1)...].prefix { $0 != "```" }.joined(separator: "\n")
-    }
-
-    private func run(_ words: String...) async throws -> Programs.Outcome {
-        try await Programs.run(words)
     }
 
     @Test("A Redis key refuses a lower token")
@@ -36,32 +32,13 @@ struct FencedResourceTests {
         #expect(write("9007199254740990", "late") == .integer(0))
     }
 
-    @Test("A file store refuses a lower token")
-    func fileStore() async throws {
-        let folder = try TemporaryFolder()
-        let script = try example("sh")
-        func store(_ token: String, _ content: String, _ option: String = "") async throws -> ChildProcess.Status {
-            try await run(
-                "env", "REDLOCK_FENCING_TOKEN=\(token)", "sh", "-c",
-                "printf '%s' '\(content)' | sh -c \"$1\" fenced-store \(folder.path)/file \(option)", "outer", script
-            ).status
-        }
-        #expect(try await store("10", "first") == .exited(0))
-        #expect(try await store("10", "again") == .exited(0))
-        #expect(try await store("11", "", "--claim") == .exited(0))
-        #expect(try await store("10", "late") == .exited(1))
-        #expect(try await run("sh", "-c", "test \"$(cat \(folder.path)/file)\" = again").status == .exited(0))
-        #expect(try await run("sh", "-c", "ls \(folder.path) | grep -c new").lines == ["0"])
-        withExtendedLifetime(folder) {}
-    }
-
     #if PostgreSQL
     @Test("A PostgreSQL table takes two writes of a holder, and none after those of a later one")
     func sqlTable() async throws {
         let server = try await PostgreSQLServer.start()
         try server.administrate("CREATE TABLE invoice AS SELECT 42 AS id, 0::bigint AS total, 0::bigint AS fence")
         let statement = try #require(
-            TextFile.lines(of: "docs/fencing.md").first { $0.contains("UPDATE invoice SET total = $1") }
+            TextFile.lines(of: "docs/guides/fencing.md").first { $0.contains("UPDATE invoice SET total = $1") }
         )
         .drop { $0 != "U" }.prefix { $0 != "\"" }
         func write(_ total: Int, under lease: FencedLease) throws -> Bool {

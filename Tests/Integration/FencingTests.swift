@@ -161,7 +161,7 @@ struct FencingTests {
             #expect(error?.code == .unavailable)
             let details = error?.votes.filter { $0.kind == .errorReply }.map(\.detail) ?? []
             #expect(details.count == 2)
-            #expect(details.allSatisfy { $0.hasPrefix("it reports the fencing number \(number), which no clock") })
+            #expect(details.allSatisfy { $0.hasPrefix("it reports the fencing counter \(number), which no clock") })
         }
         await redlock.shutdown()
         withExtendedLifetime(liars) {}
@@ -185,9 +185,10 @@ struct FencingTests {
             [Programs.redlock, "admin", "forget-counters", "--older-than", "30d", "--dry-run"] + nodes)
         #expect(dry.status == .exited(0), "\(dry.lines)")
         #expect(
-            dry.lines.count == 3 && dry.lines.allSatisfy { $0.contains(": 2 numbers, 1 would be deleted, floor 1") })
+            dry.lines.count == 3
+                && dry.lines.allSatisfy { $0.contains(": 2 numbers, 1 would be deleted, low-water mark 1") })
         #expect(cluster.values(of: "{r}:fencing") == [old, old, old])
-        #expect(cluster.nodes[0].command("EXISTS", "redlock:fencing-floor") == .integer(0))
+        #expect(cluster.nodes[0].command("EXISTS", "redlock:fencing-low-water-mark") == .integer(0))
 
         for (numbers, deleted) in [(2, 1), (1, 0)] {
             let expected = "\"numbers\":\(numbers),\"deleted\":\(deleted)"
@@ -198,13 +199,13 @@ struct FencingTests {
         }
         #expect(!cluster.hasKey("{r}:fencing"))
         for node in cluster.nodes {
-            guard case .string(let lowWaterMark) = node.command("GET", "redlock:fencing-floor") else {
-                Issue.record("no floor")
+            guard case .string(let lowWaterMark) = node.command("GET", "redlock:fencing-low-water-mark") else {
+                Issue.record("no low-water mark")
                 continue
             }
             #expect(Int64(lowWaterMark)! > Int64(old)!)
             // Acts as if this client's clock were years behind the low-water mark.
-            node.command("SET", "redlock:fencing-floor", "4000000000000000")
+            node.command("SET", "redlock:fencing-low-water-mark", "4000000000000000")
         }
         let (redlock, events) = try fenced(cluster)
         let lease = try await redlock.acquire("r", ttl: .seconds(30), waitingUpTo: .seconds(10))
@@ -213,10 +214,11 @@ struct FencingTests {
         await lease.release()
         await redlock.shutdown()
 
-        cluster.nodes[1].command("SET", "redlock:fencing-floor", "4500000000000000")
+        cluster.nodes[1].command("SET", "redlock:fencing-low-water-mark", "4500000000000000")
         cluster.nodes[1].command("SET", "{new}:fencing", "4000000000000001")
         _ = try await Programs.run([Programs.redlock, "admin", "forget-counters", "--older-than", "30d"] + nodes)
-        #expect(cluster.values(of: "{new}:fencing")[1] == "4000000000000001", "a wrong floor stands for no number")
+        #expect(
+            cluster.values(of: "{new}:fencing")[1] == "4000000000000001", "a wrong low-water mark stands for no number")
 
         // An unreachable node does not stop the command on the other nodes.
         cluster.nodes[0].kill()
@@ -248,14 +250,14 @@ struct FencingTests {
             [Programs.redlock, "doctor", "--node-timeout", "1m", "--timeout", "30s", "--json", "--key-prefix", "lock:"]
             + cluster.urls.flatMap { ["--node", $0] } + ["--resource", "other", "--resource", "r"]
         #expect(try await Programs.run(doctor).status == .exited(0))
-        let page = TextFile.lines(of: "docs/fencing.md").joined(separator: "\n")
+        let page = TextFile.lines(of: "docs/operations/maintenance.md").joined(separator: "\n")
         let nodes = cluster.urls.map { "--node \($0)" }.joined(separator: " ")
         // The functions, the command for a number, and that for a low-water mark.
         let blocks = page.matches(of: /```bash\n([^`]*)```/).map { block in
             String(block.1).replacing("-h ", with: "-p ").replacing("BAD", with: String(cluster.nodes[1].port))
                 .replacing("redlock run", with: "\(Programs.redlock) run --quarantine off --key-prefix lock:")
                 .replacing("--node … invoice:42", with: "\(nodes) r").replacing("invoice:42", with: "lock:r")
-                .replacing("sleep 60", with: "true").replacing("FLOOR", with: String(token))
+                .replacing("sleep 15", with: "true").replacing("MARK", with: String(token))
         }
         try #require(blocks.count == 3)
         func shell(_ command: String) async throws -> [String] {
@@ -276,12 +278,12 @@ struct FencingTests {
         // The writes of an earlier run arrive late.
         let place = "\(cluster.nodes[1].port) late"
         cluster.nodes[1].command("SET", "late", "77")
-        _ = try await shell("word=$(bar \(place)); bar \(place); correct \(place) $word 1")
+        _ = try await shell("word=$(block \(place)); block \(place); correct \(place) $word 1")
         #expect(cluster.values(of: "late")[1]?.hasSuffix("-was-77") == true)
 
-        cluster.nodes[1].command("SET", "redlock:fencing-floor", "9007199254740990")
+        cluster.nodes[1].command("SET", "redlock:fencing-low-water-mark", "9007199254740990")
         let lowWaterMark = try await Programs.run(doctor)
-        #expect(lowWaterMark.lines.first?.contains("\"code\":\"badFloor\"") == true, "\(lowWaterMark.lines)")
+        #expect(lowWaterMark.lines.first?.contains("\"code\":\"badLowWaterMark\"") == true, "\(lowWaterMark.lines)")
         #expect(try await shell(blocks[2]) == ["OK"])
         #expect(try await Programs.run(doctor).status == .exited(0))
     }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Five healthy nodes")
 struct HealthyTests {
-    @Test("An acquire is one SET on every node, with one token and the requested ttl")
+    @Test("An acquire is one SET on every node, with one owner ID and the requested TTL")
     func oneRoundTrip() async throws {
         let cluster = try await startCluster()
         let (redlock, events) = try Redlock.observed(cluster.urls)
@@ -144,14 +144,14 @@ struct HealthyTests {
         await redlock.shutdown()
     }
 
-    @Test("A coordinator without references releases its leases and closes its connections")
+    @Test("A coordinator without references lets its leases expire, and closes its connections")
     func letGoCoordinator() async throws {
         let cluster = try await startCluster(nodes: 3)
         do {
             let redlock = try Redlock.patient(cluster.urls)
-            _ = try await redlock.acquire("report", ttl: .seconds(60))
+            _ = try await redlock.acquire("report", ttl: .seconds(3), waitingUpTo: .seconds(60))
         }
-        try await eventually("released and closed") {
+        try await eventually("expired and closed") {
             !cluster.hasKey("report")
                 && cluster.nodes.allSatisfy { node in
                     guard case .string(let clients) = node.command("CLIENT", "LIST") else { return false }

@@ -28,7 +28,7 @@ struct HolderTests {
         return (value, list, events.events)
     }
 
-    @Test("host, process, start and a text of the user stand behind the token, and connections have a name")
+    @Test("host, process, start and a text of the user stand behind the owner ID, and connections have a name")
     func named() async throws {
         let cluster = try await startCluster(nodes: 1)
         let (value, clients, _) = try await look(cluster, .process(adding: "nightly report"))
@@ -43,7 +43,7 @@ struct HolderTests {
         #expect(clients.contains("name=redlock:\(host()):\(getpid()) "), "\(clients)")
     }
 
-    @Test("an anonymous holder leaves a token alone")
+    @Test("an anonymous holder leaves an owner ID alone")
     func anonymous() async throws {
         let cluster = try await startCluster(nodes: 1)
         let (value, clients, _) = try await look(cluster, .anonymous)

@@ -96,7 +96,7 @@ struct InstallationTests {
             ("share/bash-completion/completions/redlock", "# Completion of redlock for bash"),
             ("share/zsh/site-functions/_redlock", "#compdef redlock"),
             ("share/fish/vendor_completions.d/redlock.fish", "# Completion of redlock for fish"),
-            ("share/doc/redlock/docs/command.md", "# "),
+            ("share/doc/redlock/docs/reference/command.md", "# "),
         ] {
             #expect(Folder.text(of: "\(root)/\(file)")?.hasPrefix(beginning) == true, "\(file)")
         }

@@ -9,7 +9,7 @@ import Testing
 @Suite("Jobs: what counts as done, and what the nodes remember")
 struct JobTests {
     @Test(
-        "A command that is asked to end and exits with 0 has not done its slot",
+        "A command that is asked to end and exits with 0 has not done its run",
         arguments: [SIGTERM, SIGINT, SIGQUIT, SIGHUP])
     func interrupted(by signal: Int32) async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -22,7 +22,7 @@ struct JobTests {
     }
 
     @Test(
-        "A body that returns because it is cancelled has not done its slot", arguments: ["caller", "shutdown", "loss"])
+        "A body that returns because it is cancelled has not done its run", arguments: ["caller", "shutdown", "loss"])
     func cancelled(by cause: String) async throws {
         let nodes = try await startNodes(3, on: .memory)
         let (redlock, other) = (try nodes.patient(), try nodes.patient())
@@ -72,7 +72,7 @@ struct JobTests {
     }
 
     @Test(
-        "A slot is not done if a signal that was passed on kills a worker that outlived the command",
+        "A run is not done if a signal that was passed on kills a worker that outlived the command",
         arguments: ["-v r", "r -- $RUN -v inner"])
     func worker(rest: String) async throws {
         let cluster = try await startCluster(nodes: 1)
@@ -82,7 +82,7 @@ struct JobTests {
         await job.expect(exit: 128 + SIGUSR1, ["is not done"])
     }
 
-    @Test("The token of a lease does not break the completion record that it has left meanwhile")
+    @Test("The owner ID of a lease does not break the completion record that it has left meanwhile")
     func lateBreak() async throws {
         let cluster = try await startCluster(nodes: 1)
         let value = try await cluster.expect(
@@ -92,7 +92,9 @@ struct JobTests {
         try await cluster.expect("$R break $LOOK --owner \(completionRecord) r@2026-12-01", saying: "is free")
     }
 
-    @Test("TERM ends the wait for nodes that are to take the completion record", .slow("the line and the end take 3 s each"))
+    @Test(
+        "TERM ends the wait for nodes that are to take the completion record",
+        .slow("the line and the end take 3 s each"))
     func impatient() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start("exec $RUN --ttl 60s --once 2026-12-01 r -- redis-cli -u $REDLOCK_NODES SHUTDOWN")
@@ -101,7 +103,7 @@ struct JobTests {
         await job.expect(exit: 76, ["no quorum of nodes has noted"])
     }
 
-    @Test("Work is done only under a valid lease, and is remembered until the next slot is due")
+    @Test("Work is done only under a valid lease, and is remembered until the next run is due")
     func memory() async throws {
         let nodes = try await startNodes(1, on: .memory)
         let (redlock, slot) = (try nodes.patient(), try ScheduledRun.due(every: .seconds(86_400)))
@@ -113,7 +115,7 @@ struct JobTests {
         #expect(nodes[0].lifetime(of: "job@\(slot)") > .seconds(1_800))
     }
 
-    @Test("A window that changes its size interrupts no slot")
+    @Test("A window that changes its size interrupts no run")
     func window() async throws {
         let cluster = try await startCluster(nodes: 1)
         let job = try cluster.start("exec $RUN -v --once 2026-12-01 r -- sh -c 'exec 3<&0; cat <&3 &'")
@@ -130,7 +132,7 @@ struct JobTests {
         try await cluster.expect("$RUN -n r -- true", exits: 75)
     }
 
-    @Test("carry-over gives new nodes the done slots and the minimum holds, and no leases")
+    @Test("carry-over gives new nodes the completion records and the minimum holds, and no leases")
     func carryOver() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
         try await old.expect(
@@ -152,7 +154,7 @@ struct JobTests {
         try await old.expect(carry, exits: 69, saying: "too few of the old nodes")
     }
 
-    @Test("carry-over copies more slots than one of its steps takes")
+    @Test("carry-over copies more runs than one of its steps takes")
     func carryOverInSteps() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
         try await old.expect("$RUN --once 2026-12-01 a -- true")

@@ -5,7 +5,7 @@ import RedlockServers
 import RedlockTestSupport
 import Testing
 
-/// Changes of the list of nodes while clients run, in the steps of docs/operations.md.
+/// Changes of the list of nodes while clients run, in the steps of docs/operations/maintenance.md.
 @Suite("A change of the list of nodes")
 struct NodeChangeTests {
     /// A number to which clients add 1 under the lock. If two clients do that at the same time, an addition is lost.

@@ -46,7 +46,7 @@ struct OnceTests {
     }
 
     @Test(
-        "A slot is done once: later calls return nil, and a failure leaves it to the next", arguments: Store.all)
+        "A run is done once: later calls return nil, and a failure leaves it to the next", arguments: Store.all)
     func once(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let (one, other) = (try nodes.patient(), try nodes.patient())
@@ -61,7 +61,7 @@ struct OnceTests {
             }
             #expect(value == nil)
         }
-        // Neither another slot nor the job's own name is concerned.
+        // Neither another run nor the job's own name is concerned.
         #expect(try await one.once("job", run: ScheduledRun("2026-12-02"), ttl: .seconds(5)) { _ in 8 } == 8)
         try await one.withLock("job", ttl: .seconds(5)) { _ in }
         await one.shutdown()
@@ -116,7 +116,7 @@ struct OnceTests {
         await redlock.shutdown()
     }
 
-    @Test("A node that forgot a slot is told again by the next client that asks", arguments: Store.all)
+    @Test("A node that forgot a run is told again by the next client that asks", arguments: Store.all)
     func toldAgain(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
         let redlock = try nodes.patient()
@@ -164,17 +164,17 @@ struct OnceTests {
     }
 }
 
-@Suite("redlock run for a slot, for a minimum time, and forever")
+@Suite("redlock run for a run, for a minimum time, and forever")
 struct OnceCommandTests {
     private static func run(_ cluster: LocalCluster?, _ words: [String]) async throws -> Programs.Outcome {
         let nodes = cluster?.urls.flatMap { ["--node", $0] } ?? []
         return try await Programs.run([Programs.redlock, "run"] + nodes + words)
     }
 
-    @Test("--once runs the command once for a slot; then the exit code is 77, or 0 with --once-ok")
+    @Test("--once runs the command once for a run; then the exit code is 77, or 0 with --once-ok")
     func once() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let job = ["job", "--", "sh", "-c", "echo $REDLOCK_RESOURCE $REDLOCK_SLOT; exit $CODE"]
+        let job = ["job", "--", "sh", "-c", "echo $REDLOCK_RESOURCE $REDLOCK_RUN; exit $CODE"]
         let slot = ["--once", "2026-12-01T03:00"]
         func run(_ options: [String], exiting code: Int = 0) async throws -> Programs.Outcome {
             let nodes = cluster.urls.flatMap { ["--node", $0] }
@@ -190,7 +190,7 @@ struct OnceCommandTests {
         #expect(try await run(["--once", "2026-12-02"]).lines == ["job 2026-12-02"])
     }
 
-    @Test("Of twenty commands for one slot, one succeeds, while nodes are killed and started")
+    @Test("Of twenty commands for one run, one succeeds, while nodes are killed and started")
     func many() async throws {
         let cluster = try await startCluster(nodes: 5)
         for slot in ["2026-12-01", "2026-12-02", "2026-12-03"] {
@@ -222,10 +222,10 @@ struct OnceCommandTests {
         }
     }
 
-    @Test("--every takes the slot from the clock; --at-least leaves the lock behind")
+    @Test("--every takes the run from the clock; --at-least leaves the lock behind")
     func every() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let daily = ["--every", "1d+\(time(nil) % 86_400)s", "job", "--", "sh", "-c", "echo $REDLOCK_SLOT"]
+        let daily = ["--every", "1d+\(time(nil) % 86_400)s", "job", "--", "sh", "-c", "echo $REDLOCK_RUN"]
         let first = try await Self.run(cluster, daily)
         #expect(first.status == .exited(0) && first.lines.first?.hasSuffix("Z") == true, "\(first.lines)")
         #expect(try await Self.run(cluster, daily).status == .exited(77))

@@ -66,7 +66,7 @@ struct OperatorHabitTests {
     func cronZone() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect(
-            "TZ=UTC0 CRON_TZ=JST-9 $RUN --schedule '0 3 * * *' r -- sh -c 'echo $REDLOCK_SLOT $TZ'",
+            "TZ=UTC0 CRON_TZ=JST-9 $RUN --schedule '0 3 * * *' r -- sh -c 'echo $REDLOCK_RUN $TZ'",
             saying: "T18:00Z UTC0")
     }
 

@@ -66,7 +66,7 @@ struct OperatorTests {
         try await cluster.expect(status, exits: 69, saying: "NOPERM", "it is not known")
     }
 
-    @Test("break removes a reader, a permit, several names, a minimum hold and a done slot")
+    @Test("break removes a reader, a permit, several names, a minimum hold and a done run")
     func breaks() async throws {
         let cluster = try await startCluster(nodes: 3)
         let other = String(repeating: "b", count: 40)
@@ -123,7 +123,7 @@ struct OperatorTests {
             lead() { exec $R run --forever --quarantine off --node-timeout 10s --ttl 2s r -- sh -c "$work" $log $1; }
             await() { for _ in $(seq 600); do eval "$1" && return; sleep 0.1; done; echo "never: $1"; }
             lead one & one=$!; await 'grep -q one $log'
-            lead two & two=$!; await '$R status $LOOK r | grep -q "in line"'
+            lead two & two=$!; await '$R status $LOOK r | grep -q position'
             $R hand-over --quarantine off --node-timeout 10s r; code=$?
             await 'grep -q two $log'; echo $(cat $log); kill $one $two; wait; rm $log; exit $code
             """, saying: "a hand-over was requested", "one stopped two")
@@ -143,7 +143,7 @@ struct OperatorTests {
             """)
     }
 
-    @Test("release deletes by token, also on nodes in quarantine, with other settings, and twice")
+    @Test("release deletes by owner ID, also on nodes in quarantine, with other settings, and twice")
     func release() async throws {
         let cluster = try await startCluster(nodes: 3)
         let ticket = try await cluster.expect("$ACQUIRE --key-prefix p: --max-ttl 1h --ttl 1h r")[0]

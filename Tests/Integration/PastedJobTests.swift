@@ -1,53 +1,61 @@
 import RedlockHost
 import RedlockServers
+import RedlockTestSupport
 import Testing
 
-/// Runs the command lines of the pages, by a shell instead of cron, systemd and Kubernetes. `.ci/container` runs
-/// them under cron and systemd, and in the image.
-@Suite("Scheduled jobs that people paste")
+/// Runs the command lines of the pages, by a shell instead of systemd and Kubernetes. `.ci/container` runs them under
+/// systemd and in the image, and ``JobTests`` has the line for cron.
+@Suite("Commands that people paste")
 struct PastedJobTests {
-    enum Scheduler: CaseIterable {
-        case cron, systemd, kubernetes
+    private static let kubernetes = "docs/operations/kubernetes.md"
 
-        /// The line of its page, from `redlock` on.
-        var line: String? {
-            switch self {
-            case .cron:
-                return Self.rest(after: "    0 3 * * *  ", in: "docs/recipes.md")
-            case .systemd:
-                return Self.rest(after: "ExecStart=/usr/local/bin/", in: "docs/operations.md")
-            case .kubernetes:
-                let lines = TextFile.lines(of: "docs/operations.md").map { $0.drop { $0 == " " } }
-                let words = lines.drop { $0 != "- /usr/local/bin/redlock" }.prefix { $0.hasPrefix("- ") }
-                // Without quotes, YAML takes such a word for a mapping, and Kubernetes refuses the job.
-                guard !words.contains(where: { $0.hasSuffix(":") }) else { return nil }
-                let arguments = words.dropFirst(2).map { "'\($0.dropFirst(2).replacing("\"", with: ""))'" }
-                return "redlock run " + arguments.joined(separator: " ")
-            }
-        }
+    /// What follows this text in the first line of the page that has it.
+    private static func rest(after text: String, in page: String) -> String? {
+        TextFile.lines(of: page).lazy.compactMap { line in
+            line.firstRange(of: text).map { String(line[$0.upperBound...]) }
+        }.first
+    }
 
-        private static func rest(after start: String, in page: String) -> String? {
-            TextFile.lines(of: page).first { $0.hasPrefix(start) }.map { String($0.dropFirst(start.count)) }
+    /// The arguments of the container whose first option is this one, for a shell.
+    private static func container(_ option: String) -> String? {
+        rest(after: "command: [redlock, run, \(option)", in: kubernetes).map {
+            option + $0.dropLast().replacing(", ", with: " ")
         }
     }
 
-    @Test("a short report runs once, although three machines start it", arguments: Scheduler.allCases)
-    func once(_ scheduler: Scheduler) async throws {
+    @Test(
+        "A short report runs once, although three machines start it",
+        arguments: [
+            rest(after: "ExecStart=/usr/local/bin/redlock run ", in: "docs/guides/jobs.md"), container("\"--schedule"),
+        ])
+    func once(arguments: String?) async throws {
         let cluster = try await startCluster(nodes: 1)
-        let folder = try TemporaryFolder()
-        let line = try #require(scheduler.line).replacing("redlock run", with: "$RUN")
-            .replacing("/etc/redlock/nodes", with: "nodes").replacing("/usr/local/bin/report", with: "./report")
-        let lines = try await cluster.expect(
-            """
-            cd \(folder.path); umask 077; echo "$REDLOCK_NODES" >nodes
-            printf '#!/bin/sh\\necho "report $REDLOCK_SLOT"\\n' >report; chmod +x report
-            for machine in 1 2 3; do \(line); echo "exit $?"; done
-            """)
-        // The next slot may become due during the test.
-        let reports = lines.filter { $0.hasPrefix("report ") }
-        #expect(!reports.isEmpty && reports.count == Set(reports).count, "\(lines)")
-        // cron ignores the exit code.
-        #expect(scheduler == .cron || lines.count { $0 == "exit 0" } == 3, "\(lines)")
-        withExtendedLifetime(folder) {}
+        let line = try #require(arguments).replacing("/usr/local/bin/report", with: "printenv REDLOCK_RUN")
+        let runs = try await cluster.expect("for machine in 1 2 3; do $RUN \(line) || exit; done")
+        // The next run may become due during the test.
+        #expect(!runs.isEmpty && runs.count == Set(runs).count, "\(runs)")
+    }
+
+    @Test("The standby of the leader takes over when the leader's pod is deleted")
+    func leader() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let line = try #require(Self.container("--forever"))
+            .replacing("/usr/local/bin/scheduler", with: "sh -c 'echo leads; exec sleep 600'")
+        let first = try cluster.start("exec $RUN \(line)")
+        await first.skip(to: "leads")
+        let second = try cluster.start("exec $RUN \(line)")
+        first.process.signal(15)
+        await second.skip(to: "leads")
+        second.process.signal(15)
+        for pod in [first, second] { await pod.expect(exit: 143) }
+    }
+
+    @Test("A node is ready when it grants, and not before", .slow("it waits for a quarantine"))
+    func readiness() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let probe = try #require(Self.rest(after: "- test ", in: Self.kubernetes))
+            .replacing("redis-cli", with: "redis-cli -p \(cluster.nodes[0].port)")
+        try await cluster.expect("test \(probe) || $R run --nonblock r -- true", exits: 69, saying: "quarantined")
+        try await cluster.expect("until test \(probe); do sleep 0.1; done; $R run --nonblock r -- true")
     }
 }

@@ -73,7 +73,7 @@ struct PoolerTests {
             "sed", "-i", "s/port=\(first.port)/port=\(second.port) dbname=\(toSameServer ? "copy" : "locks")/",
             "\(pooler.folder)/settings",
         ])
-        // This takes a look with it, so the next one is not due for a second.
+        // This takes a probe with it, so the next one is not due for a second.
         #expect(await redlock.answer().hasPrefix("heldByAnother"))
         try ServerProcess.run(["psql", "-Xq", "\(url)/pgbouncer", "-c", "RELOAD", "-c", "WAIT_CLOSE"])
         #expect(await redlock.answer() != "granted")

@@ -79,7 +79,7 @@ struct ProcessGroupTests {
             exits: 76)
     }
 
-    @Test("If the last worker ends while it is being stopped, redlock finishes its slot")
+    @Test("If the last worker ends while it is being stopped, redlock finishes its run")
     func endsWhileStopping() async throws {
         let cluster = try await startCluster(nodes: 1)
         try await cluster.expect(

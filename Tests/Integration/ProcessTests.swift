@@ -27,7 +27,7 @@ struct ProcessTests {
     }
 
     @Test(
-        "A process that was stopped past the ttl notices it at once, and does not touch the next holder's key")
+        "A process that was stopped past the TTL notices it at once, and does not touch the next holder's key")
     func lapse() async throws {
         let cluster = try await startCluster(nodes: 3)
         let worker = try Conversation([
@@ -98,7 +98,7 @@ struct ProcessTests {
         #expect(pause ?? 0 > 500, "\(lines)")
     }
 
-    @Test("A slow node is not reported as a pause of the process", .slow("the ttl of 10 s passes in another process"))
+    @Test("A slow node is not reported as a pause of the process", .slow("the TTL of 10 s passes in another process"))
     func slowNodes() async throws {
         let cluster = try await startCluster(nodes: 3)
         let nodes = cluster.urls.joined(separator: ",")

@@ -102,7 +102,7 @@ struct SharedLockTests {
         for redlock in redlocks { await redlock.shutdown() }
     }
 
-    @Test("A reader's lease is extended for itself: a dead reader does not outlive its ttl")
+    @Test("A reader's lease is extended for itself: a dead reader does not outlive its TTL")
     func ownExpiry() async throws {
         let cluster = try await startCluster(nodes: 3)
         // A reader that died: its row has a second left.

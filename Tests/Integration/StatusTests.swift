@@ -137,7 +137,7 @@ struct StatusTests {
                 !commands.contains("cmdstat_\(command):") || commands.contains("cmdstat_\(command):calls=0,"),
                 "\(command)")
         }
-        // Without that right, the node says so.
+        // Without that permission, the node says so.
         node.command("ACL", "SETUSER", "looker", "-get")
         let blind = try Redlock.patient(["redis://looker:p@127.0.0.1:\(node.port)"])
         let failure = try await blind.status(of: "lock:r").nodes[0].failure

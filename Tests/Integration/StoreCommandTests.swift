@@ -97,14 +97,6 @@ struct SQLCommandTests {
         #expect(held.text.contains("nightly"), "\(held.text)")
     }
 
-    @Test("Commands for Redis nodes alone refuse other nodes", arguments: SQLStore.allCases)
-    func others(on store: SQLStore) async throws {
-        let node = store(
-            postgreSQL: "postgres://client:secret@127.0.0.1:1/locks", mariaDB: "mysql://client:secret@127.0.0.1:1/locks"
-        )
-        let words = "127.0.0.1:1 runs \(store(postgreSQL: "PostgreSQL", mariaDB: "MariaDB or MySQL"))"
-    }
-
     @Test("redlock-bench measures the lock on single nodes of any store")
     func bench() async throws {
         let redis = try await startCluster(nodes: 1)
@@ -122,7 +114,9 @@ struct SQLCommandTests {
 @Suite("redlock admin forget-counters on other stores", .timeLimit(.minutes(2)))
 struct StoreNumberTests {
     /// Slow: servers of each store start.
-    @Test("deletes old numbers with the prefix, and the next token is above the floor", arguments: OtherStore.all)
+    @Test(
+        "deletes old numbers with the prefix, and the next token is above the low-water mark", arguments: OtherStore.all
+    )
     func forget(on store: OtherStore) async throws {
         let server = try await store.start()
         let (old, new): (Int64, Int64) = (1_000_000, 4_000_000_000_000_000)
@@ -153,7 +147,7 @@ struct StoreNumberTests {
 
         // As if this client's clock were years behind the low-water mark.
         server.setLowWaterMark(to: new)
-        #expect(try await run("--dry-run").contains("floor \(new)"))
+        #expect(try await run("--dry-run").contains("low-water mark \(new)"))
         let (redlock, events) = try Redlock.observed([server.url]) { $0.fencing = true }
         await events.nodesConnected(1)
         let lease = try await redlock.acquire("lock:a", ttl: .seconds(60))
@@ -163,7 +157,7 @@ struct StoreNumberTests {
     }
 
     #if Etcd
-    @Test("leaves etcd as it is if the floor is not a number of 19 digits")
+    @Test("leaves etcd as it is if the low-water mark is not a number of 19 digits")
     func malformedLowWaterMark() async throws {
         let server = try await EtcdServer.start()
         server.setFencingNumber(of: "r", to: 1_000_000)

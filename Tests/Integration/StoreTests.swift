@@ -144,7 +144,7 @@ struct SQLNodeTests {
     private static let ttl = Duration.seconds(60)
 
     /// Slow: clients delete old rows in portions, by the clock.
-    @Test("Rows of expired locks are deleted, and those with a fencing number are kept", arguments: SQLStore.allCases)
+    @Test("Rows of expired locks are deleted, and those with a fencing counter are kept", arguments: SQLStore.allCases)
     func cleaning(on store: SQLStore) async throws {
         let server = try await store.start()
         try server.administrate(
@@ -408,7 +408,7 @@ struct SQLFailureTests {
             Case(
                 store: store, name: "missing right to write",
                 change: "REVOKE UPDATE ON redlock FROM client" + store(postgreSQL: "", mariaDB: "@'%'"),
-                words: [store(postgreSQL: "a right is missing", mariaDB: "UPDATE command denied"), "GRANT SELECT"]),
+                words: [store(postgreSQL: "a permission is missing", mariaDB: "UPDATE command denied"), "GRANT SELECT"]),
             Case(
                 store: store, name: "read-only",
                 change: store(

@@ -82,7 +82,7 @@ struct CheckerTests {
                 if isBroken { story.giveBack(0, attempt, at: 150) }
                 story.add(.sent(.verb(.repair(milliseconds: 1_000)), attempt: attempt, client: 0, node: 2), at: 200)
             }
-        case .tokenReuse:
+        case .ownerIDReuse:
             pair { story, isBroken in
                 let attempt = story.hold(0, at: 100, until: 2_080)
                 if isBroken { story.giveBack(0, attempt, at: 150) }
@@ -111,7 +111,7 @@ struct CheckerTests {
                 story.jump(isBroken ? 1 : 0, by: 10_000, at: 200)
                 story.add(.suspected(client: 0, node: 0), at: 300)
             }
-        case .clockGuard:
+        case .clockWatch:
             pair { story, isBroken in
                 story.hold(0, at: 100, until: 2_080)
                 for node in 0..<(isBroken ? 2 : 1) { story.jump(node, by: 10_000, at: 200) }
@@ -179,7 +179,8 @@ struct CheckerTests {
                 let attempt = story.hold(0, at: 100, until: 2_080)
                 story.add(.work(caller: 0, .began), at: 110)
                 story.add(.work(caller: 0, .ended(isBroken ? .interrupted : .succeeded)), at: 200)
-                story.command(.verb(.release(keeping: .completionRecord(milliseconds: 5_000))), .left, attempt, 0, 1, at: 201)
+                story.command(
+                    .verb(.release(keeping: .completionRecord(milliseconds: 5_000))), .left, attempt, 0, 1, at: 201)
             }
         case .permits:
             pair { story, isBroken in
@@ -260,9 +261,9 @@ struct CheckerTests {
         #expect(violation != nil, "\(broken.violations)")
         #expect(violation?.violatedAssumption == nil)
         let kept = stories.kept.findings(at: stories.end)
-        #expect(kept.verdict == .held || oracle == .clockGuard, "\(kept.violations)")
+        #expect(kept.verdict == .held || oracle == .clockWatch, "\(kept.violations)")
         #expect(!kept.violations.contains { $0.oracle == oracle })
-        #expect(oracle == .canary || kept.checked[oracle.place] > 0, "it had nothing to check")
+        #expect(oracle == .canary || kept.checked[oracle.index] > 0, "it had nothing to check")
     }
 
     // MARK: Violated assumptions
@@ -333,7 +334,7 @@ struct CheckerTests {
         return story.findings()
     }
 
-    @Test("a lost fencing number explains a lower token until a higher one is granted")
+    @Test("a lost fencing counter explains a lower token until a higher one is granted")
     func lostNumber() {
         #expect(Self.loseNumber(then: 4).violations.map(\.violatedAssumption?.assumption) == [.numbers])
         #expect(Self.loseNumber(then: 4, 6, 7).verdict == .inconclusive)
@@ -342,7 +343,7 @@ struct CheckerTests {
         #expect(Self.loseNumber(then: 4, 6, 7).unexplainedFencedGrants == 2, "the first grant and the last")
     }
 
-    @Test("a lost fencing number explains nothing on another resource, or if the client's clock was ahead of it")
+    @Test("a lost fencing counter explains nothing on another resource, or if the client's clock was ahead of it")
     func harmlessLostNumber() {
         #expect(Self.loseNumber(of: 1, then: 4).verdict == .violated)
         #expect(Self.loseNumber(then: 4, clock: 5).verdict == .inconclusive)
@@ -392,10 +393,14 @@ struct CheckerTests {
         story.add(.broke(.clockSteps, "node 0"), at: 50)
         story.hold(0, at: 100, until: 3_000)
         story.hold(1, at: 2_500, until: 2_600)
-        #expect(story.findings(at: 2_700).violations.first { $0.oracle == .overlap }.map { $0.violatedAssumption == nil } == true)
+        #expect(
+            story.findings(at: 2_700).violations.first { $0.oracle == .overlap }.map { $0.violatedAssumption == nil }
+                == true)
     }
 
-    @Test("a grant counts as checked without a violated assumption unless a broken assumption has shortened one of its keys")
+    @Test(
+        "a grant counts as checked without a violated assumption unless a broken assumption has shortened one of its keys"
+    )
     func shares() {
         var story = HistoryStory()
         story.giveBack(0, story.hold(0, at: 100, until: 2_080), at: 200)
@@ -463,7 +468,7 @@ struct CheckerTests {
             for node in 0..<2 { story.jump(node, by: 10_000, at: 200) }
             story.add(.faultBegan(0), at: 700)
             story.add(.faultEnded(0), at: 720)
-            return story.findings(at: end).violations.contains { $0.oracle == .clockGuard }
+            return story.findings(at: end).violations.contains { $0.oracle == .clockWatch }
         }
         #expect(oracle(faultOf: 1, end: 1_400))
         #expect(!oracle(faultOf: 0, end: 1_400))

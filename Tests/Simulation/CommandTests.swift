@@ -16,25 +16,18 @@ struct CommandTests {
         "returns the outcome as its exit code",
         arguments: [
             ("help", 0), ("scenario run happy-path", 0), ("sweep --seeds 10 --regressions none", 0),
-            ("determinism --seeds 3", 0), ("search --seeds 8 --rounds 1", 0), ("explore plain-3 --traces 1", 0),
-            ("sweep --guided --seeds 6 --regressions none", 0),
+            ("determinism --seeds 3", 0), ("explore plain-2 --depth 1", 0), ("mutants --list", 0),
             // 1: a rule is broken, and that endangers the lock.
-            ("run --seed 0 --mutant delete-without-check", 1), ("mutants --budget 1 no-jitter", 1),
-            ("sweep --seeds 10 --mutant quorum-half --regressions none", 1),
-            ("search --seeds 10 --mutant quorum-half", 1), ("explore --states plain-2 --mutant quorum-half", 1),
+            ("run --seed 0 --mutant canary", 1), ("mutants --budget 1 elapsed-from-wall-clock", 1),
+            ("sweep --seeds 10 --mutant list-switched-at-once --regressions none", 1),
             // 2: the search is not complete.
-            ("explore --states plain-3 --time-limit 1ms", 2),
-            // 3: a rule is broken, and that costs progress.
-            ("run --seed 2 --mutant release-where-granted", 3),
-            ("sweep --seeds 4 --mutant release-where-granted --regressions none", 3),
+            ("explore plain-3 --time-limit 1ms", 2),
             // 64: invalid arguments.
             ("", 64), ("dance", 64), ("run --seed -1", 64), ("run --profile calm", 64), ("run --mutant none", 64),
-            ("run --fault nodes=0", 64), ("sweep", 64), ("sweep --seeds 0", 64), ("search", 64),
-            ("search --seeds 4 --rounds -1", 64), ("replay", 64), ("replay /nowhere/at-all.json", 64),
+            ("run --fault nodes=0", 64), ("sweep", 64), ("sweep --seeds 0", 64), ("replay", 64),
+            ("replay /nowhere/at-all.json", 64),
             ("shrink SCENARIO", 64), ("scenario run nonsense", 64),
             ("explore nonsense", 64), ("explore --depth 0", 64), ("mutate --count 0", 64),
-            ("explore --states nonsense", 64), ("explore --states --depth 5", 64), ("explore --traces 1", 64),
-            ("explore --first 1", 64), ("explore plain-2 --traces 1", 64),
         ] as [(String, Int32)])
     func exitCodes(line: String, expected: Int32) throws {
         try check(line, expected)

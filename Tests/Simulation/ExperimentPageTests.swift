@@ -5,25 +5,24 @@ import Testing
 
 @Suite("The page of the experiments")
 struct ExperimentPageTests {
-    /// The text of a page in the folder docs of the repository.
-    private static func text(of page: String) throws -> String {
+    private static func text() throws -> String {
         let parts = #filePath.split(separator: "/").dropLast(3)
-        return try #require(Folder.text(of: "/" + parts.joined(separator: "/") + "/docs/" + page))
+        return try #require(Folder.text(of: "/" + parts.joined(separator: "/") + "/docs/internals/experiments.md"))
     }
 
-    @Test("has a section for each experiment, and for nothing else", arguments: ["experiments.md", "peers.md"])
-    func marks(page: String) throws {
-        #expect(try ExperimentPage(Self.text(of: page)).names == Experiment.all.filter { $0.page == page }.map(\.name))
+    @Test("has a section for each experiment, and for nothing else")
+    func marks() throws {
+        #expect(try ExperimentPage(Self.text()).names == Experiment.all.map(\.name))
     }
 
     @Test("repeats the setting and the labels of each experiment", arguments: Experiment.all.map(\.name))
     func isUpToDate(name: String) throws {
         let experiment = try #require(Experiment.named(name))
-        let text = try Self.text(of: experiment.page)
+        let text = try Self.text()
         let wanted = [experiment.setting] + experiment.points.map { "\n| \($0.label) |" }
         // Outside the expectation, which would print the whole page.
         let missing = wanted.filter { !text.contains($0) }
-        #expect(missing.isEmpty, "redlock-sim experiment --all --seeds 1000 --docs docs makes it anew")
+        #expect(missing.isEmpty, "redlock-sim experiment --all --seeds 300 --docs docs/internals makes it anew")
     }
 
     @Test("keeps the prose between the sections")

@@ -35,15 +35,4 @@ struct ExplorationTests {
         #expect(exploration.isCut && exploration.runs == 1)
     }
 
-    @Test("a broken rule that needs one deviation is found, and its schedule fails again when it is read from a file")
-    func counterexample() throws {
-        let broken = try root("plain-2", mutant: "validity-ignores-elapsed")
-        #expect(broken.run().verdict == .held)
-        var exploration = Exploration()
-        exploration.explore(broken, depth: 1)
-        let failure = try #require(exploration.failure)
-        #expect(failure.schedule.faults.count == 1)
-        var simulation = Simulation(try Schedule(json: JSON(parsing: failure.schedule.json.pretty)))
-        #expect(simulation.run().worst?.at == failure.violation.at)
-    }
 }

@@ -33,17 +33,6 @@ struct FidelityTests {
         #expect(faults.contains { $0.kind == .nodeHandshake })
     }
 
-    @Test("variants of a tolerated schedule stay within the limits of the profile")
-    func variants() {
-        var random = Randomness(seed: 1, .search)
-        var schedule = Schedule(random: 1, .chaos)
-        for _ in 0..<300 {
-            schedule = schedule.varied(.tolerated, &random)
-            #expect(!schedule.faults.contains { $0.text == Fault.HandshakeDefect.longUptime.rawValue })
-            #expect(schedule.options.shortSighted.isEmpty)
-        }
-    }
-
     @Test("client settings are drawn, and only forgetful profiles draw a maximum TTL that is too short")
     func settings() {
         var drawn = 0
@@ -110,14 +99,14 @@ struct MemoryTests {
         for (resource, milliseconds) in [(0, 9_000), (1, 3_000)] as [(Int, Int64)] {
             var command = Command(
                 .verb(.acquire(milliseconds: milliseconds, .numbered(5))), key: SimulatedNode.key(of: resource),
-                token: OwnerID(using: &generator))
+                ownerID: OwnerID(using: &generator))
             command.scriptMode = .source
             _ = node.execute(command, attempt: 0, connection: 0, at: 0)
         }
         return node
     }
 
-    @Test("volatile eviction policies do not evict fencing numbers", arguments: Fault.EvictionPolicy.allCases)
+    @Test("volatile eviction policies do not evict fencing counters", arguments: Fault.EvictionPolicy.allCases)
     func policies(policy: Fault.EvictionPolicy) {
         var node = Self.node()
         for victim in node.evictable(policy) { node.evict(victim, at: 1) }

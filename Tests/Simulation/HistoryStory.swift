@@ -82,7 +82,7 @@ struct HistoryStory {
 
     // MARK: The wire
 
-    /// Sends a new token to all nodes. The given nodes set its key for two seconds.
+    /// Sends a new owner ID to all nodes. The given nodes set its key for two seconds.
     @discardableResult
     mutating func attempt(_ client: Int, at milliseconds: Int64, on nodes: [Int] = [0, 1, 2]) -> Int32 {
         let attempt = attempts
@@ -92,7 +92,7 @@ struct HistoryStory {
         return attempt
     }
 
-    /// Sends the acquire of a token to all nodes. The given nodes set its key for two seconds.
+    /// Sends the acquire of an owner ID to all nodes. The given nodes set its key for two seconds.
     mutating func arrive(_ attempt: Int32, _ client: Int, at milliseconds: Int64, on nodes: [Int] = [0, 1, 2]) {
         for node in 0..<3 {
             if nodes.contains(node) { keys[node] = .init(attempt: attempt, expiresAt: milliseconds + 2_000) }

@@ -1,5 +1,6 @@
 import RedlockHost
 import RedlockSimulation
+import RedlockTestSupport
 import Testing
 
 @Suite("Mutations of the core's lines")
@@ -26,9 +27,9 @@ struct MutationTests {
     }
 
     @Test(
-        "text, preconditions, defects, values and parts of statements are left alone",
+        "text, preconditions, values and parts of statements are left alone",
         arguments: [
-            "    // a < b", "    let a = \"b < c\"", "    precondition(\n        a < b)", "    return defect == .a",
+            "    // a < b", "    let a = \"b < c\"", "    precondition(\n        a < b)",
             "    a.b(c)", "    let a =\n        b(c)\n    return a", "    let a: Set<Int> = b.min()",
         ])
     func leftAlone(body: String) {
@@ -42,7 +43,6 @@ struct MutationTests {
             ("use(at: keys.wonAt)", ["keys.wonAt → keys.until", "keys.wonAt → moment.now", "keys.wonAt → wonAt"]),
             ("use(round.ttl)", ["round.ttl → ttl"]), ("use(a[b].ttl.count)", ["a[b].ttl → ttl"]),
             ("let now = moment.now\n            use(now)", ["moment.now → sentAt"]),
-            ("switch defect {\ncase .a: use(sentAt)\ncase .b: use(keys.wonAt)\n}", []),
             ("keys.wonAt = x", []), ("let (until, a) = x", []), ("use(&sentAt, until: x)", []), ("a?.wonAt.b()", []),
         ])
     func wrongValues(line: String, expected: [String]) {
@@ -107,7 +107,9 @@ struct MutationTests {
         #expect(GroupTest.failing(of: Array(0..<100)[...]) { $0.contains(3) && $0.contains(20) } == [])
     }
 
-    @Test("each mutation that is argued to be equivalent exists, and has a reason")
+    @Test(
+        "each mutation that is argued to be equivalent exists, and has a reason",
+        .slow("it finds all mutations of the core"))
     func equivalents() throws {
         let text = try #require(Folder.text(of: "\(Self.root)/\(Equivalents.path)"))
         let reasons = Equivalents(text).reasons

@@ -29,7 +29,7 @@ struct NodeTests {
         var generator: any RandomNumberGenerator = Randomness(seed: 1, .engine)
         var command = Command(
             .verb(.acquire(milliseconds: 60_000, .numbered(7))), key: SimulatedNode.key(of: 0),
-            token: OwnerID(using: &generator))
+            ownerID: OwnerID(using: &generator))
         command.scriptMode = .source
         #expect(node.execute(command, attempt: 0, connection: 0, at: 0).answer == .granted)
 

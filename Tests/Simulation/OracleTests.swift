@@ -1,16 +1,13 @@
+import RedlockHost
 import Testing
 
 @testable import RedlockSimulation
 
 @Suite("The oracles")
 struct OracleTests {
-    /// Mutants that are killed within a few seeds, each by another oracle. `make sim` runs all mutants, in an optimised
-    /// build.
+    /// Mutants that need no patch, and are killed within a few seeds. `redlock-sim mutants` runs all of them.
     private static let quick = [
-        "quorum-half", "one-token", "no-release-on-failure", "quarantine-off", "delete-without-check",
-        "list-switched-at-once", "list-step-too-short", "majority-of-union", "last-come-first-served", "stale-deadline",
-        "maximum-hold-ignored", "fencing-from-clock", "no-window", "no-spreading", "acquires-first",
-        "extensions-first", "extensions-never-urgent", "timeout-from-decision",
+        "list-switched-at-once", "list-step-too-short", "maximum-hold-ignored", "timeout-from-decision",
     ]
 
     /// Slow in a debug build: up to 20 runs for each mutant.
@@ -20,6 +17,28 @@ struct OracleTests {
         let workload = MutantSearch(mutant).run(budget: 20)
         let kill = try #require(workload.kill, "\(name) survived \(workload.runs) seeds")
         #expect(mutant.oracles.contains(kill.oracle))
+    }
+
+    @Test("each mutant of the library has patches, and they fit its code")
+    func patches() throws {
+        let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
+        let patches = Patch.all(in: try #require(Folder.text(of: "\(root)/\(Patch.path)")))
+        #expect(Set(patches.map(\.mutant)) == Set(Mutant.all.filter(\.isPatch).map(\.name)))
+        let paths = try ChildProcess.run(["find", "\(root)/Sources/RedlockCore", "\(root)/Sources/RedlockNodeModel"])
+            .lines
+        for (file, patches) in Dictionary(grouping: patches, by: \.file) {
+            let text = try #require(paths.first { $0.hasSuffix("/" + file) }.flatMap { Folder.text(of: $0) }, "\(file)")
+            _ = try Patch.apply(patches, to: text)
+        }
+    }
+
+    @Test("a patch inserts its text beside the one place that has its excerpt")
+    func patch() throws {
+        let patches = Patch.all(in: "# Comment\nx F.swift\n    if ⟦(MUTANT || ⟧a <b⟦)⟧ {\n    ⟦c(); ⟧if")
+        #expect(try Patch.apply(patches, to: "if a\n  < b {}") == "c(); if (isMutant(\"x\") || a\n  < b) {}")
+        for text in ["if a > b {}", "if a < b {}; if a < b {}"] {
+            #expect(throws: Patch.Misfit.self) { try Patch.apply(patches, to: text) }
+        }
     }
 
     @Test("the canary fails in every run")
@@ -73,7 +92,7 @@ struct OracleTests {
         #expect(Assumption.promptWrites.explanations(.staleWrite))
         #expect(Assumption.memory.explanations(.quorumMargin))
         for assumption in Assumption.allCases {
-            for oracle in [Oracle.ownership, .answers, .liveness, .orphanKey, .tokenReuse, .resurrection] {
+            for oracle in [Oracle.ownership, .answers, .liveness, .orphanKey, .ownerIDReuse, .resurrection] {
                 #expect(!assumption.explanations(oracle))
             }
         }

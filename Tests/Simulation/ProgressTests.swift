@@ -6,32 +6,6 @@ import Testing
 
 @Suite("Runs without progress")
 struct ProgressTests {
-    @Test("an engine that is due and does nothing ends the run, and the report has the seed and last directives")
-    func staleDeadline() throws {
-        let workload = MutantSearch(try #require(Mutant.named("stale-deadline")))
-        let kill = try #require(workload.run(budget: 300).kill)
-        #expect(kill.oracle == .progress)
-        var simulation = Simulation(workload.schedule(kill.seed, isBroken: true))
-        let outcome = simulation.run()
-        let violation = try #require(outcome.violations.first { $0.oracle == .progress })
-        #expect(violation.message.contains("seed \(kill.seed)"))
-        #expect(violation.message.contains("a lock"))
-        #expect(violation.message.contains("The last directives: "))
-        #expect(!violation.message.hasSuffix("The last directives: none"))
-        #expect(outcome.duration == violation.at, "nothing runs after it")
-        #expect(outcome.events < simulation.stepLimit)
-    }
-
-    @Test("such an engine also ends a run that does not stop at violations")
-    func staleDeadlineInAnExperiment() throws {
-        let workload = MutantSearch(try #require(Mutant.named("stale-deadline")))
-        let kill = try #require(workload.run(budget: 300).kill)
-        var simulation = Simulation(workload.schedule(kill.seed, isBroken: true), stopsAtViolation: false)
-        let outcome = simulation.run()
-        #expect(outcome.violations.last?.oracle == .progress)
-        #expect(outcome.duration == outcome.violations.last?.at)
-    }
-
     @Test("a run that exceeds its step limit is ended")
     func tooManySteps() throws {
         let schedule = Schedule(random: 3, .tolerated)

@@ -143,8 +143,8 @@ struct ScheduleTests {
 
     @Test("shrinking keeps the failure, and removes most of the rest")
     func shrinking() throws {
-        var schedule = Schedule(random: 11, .tolerated)
-        schedule.mutant = "delete-without-check"
+        let search = MutantSearch(try #require(Mutant.named("maximum-attempts-ignored")))
+        let schedule = search.schedule(try #require(search.run(budget: 20).kill).seed, isBroken: true)
         var shrinker = try #require(Shrinker(schedule, budget: 400))
         shrinker.shrink()
         let small = shrinker.schedule
@@ -200,7 +200,7 @@ struct ScheduleTests {
     @Test("a report explains outcomes in plain words, not with names from the source")
     func words() throws {
         var seen: Set<String> = []
-        for name in ["rolling-restart-without-repair", "clock-jump-forward", "split-vote"] {
+        for name in ["extension-restores-minority", "extension-late", "clock-jump-forward", "split-vote"] {
             let schedule = try #require(Scenario.named(name)).schedule
             var simulation = Simulation(schedule, tracing: true)
             let outcome = simulation.run()

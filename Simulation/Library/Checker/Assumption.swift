@@ -7,7 +7,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case clockSteps = "a node's wall clock does not jump forward"
     case clockRates = "clocks run at rates that differ by less than the drift allowed for"
     case promptWrites = "no pause between the holder's check and its write (or the resource checks a fencing token)"
-    case numbers = "nodes keep their fencing numbers, or no client's wall clock is behind those lost"
+    case numbers = "nodes keep their fencing counters, or no client's wall clock is behind those lost"
     case oneNodeList = "all clients use the same nodes"
     case maximumTTL = "no client asks for a longer ttl than the longest that another reckons with"
     case bootClocks = "a client's boot clock goes on while its machine is stopped"
@@ -20,8 +20,9 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .staleWrite: self != .numbers
         case .fencingOrder, .outOfOrderWrite: self == .numbers || self == .oneNodeList
         // A holder that relied on a node that lost its data lacks its key too.
-        case .clockGuard: self == .memory || self == .uptime
-        case .limits, .quarantine, .fencingRange, .ownership, .repair, .tokenReuse, .resurrection, .answers, .durations,
+        case .clockWatch: self == .memory || self == .uptime
+        case .limits, .quarantine, .fencingRange, .ownership, .repair, .ownerIDReuse, .resurrection, .answers,
+            .durations,
             .orphanKey,
             .liveness, .livelock, .lostWakeUp, .polling, .order, .overtaking, .idle, .winner, .minimumHold, .once,
             .work,

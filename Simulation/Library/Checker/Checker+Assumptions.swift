@@ -43,7 +43,7 @@ extension Checker {
             let length = now - before.stoppedAt
             clients[client].unseenStop = (before.stoppedAt, length)
             clients[client].wallIsBehind += length
-            if options.guardsClocks {
+            if options.watchesClocks {
                 clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.maximumTTL.count
             }
         } else if clients[client].wallIsBehind > 0, wall.reading(at: now) > before.wall.reading(at: now) {
@@ -68,16 +68,17 @@ extension Checker {
         }
         if step < 0 {
             setBack -= step
-            // From now on, a look may not show the jump. So it is not checked, however small this step is.
+            // From now on, a reading may not show the jump. So it is not checked, however small this step is.
             nodes[node].jumpedAt = -Clock.never
         }
         if step != 0 { doubt(node) }
         nodes[node].clock = clock
         updateRates("node \(node)")
+        defer { nodes[node].behind = max(nodes[node].behind - step, 0) }
         guard step > 0 else { return }
         nodes[node].jumpedAt = now
-        nodes[node].jumpedBy = step
-        watchGuard()
+        nodes[node].jumpedBy = nodes[node].behind > 0 ? 0 : step
+        scheduleClockChecks()
     }
 
     /// Records that a lock was lost too early. Clients cannot see this, unless the node has a new process and they quarantine

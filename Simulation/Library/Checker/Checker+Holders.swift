@@ -11,7 +11,7 @@ struct Hold: Sendable {
     let mode: Mode
     /// The resources that are locked together, as bits; zero for a resource that is always locked alone.
     let names: UInt32
-    /// -1 if the history does not show whose token it is.
+    /// -1 if the history does not show whose owner ID it is.
     let attempt: Int32
     let fencingToken: Int64?
     let grantedAt: Int64
@@ -30,7 +30,7 @@ struct Hold: Sendable {
     var isInDoubt = false
     /// When the holder found the lease invalid; never if it did not.
     var foundInvalidAt = Clock.never
-    /// The nodes without the key at the last look, for histories that show only looks.
+    /// The nodes without the key at the last probe, for histories that show only looks.
     var missedOn = NodeSet()
     /// Whether the grant is already counted as checked with or without a violated assumption.
     var isCounted = false
@@ -72,11 +72,11 @@ extension Checker {
         callers[caller].hold = index
         holders.latest[resource] = index
         if attempt >= 0 {
-            checked(.tokenReuse)
+            checked(.ownerIDReuse)
             let other = attempts[Int(attempt)].hold
             if other >= 0 {
                 violate(
-                    .tokenReuse, "client \(client) was granted two locks with the token of attempt #\(attempt)")
+                    .ownerIDReuse, "client \(client) was granted two locks with the owner ID of attempt #\(attempt)")
             }
             attempts[Int(attempt)].hold = index
             // A refusal just before was that of another caller.

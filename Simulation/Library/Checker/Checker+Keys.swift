@@ -1,6 +1,6 @@
 import RedlockCore
 
-// Ownership, repairs, tokens and orphans: the keys that a command may change, and keys that are left behind.
+// Ownership, repairs, owner IDs and orphans: the keys that a command may change, and keys that are left behind.
 
 extension Checker {
     mutating func checkOwnership(
@@ -34,15 +34,15 @@ extension Checker {
         checked(.ownership)
     }
 
-    /// Checks the token of an acquire. After the release of a token was sent to a node, the same token must not be sent
-    /// there again in an acquire. No other process may use the token.
+    /// Checks the owner ID of an acquire. After the release of an owner ID was sent to a node, the same owner ID must not be sent
+    /// there again in an acquire. No other process may use the owner ID.
     mutating func checkToken(_ attempt: Int32, _ client: Int, _ node: Int) {
-        checked(.tokenReuse)
+        checked(.ownerIDReuse)
         let record = attempts[Int(attempt)]
         guard record.client != client || record.life != clients[client].life || record.releasedOn.contains(node) else {
             return
         }
-        violate(.tokenReuse, "client \(client) used the token of attempt #\(attempt) for another attempt")
+        violate(.ownerIDReuse, "client \(client) used the owner ID of attempt #\(attempt) for another attempt")
     }
 
     // MARK: Repairs

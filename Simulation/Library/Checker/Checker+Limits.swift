@@ -78,7 +78,7 @@ extension Checker {
         clients[client].gain = 0
         clients[client].unseenStop = nil
         clients[client].overdue = []
-        guard options.guardsClocks, !clients[client].isShuttingDown, let last else { return }
+        guard options.watchesClocks, !clients[client].isShuttingDown, let last else { return }
         let time = clientTime(client)
         // One microsecond for the resolution of the wall clock.
         guard gain > clients[client].rules.drift(of: time - last).count + 1_000 else { return }
@@ -94,10 +94,10 @@ extension Checker {
         let overdue = clients[client].overdue
         clients[client].overdue = []
         for (index, gain) in overdue {
-            checked(.clockGuard)
+            checked(.clockWatch)
             guard holders.all[index].isOpen, holders.all[index].end > now else { continue }
             violate(
-                .clockGuard,
+                .clockWatch,
                 "the wall clock of client \(client) gained \(Format.length(gain)) on its boot clock, and "
                     + "\(name(ofHold: index)) still believes in a lease that is over if that time passed")
         }
@@ -130,17 +130,17 @@ extension Checker {
     mutating func checkAge(_ caller: Int) {
         let client = callers[caller].client
         let attempt = attempt(of: caller)
-        guard options.guardsClocks, evidence == .everything, attempt >= 0, let stop = clients[client].shownStop,
+        guard options.watchesClocks, evidence == .everything, attempt >= 0, let stop = clients[client].shownStop,
             attempts[Int(attempt)].start <= stop.at
         else { return }
-        checked(.clockGuard)
+        checked(.clockWatch)
         // On the client's clock, which did not count the stop. One millisecond for the resolution of the wall clock.
         let latest =
             attempts[Int(attempt)].began + Nanoseconds(attempts[Int(attempt)].ttl - stop.length) + .milliseconds(1)
         let beyond = holders.all[callers[caller].hold].validUntil - latest
         guard beyond > .zero else { return }
         violate(
-            .clockGuard,
+            .clockWatch,
             "\(name(attempt)) was granted a lease that is valid for \(Format.length(beyond.count)) longer than its ttl "
                 + "less the \(Format.length(stop.length)) for which the client's machine was stopped, as its wall clock "
                 + "had shown")

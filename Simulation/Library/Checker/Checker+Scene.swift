@@ -40,9 +40,11 @@ struct NodeScene: Sendable {
     var doubtfulUntil = -Clock.never
     /// The latest fault that can take the node's keys, in words that follow the node's name.
     var harm: (at: Int64, words: String)?
-    /// When the node's clock was last set forward, and by how much.
+    /// When the node's clock was last set forward, and by how much; zero if that undid a step back.
     var jumpedAt = -Clock.never
     var jumpedBy: Int64 = 0
+    /// How much of its steps back the clock has not made up for.
+    var behind: Int64 = 0
 
     init(resources: Int) {
         keys = Array(repeating: nil, count: resources)
@@ -218,7 +220,7 @@ struct CallerScene: Sendable {
     init(client: Int) { self.client = client }
 }
 
-/// One attempt: a token, and its history.
+/// One attempt: an owner ID, and its history.
 struct AttemptScene: Sendable {
     let client: Int
     let resource: Int

@@ -106,7 +106,7 @@ extension Checker {
 
     // MARK: Attempts
 
-    /// Records the first appearance of a token.
+    /// Records the first appearance of an owner ID.
     mutating func recordAttempt(_ number: Int32, _ client: Int, _ resource: Int, _ ttl: Int64) {
         let index = client * options.resources + resource
         let last = Int(latestAttempt[index])

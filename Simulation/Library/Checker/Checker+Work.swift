@@ -14,10 +14,10 @@ extension Checker {
     mutating func recordWork(_ step: HistoryRecord.WorkStep, of caller: Int) {
         let (attempt, client) = (attempt(of: caller), callers[caller].client)
         switch step {
-        case .choseSlot(let lead):
+        case .choseRun(let lead):
             checked(.work)
-            guard lead > Limits.clockSkew.count || lead <= -SimulationOptions.slotPeriod else { return }
-            violate(.work, "client \(client) took a slot that is not due: its time is \(Format.length(abs(lead))) away")
+            guard lead > Limits.clockSkew.count || lead <= -SimulationOptions.runPeriod else { return }
+            violate(.work, "client \(client) took a run that is not due: its time is \(Format.length(abs(lead))) away")
         case .began: works[attempt] = WorkRecord()
         case .ended(let how):
             let time = clientTime(client)
@@ -28,7 +28,8 @@ extension Checker {
             let time = (clientTime(client) - end.at).count
             guard time < attempts[Int(attempt)].ttl - SimulationOptions.milliseconds(1) else { return }
             violate(
-                .work, "\(name(attempt)) gave up its completion record after \(Format.length(time)), so its work may be done again"
+                .work,
+                "\(name(attempt)) gave up its completion record after \(Format.length(time)), so its work may be done again"
             )
         }
     }

@@ -3,7 +3,7 @@ import RedlockCore
 /// Checks a history: the answers to callers and their times, the messages on the wire, and the faults of the run.
 ///
 /// It has no access to the run that wrote the history. It derives what a client may know from the messages that reached
-/// the client's process, and the client's conclusions from a second implementation of the rules in docs/algorithm.md.
+/// the client's process, and the client's conclusions from a second implementation of the rules in docs/internals/algorithm.md.
 /// So a client that forgets or misreads a message is found out.
 package struct Checker: Sendable {
     /// How much of a run the history shows.
@@ -124,7 +124,7 @@ package struct Checker: Sendable {
         switch item.kind {
         case .beliefEnd: beliefMayEnd(subject)
         case .orphanCheck: checkOrphans(of: subject)
-        case .guardCheck: item.number == 0 ? checkGuard(subject) : checkAnswered(subject)
+        case .clockCheck: item.number == 0 ? checkClockWatch(subject) : checkAnswered(subject)
         default: break
         }
     }

@@ -83,7 +83,7 @@ package enum Mark: Int, Hashable, Sendable, CaseIterable {
         case .attemptsSpent: "a refusal after the maximum of attempts"
         case .askedAgain: "a lease that was over before its body began, and was asked for again"
         case .writeRefusedByCheck: "a holder that found its lease invalid before a write"
-        case .fencingTokenRaised: "a fencing number raised"
+        case .fencingTokenRaised: "a fencing counter raised"
         case .writeFenced: "a late write refused for its fencing token"
         }
     }

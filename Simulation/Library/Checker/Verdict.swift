@@ -22,14 +22,14 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     /// other keys.
     case repair
     /// A token was used for two attempts.
-    case tokenReuse = "token-reuse"
+    case ownerIDReuse = "owner-id-reuse"
     /// A lease that had lapsed became valid again.
     case resurrection
     /// A caller got no answer, or two.
     case answers
     /// A clock jump took a quorum of a lease's keys, and its holder was not notified, although its client could read
     /// the node's clock.
-    case clockGuard = "clock-guard"
+    case clockWatch = "clock-watch"
     /// A client quarantined a node for its clock or for a lost key, and nothing had happened to either.
     case falseAlarm = "false-alarm"
     /// An event gave another time of waiting or of holding than a clock beside the process measured.
@@ -50,7 +50,7 @@ package enum Oracle: String, Hashable, Sendable, CaseIterable {
     case minimumHold = "minimum-hold"
     /// Work that was done once, and remembered, was done again.
     case once
-    /// A completion record or a minimum hold was left without its work, a completion record was given up early, or a slot was taken before its time.
+    /// A completion record or a minimum hold was left without its work, a completion record was given up early, or a run was taken before its time.
     case work
     /// More clients held permits of a resource than it has.
     case permits

@@ -8,7 +8,7 @@ struct AttemptNumbers: Sendable {
     private var ownerIDs: [OwnerID] = []
     private var numbers: [OwnerID: Int32] = [:]
 
-    /// How many of the latest tokens are compared before the lookup by hash. Most commands carry one of these.
+    /// How many of the latest owner IDs are compared before the lookup by hash. Most commands carry one of these.
     private static let recent = 8
 
     init(clients: Int, resources: Int) {

@@ -3,13 +3,13 @@ import RedlockCore
 // Work that is done once, or with a minimum hold.
 
 extension Clients {
-    /// Chooses the slot of a job. Each request stands for a start at another minute of the period, so most are late.
-    func chooseSlot(_ worker: Int, _ timeline: inout Timeline) {
+    /// Chooses the run of a job. Each request stands for a start at another minute of the period, so most are late.
+    func chooseRun(_ worker: Int, _ timeline: inout Timeline) {
         let delay = Int64(workers[worker].requests) * 7 * 60_000
         let now = wallClock(of: workers[worker].client, at: timeline.now) / 1_000 + delay
-        let times = DueTimes(every: SimulationOptions.slotPeriod / 1_000_000, offset: 0, at: now)
-        let due = times.startsEarly(at: now, skew: nil, Rules(mutant?.defect)) ? times.next : times.last
-        timeline.record(.work(caller: worker, .choseSlot(lead: SimulationOptions.milliseconds(due - now))))
+        let times = DueTimes(every: SimulationOptions.runPeriod / 1_000_000, offset: 0, at: now)
+        let due = times.startsEarly(at: now, skew: nil) ? times.next : times.last
+        timeline.record(.work(caller: worker, .choseRun(lead: SimulationOptions.milliseconds(due - now))))
     }
 
     /// Begins the work under a lease, unless it has begun. False if it never begins: the lease is lost, or it is one of every

@@ -202,6 +202,7 @@ extension Clients {
         abandonEverything(client, "made anew", &timeline)
         processes[client].view = view(of: client, at: timeline.now)
         processes[client].engine = engine(of: client, at: timeline.now)
+        processes[client].votes = (0, false)
         processes[client].lastTurn = nil
         processes[client].engineRandom = Randomness(seed: schedule.seed, .engine, client, processes[client].epoch)
         recordBeginning(of: client, &timeline)

@@ -1,6 +1,6 @@
 import RedlockCore
 
-// The shell of a simulated client. It does what Sources/Redlock/Driver.swift does with sockets and Dispatch, but with
+// The shell of a simulated client. It does what Sources/Redlock/Driver does with sockets and Dispatch, but with
 // simulated connections and virtual time. Events go in, directives come out, and one timer is set for the engine's next
 // deadline.
 
@@ -40,7 +40,9 @@ extension Clients {
             endWithoutProgress("in client \(client), it does not hold that \(invariant.rawValue)", &timeline)
         }
         if isTurnRecorded { timeline.record(.turnEnded(client)) }
-        setTimer(client, &timeline)
+        guard processes[client].votes == (0, true) else { return setTimer(client, &timeline) }
+        processes[client].votes.areAwaited = false
+        feed(.votesEnded, to: client, &network, &timeline)
     }
 
     private mutating func carryOut(
@@ -50,7 +52,8 @@ extension Clients {
         case .connect(let node, let connection): dial(client, node, connection, for: .commands, &network, &timeline)
         // The worst case: everything that was sent had left the client's machine, and arrives.
         case .disconnect(let node, _, _): hangUp(client, node, &network, &timeline)
-        case .broadcast(let command, let targets, _, _):
+        case .broadcast(let command, let targets, _, let awaiting):
+            processes[client].votes.inFlight += awaiting.count
             if case .raise = command.verb {
                 timeline.outcome.raises += 1
                 timeline.mark(.fencingTokenRaised)
@@ -66,7 +69,8 @@ extension Clients {
         case .unsubscribe(let key, let node): subscribe(false, key, client, node, &network, &timeline)
         case .send(let command, let node):
             send(command, from: client, to: node, attempt: attempt(of: command, client, &timeline), &network, &timeline)
-        case .endParts: break
+        case .endParts(let parts): processes[client].votes.inFlight -= parts.count
+        case .awaitVotes: processes[client].votes.areAwaited = true
         case .report(let report):
             record(report, client, &timeline)
             trace(report, client, &timeline)

@@ -101,7 +101,7 @@ extension Clients {
         workers[worker].isInDoubt = false
         workers[worker].hasBegun = false
         workers[worker].hasWorked = false
-        if request.mode == .once { chooseSlot(worker, &timeline) }
+        if request.mode == .once { chooseRun(worker, &timeline) }
         timeline.record(
             .asked(
                 caller: worker,
@@ -175,7 +175,8 @@ extension Clients {
             return usual
         }
         let longest = options.ttl(of: workers[worker].client)
-        return workers[worker].random.within(min(max(longest / 4, SimulationOptions.milliseconds(5)), longest)...longest)
+        return workers[worker].random.within(
+            min(max(longest / 4, SimulationOptions.milliseconds(5)), longest)...longest)
     }
 
     mutating func extend(_ worker: Int, ttl: Int64, _ network: inout Network, _ timeline: inout Timeline) {

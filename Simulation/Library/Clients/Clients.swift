@@ -88,14 +88,16 @@ struct Clients {
         parameters.maximumTTL = Nanoseconds(
             parameters.quarantines ? options.quarantineLength(of: client) : options.maximumTTL(of: client))
         if options.inFlightLimit > 0 {
-            parameters.inFlightLimit = options.inFlightLimit...options.inFlightLimit * Limits.inFlightLimit.upperBound / Limits.inFlightLimit.lowerBound
+            parameters.inFlightLimit =
+                options.inFlightLimit...options.inFlightLimit * Limits.inFlightLimit.upperBound
+                / Limits.inFlightLimit.lowerBound
         }
         // Reports cost time. Every eighth seed has them, for the checker of their durations.
         parameters.reports = isTracing || schedule.seed.isMultiple(of: 8)
-        parameters.watchesClocks = options.guardsClocks
+        parameters.watchesClocks = options.watchesClocks
         parameters.retryJitter = Nanoseconds(options.retryJitter)
         parameters.fallbackDelay = Nanoseconds(options.fallbackDelay(of: client))
-        return Engine(parameters, defect: mutant?.defect)
+        return Engine(parameters)
     }
 
     /// Records the initial state, and starts all processes.

@@ -39,6 +39,7 @@ extension Directive {
         case .unsubscribe(_, let node): "unsubscribe at node \(node)"
         case .endParts(let votes): "\(votes.count) votes are over"
         case .answer(let answer): "answer: \(answer.name)"
+        case .awaitVotes: "await the votes"
         case .report: "report"
         case .closed: "closed"
         }

@@ -20,6 +20,8 @@ struct SimulatedClient {
     var timerNumber: UInt32 = 0
     /// Watches the current engine.
     var progress = ProgressWatch()
+    /// What the driver's Dispatch group counts, and whether the shutdown waits for it.
+    var votes = (inFlight: 0, areAwaited: false)
     /// The run's node numbers, in the order of the client's own list.
     var view: [Int]
     var engine: Engine
@@ -34,7 +36,7 @@ struct SimulatedClient {
     var wallIsBehind: Int64 = 0
     /// The reading of its boot clock at the last call of its engine; nil before the first call.
     var lastTurn: Instant?
-    /// The lock that its operator has looked at: the resource, and the holder's token.
+    /// The lock that its operator has looked at: the resource, and the holder's owner ID.
     var seen: (resource: Int, ownerID: OwnerID)?
     /// Whether one of its clocks was changed since the last call.
     var hasOtherClocks = false

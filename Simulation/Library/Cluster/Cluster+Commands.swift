@@ -64,8 +64,7 @@ extension Cluster {
         let node = network.connections[index].node
         guard !nodes[node].stored.published.isEmpty else { return }
         defer { nodes[node].stored.forgetMessages() }
-        guard network.connections[index].client >= options.foreignClients, !nodes[node].stored.defects.tellsNobody
-        else { return }
+        guard network.connections[index].client >= options.foreignClients else { return }
         for (resource, message) in nodes[node].stored.published {
             guard let delay = noticeDelay(message, on: node) else { continue }
             for subscriber in subscribers(to: resource, on: node, &network)
@@ -121,8 +120,7 @@ extension Cluster {
             case (.extend, .missing), (.extend, .refused), (.raise, .missing), (.raise, .refused): return .missing
             default: return .none
             }
-        case .set(let over): return .set(over: over?.attempt)
-        case .created: return .created
+        case .set(let over): return command.isExtension ? .created : .set(over: over?.attempt)
         case .raised(let entry): return .raised(of: entry.attempt)
         case .numbered(let owner): return .numbered(owner: owner?.attempt)
         case .deleted(let entry): return .deleted(of: entry.attempt)

@@ -19,7 +19,7 @@ struct Cluster: Sendable {
     var deposed: [SimulatedNode?]
     let options: SimulationOptions
 
-    init(_ schedule: Schedule, _ mutant: Mutant?) {
+    init(_ schedule: Schedule) {
         options = schedule.options
         deposed = Array(repeating: nil, count: options.nodes)
         let keepsJournal =
@@ -39,7 +39,6 @@ struct Cluster: Sendable {
             node.persistence = node.store == .redis ? options.persistence : .aofAlways
             (node.stored.hasScripts, node.stored.hasQueues) = (node.store == .redis, node.store == .redis)
             node.memoryRandom = Randomness(seed: schedule.seed, .node, index)
-            node.stored.defects = mutant?.defects ?? node.stored.defects
             nodes.append(node)
         }
     }
@@ -56,7 +55,7 @@ struct Cluster: Sendable {
         timeline.record(.nodeServes(node, run: nodes[node].name(as: node), startReading: nodes[node].startReading))
     }
 
-    /// The token that most nodes have for a resource, which is what an operator sees; nil if no node has a key.
+    /// The owner ID that most nodes have for a resource, which is what an operator sees; nil if no node has a key.
     func owner(of resource: Int, at time: Int64) -> OwnerID? {
         let ownerIDs = nodes.compactMap { $0.stored.live(resource, at: $0.clock.reading(at: time))?.ownerID }
         return ownerIDs.max { one, other in ownerIDs.count { $0 == one } < ownerIDs.count { $0 == other } }

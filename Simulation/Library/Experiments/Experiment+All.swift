@@ -12,7 +12,7 @@ extension SimulationOptions {
     init(hardLife: Void) {
         self.init()
         quarantine = 0
-        guardsClocks = false
+        watchesClocks = false
         autoRenewing = 1_000
         cancelled = 0
         hold = Self.milliseconds(3_000)
@@ -28,11 +28,11 @@ extension SimulationOptions {
 extension Experiment.Series {
     static let plain = Self("plain")
     static let quarantine = Self("quarantine") { $0.quarantine = -1_000 }
-    static let clockGuard = Self("clock guard") { $0.guardsClocks = true }
+    static let clockWatch = Self("clock watch") { $0.watchesClocks = true }
     static let fencing = Self("fencing") { $0.fencedClients = $0.clients }
     static let everything = Self("all three") {
         $0.quarantine = -1_000
-        $0.guardsClocks = true
+        $0.watchesClocks = true
         $0.fencedClients = $0.clients
     }
 }

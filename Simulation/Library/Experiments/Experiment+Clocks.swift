@@ -11,7 +11,7 @@ extension Experiment {
             Point("200 ms", 200), Point("500 ms", 500), Point("1 s", 1_000), Point("2 s", 2_000),
             Point("1 h", 3_600_000),
         ],
-        series: [.plain, .clockGuard, .fencing, .everything], measure: .safety
+        series: [.plain, .clockWatch, .fencing, .everything], measure: .safety
     ) { schedule, amount, random in
         schedule.cutNodesOff(&random)
         schedule.setClocks(by: SimulationOptions.milliseconds(amount), &random)
@@ -29,7 +29,7 @@ extension Experiment {
             Point("20 %", 200), Point("50 %", 500),
         ],
         series: [
-            .plain, Series("no loss margin") { $0.lossMargin = 0 }, .clockGuard, .fencing,
+            .plain, Series("no loss margin") { $0.lossMargin = 0 }, .clockWatch, .fencing,
             Series("renewed") { $0.autoRenewing = 1_000 },
         ], measure: .safety,
         simulation: { simulation, amount in

@@ -27,7 +27,7 @@ extension Experiment {
         points: [
             Point("500 ms", 500), Point("1 s", 1_000), Point("2 s", 2_000), Point("5 s", 5_000), Point("10 s", 10_000),
         ],
-        series: [.plain, .quarantine, .clockGuard, .fencing, .everything], measure: .safety,
+        series: [.plain, .quarantine, .clockWatch, .fencing, .everything], measure: .safety,
         simulation: { simulation, amount in
             simulation.ttl = SimulationOptions.milliseconds(amount)
             simulation.persistence = .none

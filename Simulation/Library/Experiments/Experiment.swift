@@ -44,8 +44,6 @@ package struct Experiment: Sendable {
     package let points: [Point]
     package let series: [Series]
     package let measure: Measure
-    /// The page in docs that has its results.
-    package var page = "experiments.md"
     /// Configures the run for an amount.
     var simulation: @Sendable (inout SimulationOptions, Int64) -> Void = { _, _ in }
     /// Adds the faults for an amount.

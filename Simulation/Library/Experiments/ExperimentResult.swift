@@ -31,8 +31,8 @@ package struct ExperimentResult: Sendable {
     }
 
     /// Runs that broke a promise without a broken assumption, and their places.
-    package var violated: [(index: String, failure: Tally.Failure)] {
-        var all: [(index: String, failure: Tally.Failure)] = []
+    package var violated: [(cell: String, failure: Tally.Failure)] {
+        var all: [(cell: String, failure: Tally.Failure)] = []
         for (point, row) in zip(experiment.points, cells) {
             for (series, cell) in zip(experiment.series, row) {
                 all += cell.violated.sorted { $0.schedule.seed < $1.schedule.seed }

@@ -24,7 +24,7 @@ package struct HistoryRecord: Sendable {
         // MARK: Requests and answers of callers
 
         indirect case asked(caller: Int, Request)
-        /// `attempt` is -1 if the wire does not show whose token it is. `validUntil` is on the client's clock.
+        /// `attempt` is -1 if the wire does not show whose owner ID it is. `validUntil` is on the client's clock.
         /// `attempts` is the number that the caller got with its answer.
         case granted(
             caller: Int, resource: Int, attempt: Int32, validUntil: Instant, fencingToken: Int64?, attempts: Int)
@@ -65,7 +65,7 @@ package struct HistoryRecord: Sendable {
 
         // MARK: Messages on the wire
 
-        /// A token was sent for the first time.
+        /// An owner ID was sent for the first time.
         case attempt(Int32, client: Int, resource: Int, ttl: Int64)
         case sent(Command.Operation, attempt: Int32, client: Int, node: Int)
         /// A node executed a command. `key` is the state of the resource's key afterwards; `connection` is a number
@@ -144,8 +144,8 @@ package struct HistoryRecord: Sendable {
 
     /// A step of work that is done once, or that has a minimum hold.
     package enum WorkStep: Sendable {
-        /// The slot is due this long after the start, in nanoseconds; negative for a late start.
-        case choseSlot(lead: Int64)
+        /// The run is due this long after the start, in nanoseconds; negative for a late start.
+        case choseRun(lead: Int64)
         case began
         case ended(WorkEnd)
         /// The caller was told that too few nodes remember its work.
@@ -186,7 +186,7 @@ package struct HistoryRecord: Sendable {
 
     /// The key of a resource on a node.
     package struct Key: Hashable, Sendable {
-        /// The attempt whose token it is.
+        /// The attempt whose owner ID it is.
         package var attempt: Int32
         /// In milliseconds on the node's wall clock; the key is gone when the clock reads more. ``unknown`` if it was
         /// not read.

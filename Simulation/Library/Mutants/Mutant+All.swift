@@ -1,8 +1,7 @@
 import RedlockCore
-internal import RedlockNodeModel
 
 extension Mutant {
-    /// All mutants. Each call makes new counters, so that parallel runs do not disturb each other.
+
     package static var all: [Mutant] {
         rulesMutants + repairMutants + nodeMutants + clockMutants + fencingMutants + rolloutMutants + useMutants
             + loadMutants
@@ -13,7 +12,7 @@ extension Mutant {
     /// The names that a schedule may have.
     static var names: [String] { known.map(\.name) }
 
-    private static var known: [Mutant] { all + variants + [canary] }
+    private static var known: [Mutant] { all + [canary] }
 
     /// Fails in every run.
     package static var canary: Mutant {
@@ -22,96 +21,96 @@ extension Mutant {
         return mutant
     }
 
-    /// A mutant whose engine lacks one of its safeguards. Its name is that of the defect.
-    static func without(
-        _ defect: Defect, _ summary: String, killedBy oracles: [Oracle],
+    /// A mutant that changes the code of the library. Its patches are in ``Patch/path``.
+    static func patched(
+        _ name: String, _ summary: String, killedBy oracles: [Oracle],
         workload: @escaping @Sendable (inout Schedule) -> Void = { _ in }
     ) -> Mutant {
-        var mutant = Mutant(defect.rawValue, summary, killedBy: oracles)
-        mutant.defect = defect
-        mutant.workload = workload
+        var mutant = Mutant(name, summary, killedBy: oracles)
+        (mutant.isPatch, mutant.workload) = (true, workload)
         return mutant
     }
 
     private static var rulesMutants: [Mutant] {
         [
-            without(
-                .majorityOfUnion, "while the list of nodes changes, more than half of all nodes count as a quorum",
+            patched(
+                "majority-of-union", "while the list of nodes changes, more than half of all nodes count as a quorum",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.changeNodes() }),
-            without(
-                .quorumHalf, "half of the nodes count as a quorum", killedBy: [.quorumMargin, .overlap]),
-            without(
-                .validityIgnoresElapsed, "the duration of the acquire is not subtracted from the validity",
+            patched(
+                "quorum-half", "half of the nodes count as a quorum", killedBy: [.quorumMargin, .overlap]),
+            patched(
+                "validity-ignores-elapsed", "the duration of the acquire is not subtracted from the validity",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
-            without(
-                .startAfterReplies, "the start time is read after three quarters of the replies",
+            patched(
+                "start-after-replies", "the start time is read after three quarters of the replies",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
-            without(
-                .startALittleLate, "the start time is read after an eighth of the time until the replies",
+            patched(
+                "start-a-little-late", "the start time is read after an eighth of the time until the replies",
                 killedBy: [.quorumMargin, .overlap], workload: { $0.slowReplies() }),
-            without(
-                .noDrift, "clock drift is ignored", killedBy: [.quorumMargin, .overlap],
+            patched(
+                "no-drift", "clock drift is ignored", killedBy: [.quorumMargin, .overlap],
                 workload: { $0.spreadClocks() }),
-            without(
-                .oneToken, "one token for all attempts of a request", killedBy: [.tokenReuse]),
-            without(
-                .extensionWithoutQuorum, "one vote is enough for an extension", killedBy: [.quorumMargin, .overlap],
-                // The guard is off because it ends a lease whose key is gone from a needed node, even after such an
+            patched(
+                "one-owner-id", "one owner ID for all attempts of a request", killedBy: [.ownerIDReuse]),
+            patched(
+                "extension-without-quorum", "one vote is enough for an extension", killedBy: [.quorumMargin, .overlap],
+                // The clock watch is off because it ends a lease whose key is gone from a needed node, even after such an
                 // extension.
                 workload: {
                     $0.cutHoldersOff()
-                    $0.options.guardsClocks = false
+                    $0.options.watchesClocks = false
                 }),
-            without(
-                .noReleaseOnFailure, "a failed attempt sends no releases", killedBy: [.orphanKey, .liveness]),
-            without(
-                .releaseWhereGranted, "only nodes that granted get a release", killedBy: [.orphanKey]),
-            without(
-                .noJitter, "the pause between attempts is not random", killedBy: [.livelock],
+            patched(
+                "no-release-on-failure", "a failed attempt sends no releases", killedBy: [.orphanKey, .liveness]),
+            patched(
+                "release-where-granted", "only nodes that granted get a release", killedBy: [.orphanKey]),
+            patched(
+                "no-jitter", "the pause between attempts is not random", killedBy: [.livelock],
                 workload: {
                     // A wait queue would break the tie.
                     $0.options.stores = [.postgresql]
                     $0.splitVotes()
                 }),
-            without(
-                .lapsedLeaseExtended, "an expired lease can be extended", killedBy: [.resurrection],
+            patched(
+                "lapsed-lease-extended", "an expired lease can be extended", killedBy: [.resurrection],
                 workload: { $0.pauseHolders() }),
-            without(
-                .clockWatchOff, "clock jumps are not noticed", killedBy: [.clockGuard], workload: { $0.jumpMajorities() }),
-            without(
-                .lostKeyIgnored, "a key that is missing too early does not count as a clock jump",
-                killedBy: [.clockGuard], workload: { $0.strobeBetweenLooks() }),
-            without(
-                .jumpSparesVotes,
+            patched(
+                "clock-watch-off", "clock jumps are not noticed", killedBy: [.clockWatch],
+                workload: { $0.jumpMajorities() }),
+            patched(
+                "lost-key-ignored", "a key that is missing too early does not count as a clock jump",
+                killedBy: [.clockWatch], workload: { $0.strobeBetweenLooks() }),
+            patched(
+                "jump-spares-votes",
                 "the vote of a node still counts after its clock jump was detected during the attempt",
-                killedBy: [.clockGuard], workload: { $0.jumpWhileAcquiring() }),
-            without(
-                .missingStillGuards, "a node that reported a missing key still counts as a guard",
-                killedBy: [.clockGuard],
+                killedBy: [.clockWatch], workload: { $0.jumpWhileAcquiring() }),
+            patched(
+                "missing-still-confirmed", "a node that reported a missing key still counts as confirmed",
+                killedBy: [.clockWatch],
                 workload: { $0.strobeTheOnlyNodeInReach() }),
         ] + waitingMutants + quarantineMutants
     }
 
     private static var waitingMutants: [Mutant] {
         [
-            without(
-                .noCheckAfterSubscribing, "a release between the refusal and the subscription is missed",
+            patched(
+                "no-check-after-subscribing", "a release between the refusal and the subscription is missed",
                 killedBy: [.lostWakeUp, .liveness], workload: { $0.waitInPeace() }),
-            without(
-                .noFallback, "a waiter without messages never tries again", killedBy: [.lostWakeUp, .liveness],
+            patched(
+                "no-fallback", "a waiter without messages never tries again", killedBy: [.lostWakeUp, .liveness],
                 workload: { $0.waitForForeigners() }),
-            without(
-                .fallbackPolls, "a waiter without messages tries every 5 ms", killedBy: [.polling],
+            patched(
+                "fallback-polls", "a waiter without messages tries every 5 ms", killedBy: [.polling],
                 workload: { $0.waitInPeace() }),
-            without(
-                .lastComeFirstServed, "within a process, the newest request is served first", killedBy: [.order],
+            patched(
+                "last-come-first-served", "within a process, the newest request is served first", killedBy: [.order],
                 workload: { $0.options.workersPerClient = 4 }),
-            without(
-                .overdueWaitersStay,
+            patched(
+                "overdue-waiters-stay",
                 "a queued request that times out during another request's attempt gets no answer",
                 killedBy: [.answers], workload: { $0.options.workersPerClient = 4 }),
-            without(
-                .splitCountsAsHeld, "split votes count as a holder", killedBy: [.winner],
+            patched(
+                "split-counts-as-held", "split votes count as a holder", killedBy: [.winner],
                 workload: {
                     $0.splitVotes(); ($0.options.wait, $0.options.nodes) = (0, 3)
                     ($0.options.clients, $0.options.twoSites, $0.options.jitter) = (4, false, $0.options.delay)
@@ -119,33 +118,20 @@ extension Mutant {
         ]
     }
 
-    static func onNode(
-        _ name: String, _ summary: String, killedBy oracles: [Oracle],
-        workload: @escaping @Sendable (inout Schedule) -> Void = { _ in }, _ change: (inout StoredKeys.Defects) -> Void
-    ) -> Mutant {
-        var mutant = Mutant(name, summary, killedBy: oracles)
-        mutant.workload = workload
-        change(&mutant.defects)
-        return mutant
-    }
-
     private static var nodeMutants: [Mutant] {
         [
-            onNode(
-                "delete-without-check", "a release deletes the key whatever its token is", killedBy: [.ownership],
-                { $0.deletesWithoutCheck = true }),
-            onNode(
-                "set-without-nx", "an acquire overwrites another client's key", killedBy: [.ownership, .overlap],
-                { $0.setsOverOthers = true }),
-            onNode(
-                "extend-without-check", "an extension raises the expiry whatever the token is",
-                killedBy: [.ownership], { $0.raisesWithoutCheck = true }),
-            onNode(
-                "extend-sets-missing", "an extension sets a missing key", killedBy: [.ownership],
-                { $0.setsOnExtension = true }),
-            onNode(
+            patched(
+                "delete-without-check", "a release deletes the key whatever its owner ID is", killedBy: [.ownership]),
+            patched(
+                "set-without-nx", "an acquire overwrites another client's key", killedBy: [.ownership, .overlap]),
+            patched(
+                "extend-without-check", "an extension raises the expiry whatever the owner ID is",
+                killedBy: [.ownership]),
+            patched(
+                "extend-sets-missing", "an extension sets a missing key", killedBy: [.ownership]),
+            patched(
                 "release-tells-nobody", "a release deletes the key and publishes nothing", killedBy: [.lostWakeUp],
-                workload: { $0.waitInPeace() }, { $0.tellsNobody = true }),
+                workload: { $0.waitInPeace() }),
         ]
     }
 
@@ -178,7 +164,7 @@ extension Mutant {
         blind.workload = { $0.pauseHolders(.clientSuspend) }
         var withoutWall = Mutant(
             "client-gain-ignored", "a gain of the wall clock on the boot clock is ignored",
-            killedBy: [.clockGuard])
+            killedBy: [.clockWatch])
         withoutWall.clock = .withoutWall
         withoutWall.workload = { $0.stopHolders() }
         var endless = Mutant(

@@ -6,44 +6,44 @@ extension Mutant {
     static var quarantineMutants: [Mutant] {
         let twoHolders: [Oracle] = [.quorumMargin, .overlap]
         return [
-            without(
-                .quarantineOff, "a node that may have lost locks grants at once", killedBy: twoHolders,
+            patched(
+                "quarantine-off", "a node that may have lost locks grants at once", killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeKill) }),
-            without(
-                .quarantineTooShort, "the quarantine lasts for half of the maximum TTL", killedBy: twoHolders,
+            patched(
+                "quarantine-too-short", "the quarantine lasts for half of the maximum TTL", killedBy: twoHolders,
                 workload: { $0.cutHolderOff(after: .nodeKill) }),
-            without(
-                .quarantineOmitsConfirmation, "the quarantine does not cover the last renewals of a deposed primary",
+            patched(
+                "quarantine-omits-confirmation", "the quarantine does not cover the last renewals of a deposed primary",
                 killedBy: twoHolders, workload: { $0.deposeUnnoticed() }),
-            without(
-                .serversForgotten, "a client believes an uptime although it has used another server since",
+            patched(
+                "servers-forgotten", "a client believes an uptime although it has used another server since",
                 killedBy: twoHolders, workload: { $0.restartWithClockAhead() }),
-            without(
-                .promotionBelieved, "a new client takes a promoted replica for an old server", killedBy: twoHolders,
+            patched(
+                "promotion-believed", "a new client takes a promoted replica for an old server", killedBy: twoHolders,
                 workload: { $0.cutHolderOff(after: .nodeFailover, newRival: true) }),
-            without(
-                .recordNotShared, "each process begins a quarantine of its own", killedBy: [.recovery, .liveness],
+            patched(
+                "record-not-shared", "each process begins a quarantine of its own", killedBy: [.recovery, .liveness],
                 workload: { $0.failOverUnderFleet() }),
-            without(
-                .lostRecordIgnored, "a record that is gone begins no quarantine", killedBy: [.quarantine],
+            patched(
+                "lost-record-ignored", "a record that is gone begins no quarantine", killedBy: [.quarantine],
                 workload: { $0.flushBetweenLocks() }),
-            without(
-                .recordedTTLIgnored, "a client ignores the larger maximum TTL of others", killedBy: twoHolders,
+            patched(
+                "recorded-ttl-ignored", "a client ignores the larger maximum TTL of others", killedBy: twoHolders,
                 workload: { $0.disagreeOnMaximumTTL() }),
-            without(
-                .withoutConfirmation, "an open connection counts for ever", killedBy: twoHolders,
+            patched(
+                "without-confirmation", "an open connection counts for ever", killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeDeposed) }),
-            without(
-                .renewalsQuarantined, "renewals do not count in a quarantine", killedBy: [.retention],
+            patched(
+                "renewals-quarantined", "renewals do not count in a quarantine", killedBy: [.retention],
                 workload: { $0.repeatFault(.nodeKill) }),
-            without(
-                .withoutReclaim, "a holder does not set a lost key again", killedBy: [.retention],
+            patched(
+                "without-reclaim", "a holder does not set a lost key again", killedBy: [.retention],
                 workload: { $0.repeatFault(.nodeKill) }),
-            without(
-                .reclaimAnywhere, "a holder reclaims on a node that never had its key", killedBy: twoHolders,
+            patched(
+                "reclaim-anywhere", "a holder reclaims on a node that never had its key", killedBy: twoHolders,
                 workload: { $0.restartTheNodeOfARival() }),
-            without(
-                .reclaimWithoutLoss, "a holder reclaims a key that an operator has deleted", killedBy: [.repair],
+            patched(
+                "reclaim-without-loss", "a holder reclaims a key that an operator has deleted", killedBy: [.repair],
                 workload: { $0.breakLock(inQuarantine: false) }),
         ]
     }
@@ -107,10 +107,10 @@ extension Schedule {
         acquire(1, at: sometime + 100, wait: 15_000)
     }
 
-    /// Gives the only node a restart, and an uptime of an hour. The clock guard would notice that too.
+    /// Gives the only node a restart, and an uptime of an hour. The clock watch would notice that too.
     mutating func restartWithClockAhead() {
         cutHolderOff(after: .nodeKill)
-        options.guardsClocks = false
+        options.watchesClocks = false
         fault(.nodeClockJump, at: 500.001, nodes: [0], amount: 3_600_000)
     }
 
@@ -145,7 +145,7 @@ extension Schedule {
         (options.nodeTimeout, options.connectTimeout) = (
             SimulationOptions.milliseconds(5_000), SimulationOptions.milliseconds(5_000)
         )
-        options.guardsClocks = false
+        options.watchesClocks = false
         fault(.nodeErrors, at: 0, nodes: [2], for: 2_000, text: Self.errors[0])
         acquire(0, at: 100)
         fault(.nodePause, at: 2_900, nodes: [1], for: 3_300)

@@ -1,110 +1,111 @@
 import RedlockCore
-internal import RedlockNodeModel
 
-// Defects of locks that are more than one holder at a time.
+// Mutants of locks that are more than one holder at a time.
 
 extension Mutant {
     static var useMutants: [Mutant] {
         [
-            without(
-                .minimumHoldIgnored, "a release deletes the keys though the minimum hold is not over",
+            patched(
+                "minimum-hold-ignored", "a release deletes the keys though the minimum hold is not over",
                 killedBy: [.minimumHold], workload: { $0.use(as: .kept) }),
-            without(
-                .completionRecordWithoutQuorum, "one node that remembers the work is enough", killedBy: [.once],
+            patched(
+                "completion-record-without-quorum", "one node that remembers the work is enough", killedBy: [.once],
                 workload: {
                     $0.use(as: .kept)
                     $0.cutHoldersOff()
                 }),
-            without(
-                .completionRecordLivesForTTL, "nodes remember the work for a ttl only", killedBy: [.once],
+            patched(
+                "completion-record-lives-for-ttl", "nodes remember the work for a ttl only", killedBy: [.once],
                 workload: { $0.use(as: .kept) }),
-            without(
-                .minimumHoldWithoutWork, "a holder that is stopped with its grant leaves the minimum hold",
+            patched(
+                "minimum-hold-without-work", "a holder that is stopped with its grant leaves the minimum hold",
                 killedBy: [.work],
                 workload: { $0.use(as: .kept) }),
-            without(
-                .interruptedIsDone, "work that stops half-way, because it is asked to, counts as done",
+            patched(
+                "interrupted-is-done", "work that stops half-way, because it is asked to, counts as done",
                 killedBy: [.work],
                 workload: {
                     $0.use(as: .kept)
                     $0.cutHoldersOff()
                 }),
-            without(
-                .completionRecordSentOnce, "a completion record is given up if the nodes restart at the end of the work", killedBy: [.work],
+            patched(
+                "completion-record-sent-once",
+                "a completion record is given up if the nodes restart at the end of the work", killedBy: [.work],
                 workload: { $0.restartAllDuringJobs() }),
-            without(
-                .nearestSlot, "a late start takes the next slot", killedBy: [.work], workload: { $0.use(as: .kept) }),
-            onNode(
-                "marks-over-others", "a node marks work as done for a client that has lost the lock", killedBy: [.once],
+            patched(
+                "nearest-run", "a late start takes the next run", killedBy: [.work], workload: { $0.use(as: .kept) }),
+            patched(
+                "completes-for-others", "a node marks work as done for a client that has lost the lock",
+                killedBy: [.once],
                 workload: {
                     $0.use(as: .kept)
                     $0.pauseHolders()
-                }, { $0.marksOverOthers = true }),
-            onNode(
+                }),
+            patched(
                 "readers-ignore-writers", "a node lets a reader in beside a writer", killedBy: [.overlap],
-                workload: { $0.use(as: .shared) }, { $0.readersIgnoreWriters = true }),
-            onNode(
+                workload: { $0.use(as: .shared) }),
+            patched(
                 "writers-ignore-readers", "a node lets a writer in beside readers", killedBy: [.overlap],
-                workload: { $0.use(as: .shared) }, { $0.writersIgnoreReaders = true }),
-            onNode(
+                workload: { $0.use(as: .shared) }),
+            patched(
                 "waiting-writers-are-passed", "a node lets new readers in while a writer waits", killedBy: [.passing],
-                workload: { $0.readAllTheTime() }, { $0.readersPassWriters = true }),
-            without(
-                .orderOfLatestAttempt, "a request is ordered by its latest attempt, not by its arrival",
+                workload: { $0.readAllTheTime() }),
+            patched(
+                "order-of-latest-attempt", "a request is ordered by its latest attempt, not by its arrival",
                 killedBy: [.overtaking],
                 workload: { $0.waitInQueue(for: .plain) }),
-            without(
-                .entryOutlivesRequest, "a request that is cancelled keeps its entries in the queues", killedBy: [.idle],
+            patched(
+                "entry-outlives-request", "a request that is cancelled keeps its entries in the queues",
+                killedBy: [.idle],
                 workload: {
                     $0.waitInQueue(for: .plain)
                     $0.options.cancelled = 500
                 }),
-            onNode(
+            patched(
                 "no-queue", "a node keeps no wait queue", killedBy: [.overtaking],
-                workload: { $0.waitInQueue(for: .plain) },
-                { $0.keepsNoQueue = true }),
-            onNode(
+                workload: { $0.waitInQueue(for: .plain) }),
+            patched(
                 "nothing-is-reserved",
                 "a node leaves a free name to new clients, although a request for several is first",
-                killedBy: [.overtaking], workload: { $0.waitInQueue(for: .several) }, { $0.reservesNothing = true }),
-            onNode(
+                killedBy: [.overtaking], workload: { $0.waitInQueue(for: .several) }),
+            patched(
                 "next-reader-is-not-notified", "a node that lets a reader in does not notify the reader behind it",
-                killedBy: [.idle], workload: { $0.waitInQueue(for: .shared) }, { $0.notifiesNoReader = true }),
-            onNode(
+                killedBy: [.idle], workload: { $0.waitInQueue(for: .shared) }),
+            patched(
                 "permits-are-counted", "a node counts the holders of permits, and a quorum of any nodes will do",
-                killedBy: [.permits], workload: { $0.use(as: .permits) }, { $0.countsPermits = true }),
-            onNode(
+                killedBy: [.permits], workload: { $0.use(as: .permits) }),
+            patched(
                 "permits-are-random-keys", "each permit is a key of its own, which is always free",
                 killedBy: [.permits],
-                workload: { $0.use(as: .permits) }, { $0.permitsAreUnlimited = true }),
-            onNode(
-                "rows-share-one-expiry", "an extension keeps the rows of dead holders alive",
-                killedBy: [.liveness, .livelock], workload: { $0.abandonPermits() }, { $0.sharedHoldersShareExpiry = true }),
-            onNode(
+                workload: { $0.use(as: .permits) }),
+            patched(
+                "holders-share-one-expiry", "an extension keeps the entries of dead holders alive",
+                killedBy: [.liveness, .livelock], workload: { $0.abandonPermits() }),
+            patched(
                 "first-name-is-checked", "a node that is asked for several names looks only whether the first is free",
-                killedBy: [.overlap], workload: { $0.lockTogether() }, { $0.checksFirstName = true }),
-            onNode(
+                killedBy: [.overlap], workload: { $0.lockTogether() }),
+            patched(
                 "first-name-is-set", "a node that grants several names sets only the first",
                 killedBy: [.overlap, .allOrNone],
-                workload: { $0.lockTogether() }, { $0.setsFirstName = true }),
-            onNode(
+                workload: { $0.lockTogether() }),
+            patched(
                 "first-name-is-extended", "an extension of several names raises only the expiry of the first",
                 killedBy: [.overlap],
                 workload: {
                     $0.lockTogether()
                     $0.options.autoRenewing = 1_000
                     $0.options.hold = $0.options.ttl * 3
-                }, { $0.extendsFirstName = true }),
-            onNode(
-                "first-name-is-numbered", "a node compares and keeps the fencing number of the first name only",
+                }),
+            patched(
+                "first-name-is-numbered", "a node compares and keeps the fencing counter of the first name only",
                 killedBy: [.fencingOrder],
                 workload: {
                     $0.fence()
                     $0.lockTogether()
-                }, { $0.numbersFirstName = true }),
-            onNode(
+                }),
+            patched(
                 "free-names-are-kept", "a node that refuses several names sets those that are free",
-                killedBy: [.allOrNone], workload: { $0.lockTogether() }, { $0.keepsFreeNames = true }),
+                killedBy: [.allOrNone], workload: { $0.lockTogether() }),
         ]
     }
 }
@@ -141,11 +142,17 @@ extension Schedule {
         faults = []
         (options.clients, options.workersPerClient, options.foreignClients, options.maximumAttempts) = (6, 1, 0, 0)
         (options.delay, options.jitter) = (SimulationOptions.milliseconds(1), 0)
-        (options.ttl, options.nodeTimeout) = (SimulationOptions.milliseconds(5_000), SimulationOptions.milliseconds(1_000))
-        (options.retryDelay, options.retryJitter) = (SimulationOptions.milliseconds(20), SimulationOptions.milliseconds(20))
+        (options.ttl, options.nodeTimeout) = (
+            SimulationOptions.milliseconds(5_000), SimulationOptions.milliseconds(1_000)
+        )
+        (options.retryDelay, options.retryJitter) = (
+            SimulationOptions.milliseconds(20), SimulationOptions.milliseconds(20)
+        )
         (options.autoRenewing, options.maximumHolds, options.lossMargin) = (1_000, 0, -1_000)
         (options.hold, options.wait) = (SimulationOptions.milliseconds(2_000), SimulationOptions.milliseconds(60_000))
-        (options.fallbackDelay, options.think) = (SimulationOptions.milliseconds(3_000), SimulationOptions.milliseconds(2_000))
+        (options.fallbackDelay, options.think) = (
+            SimulationOptions.milliseconds(3_000), SimulationOptions.milliseconds(2_000)
+        )
         healAt = SimulationOptions.milliseconds(60_000)
         endAt = healAt
     }

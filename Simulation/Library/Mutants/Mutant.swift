@@ -1,5 +1,4 @@
 import RedlockCore
-internal import RedlockNodeModel
 
 /// A rule that is broken on purpose. A simulator that does not notice this would prove nothing.
 package struct Mutant: Sendable {
@@ -17,10 +16,8 @@ package struct Mutant: Sendable {
     package let summary: String
     /// The oracles that may notice the mutant. One is enough.
     package let oracles: [Oracle]
-    /// The safeguard that the engines lack.
-    var defect: Defect?
-    /// The deviations of the nodes from Redis.
-    var defects = StoredKeys.Defects()
+    /// Whether it changes the library. The others change what the simulator gives to the library.
+    package var isPatch = false
     var clock = ClockFault.none
     var isCanary = false
     /// Whether the protected resource does not compare fencing tokens.
@@ -39,5 +36,30 @@ package struct Mutant: Sendable {
         self.name = name
         self.summary = summary
         self.oracles = oracles
+    }
+}
+
+extension Mutant {
+    /// Whether this program was built against the patched copy of the library.
+    #if MUTANTS
+    package static let arePatchesCompiled = true
+    #else
+    package static let arePatchesCompiled = false
+    #endif
+
+    /// The file that the patched copy of the core gets in addition.
+    package static let switchSource = """
+        package enum ActiveMutant { @TaskLocal package static var name = "" }
+        package func isMutant(_ name: String) -> Bool { ActiveMutant.name == name }
+        """
+
+    /// Runs code of the library with the patches of a mutant switched on, for this thread only.
+    static func activating<Result>(_ mutant: Mutant?, _ body: () -> Result) -> Result {
+        guard let mutant, mutant.isPatch else { return body() }
+        #if MUTANTS
+        return ActiveMutant.$name.withValue(mutant.name, operation: body)
+        #else
+        preconditionFailure("\(mutant.name) needs the simulator that `redlock-sim mutants` builds")
+        #endif
     }
 }

@@ -8,7 +8,7 @@ extension Schedule {
     /// afterwards.
     mutating func stopHolders() {
         pauseHolders(.clientStop)
-        options.guardsClocks = true
+        options.watchesClocks = true
     }
 
     /// Lets holders extend, and reach only one node for one and a half TTLs.
@@ -175,7 +175,7 @@ extension Schedule {
     /// Sets the clocks of a majority at once, so that long leases are lost. There are no other faults.
     mutating func jumpMajorities() {
         var random = Randomness(seed: seed, .test)
-        options.guardsClocks = true
+        options.watchesClocks = true
         options.ttl = max(options.ttl, SimulationOptions.milliseconds(4_000))
         options.hold = options.ttl * 3
         faults = []
@@ -193,7 +193,7 @@ extension Schedule {
     /// Meanwhile holders of another resource read the clocks.
     mutating func jumpWhileAcquiring() {
         var random = Randomness(seed: seed, .test)
-        options.guardsClocks = true
+        options.watchesClocks = true
         options.nodes = max(options.nodes, 3)
         options.resources = 2
         options.workersPerClient = 4
@@ -232,7 +232,7 @@ extension Schedule {
     /// Sets a clock forward and back before a client reads it. Without this node there is no quorum.
     mutating func strobeBetweenLooks() {
         var random = Randomness(seed: seed, .test)
-        options.guardsClocks = true
+        options.watchesClocks = true
         options.nodes = max(options.nodes, 3)
         options.views = []
         options.ttl = max(options.ttl, SimulationOptions.milliseconds(6_000))

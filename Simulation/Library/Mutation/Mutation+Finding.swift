@@ -6,7 +6,7 @@ extension Mutation {
         let lines = SourceLine.lines(of: text)
         return lines.indices.flatMap { index -> [Mutation] in
             let line = lines[index]
-            guard !line.isPrecondition, !line.isAboutDefect else { return [] }
+            guard !line.isPrecondition else { return [] }
             var changes = operations(in: line) + constants(in: line) + conditions(in: line)
             if lines.indices.contains(index - 1), lines.indices.contains(index + 1),
                 isDroppable(line, after: lines[index - 1], before: lines[index + 1])
@@ -60,7 +60,7 @@ extension Mutation {
         }
     }
 
-    /// The conditions on the first line of an `if` or a `guard`. A guard that always fails would be noticed at once.
+    /// The conditions on the first line of an `if` or a `guard`. A confirmed node that always fails would be noticed at once.
     private static func conditions(in line: SourceLine) -> Found {
         guard let keyword = ["if ", "guard "].first(where: line.text.hasPrefix) else { return [] }
         let ends = line.outerRanges(of: keyword == "if " ? " {" : " else").prefix(1)

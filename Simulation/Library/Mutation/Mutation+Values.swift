@@ -17,7 +17,7 @@ extension Mutation {
         for (line, paths) in zip(lines, paths) {
             if line.declaration != declaration { (declaration, seen, aliases) = (line.declaration, [], []) }
             for path in paths where path.isRead {
-                if !line.isPrecondition, !line.isAboutDefect {
+                if !line.isPrecondition {
                     // A property that reads itself would never return.
                     let rivals = rivals(of: path, after: seen, variables, names).filter {
                         $0 != declaration && !line.text.contains("var \($0):") && !aliases.contains([$0, path.text])

@@ -13,8 +13,6 @@ struct SourceLine {
     private(set) var isContinued = false
     /// Whether it is part of a precondition. Those decide nothing, and have tests of their own.
     private(set) var isPrecondition = false
-    /// Whether it tests for a defect, or is a case of one. Such a line is there for the mutants.
-    private(set) var isAboutDefect = false
 
     static func lines(of text: String) -> [SourceLine] {
         var lines: [SourceLine] = []
@@ -25,10 +23,6 @@ struct SourceLine {
             declaration = line.declaredName ?? declaration
             (line.declaration, line.isContinued, line.isPrecondition) = (declaration, depth > 0, isPrecondition)
             depth += line.text.count { "([".contains($0) } - line.text.count { ")]".contains($0) }
-            line.isAboutDefect =
-                line.words.contains("defect")
-                || line.text.hasPrefix("case .")
-                    && lines.last { !$0.text.hasPrefix("case .") }?.text == "switch defect {"
             lines.append(line)
         }
         return lines

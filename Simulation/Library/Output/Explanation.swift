@@ -88,7 +88,7 @@ package enum Explanation {
     private static func turnedOff(_ schedule: Schedule) -> [String] {
         var words: [String] = []
         if schedule.options.quarantineLength == 0 { words.append("the quarantine") }
-        if !schedule.options.guardsClocks { words.append("the clock guard") }
+        if !schedule.options.watchesClocks { words.append("the clock watch") }
         if let mutant = schedule.mutant.flatMap(Mutant.named) { words.append("a rule (\(mutant.summary))") }
         return words
     }

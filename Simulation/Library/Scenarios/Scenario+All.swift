@@ -97,10 +97,10 @@ extension Scenario {
                 .inconclusive([.quorumMargin], .clockSteps), grants: 1, marks: [.lossByClockJump]
             ) { $0.jumpOfBareMajority() },
             Scenario(
-                "clock-jump-forward-unguarded", "the same without the clock guard",
+                "clock-jump-forward-unwatched", "the same without the clock watch",
                 .inconclusive([.overlap], .clockSteps), grants: 2
             ) {
-                $0.options.guardsClocks = false
+                $0.options.watchesClocks = false
                 $0.jumpOfBareMajority()
             },
             Scenario("clock-jump-forward-two-of-five", "two of five clocks jump; the other three hold", grants: 1) {
@@ -143,10 +143,10 @@ extension Scenario {
                 $0.driftBeyond()
             },
             Scenario(
-                "drift-beyond-unguarded", "the same without the clock guard",
+                "drift-beyond-unwatched", "the same without the clock watch",
                 .inconclusive(doubleGrant, .clockRates)
             ) {
-                $0.options.guardsClocks = false
+                $0.options.watchesClocks = false
                 $0.driftBeyond()
             },
             Scenario("client-wall-jump", "a holder's wall clock jumps back and forth; nothing depends on it", grants: 2)

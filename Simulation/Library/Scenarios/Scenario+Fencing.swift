@@ -92,7 +92,7 @@ extension Scenario {
             },
             Scenario(
                 "fencing-numbers-forgotten",
-                "old numbers are deleted, and the next client's clock is behind: the floor replaces the numbers",
+                "old numbers are deleted, and the next client's clock is behind: the low-water mark replaces the numbers",
                 grants: 2,
                 marks: [.fencingTokenRaised]
             ) {

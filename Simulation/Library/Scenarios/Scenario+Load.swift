@@ -50,20 +50,21 @@ extension Mutant {
         fromDecision.workload = { $0.become("slow-turns") }
         return [
             fromDecision,
-            without(
-                .noInFlightLimit, "every command is sent at once, however many wait for the nodes", killedBy: [.load],
+            patched(
+                "no-in-flight-limit", "every command is sent at once, however many wait for the nodes",
+                killedBy: [.load],
                 workload: { $0.become("burst") }),
-            without(
-                .noSpreading, "leases that were acquired together extend together", killedBy: [.load],
+            patched(
+                "no-spreading", "leases that were acquired together extend together", killedBy: [.load],
                 workload: { $0.become("many-leases") }),
-            without(
-                .acquiresFirst, "extensions wait behind acquires", killedBy: [.load],
+            patched(
+                "acquires-first", "extensions wait behind acquires", killedBy: [.load],
                 workload: { $0.become("extension-in-burst") }),
-            without(
-                .extensionsFirst, "acquires wait behind all extensions, also those that have time", killedBy: [.load],
+            patched(
+                "extensions-first", "acquires wait behind all extensions, also those that have time", killedBy: [.load],
                 workload: { $0.become("acquires-beside-leases") }),
-            without(
-                .extensionsNeverUrgent, "extensions take turns with acquires until their leases are lost",
+            patched(
+                "extensions-never-urgent", "extensions take turns with acquires until their leases are lost",
                 killedBy: [.load], workload: { $0.become("urgent-extensions") }),
         ]
     }
@@ -93,7 +94,7 @@ extension Schedule {
         // A lease is lost when it would be at risk by default: 0.9 s after its extension is due.
         options.lossMargin = options.ttl / 2
         // At this scale each extension would have a reading of the clock for itself.
-        options.guardsClocks = false
+        options.watchesClocks = false
         fault(.nodeSlow, at: start, nodes: Array(0..<options.nodes), for: time, amount: service)
     }
 

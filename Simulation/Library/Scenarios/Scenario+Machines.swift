@@ -101,17 +101,17 @@ extension Scenario {
                 stopped, grants: 2, marks: [.inDoubt, .writeRefusedByCheck]
             ) { $0.stopHolder() },
             Scenario(
-                "machine-stopped-unnoticed", "the same, but the wall clock is ignored", .violated(.clockGuard)
+                "machine-stopped-unnoticed", "the same, but the wall clock is ignored", .violated(.clockWatch)
             ) {
                 $0.mutant = "client-gain-ignored"
                 $0.stopHolder()
             },
             Scenario(
-                "machine-stopped-unguarded",
-                "the same without the clock guard: the late write reaches the resource",
+                "machine-stopped-unwatched",
+                "the same without the clock watch: the late write reaches the resource",
                 .inconclusive([.staleWrite], .bootClocks), grants: 2
             ) {
-                $0.options.guardsClocks = false
+                $0.options.watchesClocks = false
                 $0.stopHolder()
             },
             Scenario(

@@ -177,20 +177,11 @@ extension Scenario {
                 $0.fault(.nodeClockJump, at: 1_401, nodes: [0], amount: 3_600_000)
             },
             Scenario(
-                "quarantine-jumped-clock-believed", "the same, but the client trusts the uptime",
-                .violated(.overlap)
-            ) {
-                $0.mutant = "servers-forgotten"
-                $0.options.guardsClocks = false
-                $0.crashAmnesia()
-                $0.fault(.nodeClockJump, at: 1_401, nodes: [0], amount: 3_600_000)
-            },
-            Scenario(
                 "quarantine-jumped-clock-unseen", "the same, but the client has not met the node before",
                 .inconclusive(doubleGrant, .uptime), grants: 2,
                 simulatedOnly: "an outside observer cannot see which servers a client has met"
             ) {
-                $0.options.guardsClocks = false
+                $0.options.watchesClocks = false
                 $0.crashAmnesia()
                 $0.fault(.nodeClockJump, at: 1_401, nodes: [0], amount: 3_600_000)
                 $0.fault(.clientCrash, at: 1_410, clients: [1], for: 100)

@@ -15,15 +15,6 @@ extension Scenario {
                 $0.acquire(1, at: 450)
             },
             Scenario(
-                "paused-node-late-set-not-released", "the same, but only nodes that granted get a release",
-                .violated(.orphanKey)
-            ) {
-                $0.mutant = "release-where-granted"
-                $0.fault(.nodePause, at: 90, nodes: [0, 1, 2], for: 310)
-                $0.acquire(0, at: 100)
-                $0.acquire(1, at: 450)
-            },
-            Scenario(
                 "late-set-new-connection",
                 "a SET is delayed in an abandoned connection, and arrives after the release",
                 grants: 1, marks: [.setOnOldConnection]
@@ -102,13 +93,6 @@ extension Scenario {
                 "rolling-restart", "all nodes restart in turn without their keys, and the lease stays valid",
                 grants: 1, losses: 0, marks: [.extended, .repaired], seconds: 20
             ) { $0.rollingRestart() },
-            Scenario(
-                "rolling-restart-without-repair", "the same without repair: the third node ends the lease",
-                grants: 1, losses: 1, marks: [.extended, .atRisk, .lossTold], seconds: 20
-            ) {
-                $0.mutant = "without-repair"
-                $0.rollingRestart()
-            },
             Scenario(
                 "extension-restores-minority",
                 "two of five nodes lose all keys, and get the lock's key back",

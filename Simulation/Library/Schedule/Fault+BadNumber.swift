@@ -20,8 +20,8 @@ extension Fault {
         let number = numbers[node]
         let isUnchanged = number == amount || number > Limits.fencingProposal + Limits.fencingCountersMissed
         guard isUnchanged, !wasJustWritten else { return nil }
-        let spare = options.nodes - Rules().quorum(of: options.nodes)
-        let plausible = Rules().highestPlausible(among: numbers, spare: spare)
+        let spare = options.nodes - Rules.quorum(of: options.nodes)
+        let plausible = Rules.highestPlausible(among: numbers, spare: spare)
         return number > plausible ? plausible : nil
     }
 }

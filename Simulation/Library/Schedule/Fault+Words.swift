@@ -27,8 +27,8 @@ extension Fault {
         case .nodeDeposed:
             return "a replica that is \(size) behind takes the place of \(who), which answers on for \(time)"
         case .nodeBadNumber:
-            return "\(who) \(isAre) given the fencing number \(amount), and an operator comes after \(time)"
-        case .nodeForgetCounters: return "\(who) forgets fencing numbers that are older than \(size)"
+            return "\(who) \(isAre) given the fencing counter \(amount), and an operator comes after \(time)"
+        case .nodeForgetCounters: return "\(who) forgets fencing counters that are older than \(size)"
         case .nodeSettings: return "\(who) keeps keys as \(text) does, for \(time)"
         case .nodeReplica:
             return "a replica that is \(size) behind has the address of \(who), and is promoted after \(time)"

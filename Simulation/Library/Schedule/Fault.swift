@@ -71,7 +71,7 @@ package struct Fault: Hashable, Sendable {
         /// `amount` after the machine runs again.
         case clientStop = "client-stop"
         /// An operator looks who has the resource `amount`, and after `duration` takes the lock away from that holder by its
-        /// token, as `redlock break` does.
+        /// owner ID, as `redlock break` does.
         case clientBreak = "client-break"
         /// A replica that is `amount` behind takes the node's address. For `duration`, the old primary goes on answering the
         /// connections that it has.

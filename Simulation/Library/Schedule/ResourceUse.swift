@@ -23,8 +23,8 @@ extension SimulationOptions {
     /// The resource that stands for this one in what the checker is told. Of those that are locked together, it is the first.
     func checked(_ resource: Int) -> Int { use(of: resource) == .several ? together[0] : resource }
 
-    /// The time from one slot of a job to the next, in nanoseconds.
-    static let slotPeriod = milliseconds(3_600_000)
+    /// The time from one run of a job to the next, in nanoseconds.
+    static let runPeriod = milliseconds(3_600_000)
 
     /// For how long nodes remember in this run that work is done, and the longest minimum hold; in nanoseconds.
     var memory: Int64 { 2 * ttl }

@@ -10,7 +10,7 @@ extension Schedule {
         options = SimulationOptions(random: &random, profile)
         var fencing = Randomness(seed: seed, .fencing)
         options.drawFencing(&fencing)
-        options.drawGuards(seed)
+        options.drawSafeguards(seed)
         options.drawLimits(seed)
         options.drawClients(seed, profile)
         if profile == .rollout { options.drawRollout(seed) }
@@ -144,7 +144,8 @@ extension Schedule {
             // A jump back costs only availability; a jump forward breaks an assumption.
             return profile.breaksClocks && random.chance(perMille: 700) ? size : -min(size, options.ttl)
         case .clientClockJump:
-            let size = random.logarithmic(SimulationOptions.milliseconds(11)...SimulationOptions.milliseconds(300_000_000))
+            let size = random.logarithmic(
+                SimulationOptions.milliseconds(11)...SimulationOptions.milliseconds(300_000_000))
             return random.chance(perMille: 500) ? size : -size
         case .nodeClockRate, .clientClockRate:
             let beyond = profile.breaksClocks && random.chance(perMille: 300)
@@ -156,7 +157,9 @@ extension Schedule {
                 SimulationOptions.milliseconds(1_000)...options.ttl * 4 + SimulationOptions.milliseconds(1_000))
         case .clientStop:
             // The wall clock is corrected at once, a moment later, or not in this run.
-            return random.choose([0, 0, 0, SimulationOptions.milliseconds(random.within(1...2_000)), Self.neverPutRight])
+            return random.choose([
+                0, 0, 0, SimulationOptions.milliseconds(random.within(1...2_000)), Self.neverPutRight,
+            ])
         case .nodeFailover, .nodeReplica, .nodeRestore, .nodeDeposed:
             return random.logarithmic(SimulationOptions.milliseconds(1)...options.ttl * 2)
         case .nodeBadNumber: return random.choose(Self.badNumbers)
@@ -243,10 +246,10 @@ extension SimulationOptions {
     }
 
     /// Draws the safeguards against nodes that lose keys and clocks that jump. Usually they are on.
-    mutating func drawGuards(_ seed: UInt64) {
+    mutating func drawSafeguards(_ seed: UInt64) {
         var random = Randomness(seed: seed, .options, 1)
         quarantine = random.choose([-1_000, -1_000, -1_000, 0])
-        guardsClocks = random.chance(perMille: 750)
+        watchesClocks = random.chance(perMille: 750)
     }
 
     /// Draws the less usual parameters of requests. Half of the runs leave out each of them.
@@ -329,7 +332,8 @@ extension ClientSettings {
         func microseconds(_ nanoseconds: Int64) -> Int64 { nanoseconds / 1_000 * 1_000 }
         if random.chance(perMille: 500) { ttl = microseconds(random.within(shortest...simulation.ttl)) }
         if random.chance(perMille: 300) {
-            nodeTimeout = microseconds(random.within(min(capacity + 1_000_000, simulation.nodeTimeout)...simulation.nodeTimeout))
+            nodeTimeout = microseconds(
+                random.within(min(capacity + 1_000_000, simulation.nodeTimeout)...simulation.nodeTimeout))
         }
         if random.chance(perMille: 300) {
             fallbackDelay = microseconds(random.within(simulation.fallbackDelay / 4...simulation.fallbackDelay))

@@ -15,7 +15,7 @@ extension SimulationOptions {
             "foreign_clients": foreignClients == 0 ? nil : JSON(foreignClients),
             "drift_ppm": .number(driftPartsPerMillion),
             "loss_margin_us": lossMargin < 0 ? nil : time(lossMargin),
-            "quarantine_us": quarantine < 0 ? nil : time(quarantine), "clock_guard": .bool(guardsClocks),
+            "quarantine_us": quarantine < 0 ? nil : time(quarantine), "clock_watch": .bool(watchesClocks),
             "process_lifetime_us": processLifetime == 0 ? nil : time(processLifetime), "delay_us": time(delay),
             "jitter_us": time(jitter), "two_sites": .bool(twoSites), "self_extending_per_mille": .number(autoRenewing),
             "cancelled_per_mille": .number(cancelled), "hold_us": time(hold),
@@ -65,7 +65,7 @@ extension SimulationOptions {
         try set(&lossMargin, "loss_margin_us")
         try set(&quarantine, "quarantine_us")
         try set(&processLifetime, "process_lifetime_us", atLeast: Self.milliseconds(100))
-        guardsClocks = try record.optionalBool("clock_guard") ?? guardsClocks
+        watchesClocks = try record.optionalBool("clock_watch") ?? watchesClocks
         try set(&delay, "delay_us", atLeast: 1_000)
         try set(&jitter, "jitter_us")
         try set(&hold, "hold_us", atLeast: 1_000)
@@ -128,13 +128,14 @@ extension SimulationOptions {
     private static let keys = [
         "nodes", "clients", "workers_per_client", "resources", "stores", "persistence", "snapshot_period_us", "ttl_us",
         "node_timeout_us", "connect_timeout_us", "retry_delay_us", "retry_jitter_us", "fallback_delay_us",
-        "foreign_clients", "drift_ppm", "loss_margin_us", "quarantine_us", "clock_guard",
+        "foreign_clients", "drift_ppm", "loss_margin_us", "quarantine_us", "clock_watch",
         "process_lifetime_us", "delay_us", "jitter_us",
         "two_sites", "self_extending_per_mille", "cancelled_per_mille", "hold_us", "check_to_write_us",
         "visits_first", "think_us", "wait_us",
         "node_rates_ppb", "client_rates_ppb", "fenced_clients", "late_writes_per_mille", "wall_skew_us", "views",
         "rollout", "client_settings", "log_time_us", "maximum_hold_per_mille", "maximum_attempts_per_mille",
-        "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_lines", "in_flight_limit", "has_capacity",
+        "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_lines", "in_flight_limit",
+        "has_capacity",
         "scripted", "write_delay_us",
     ]
 }

@@ -59,7 +59,7 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How long the first writing of a log takes after it is switched on at run time.
     package var logTime: Int64 = 0
     /// Whether clients watch the nodes' wall clocks.
-    package var guardsClocks = true
+    package var watchesClocks = true
 
     /// The shortest delay, one way. Each link has a base delay between this and twice this.
     package var delay = milliseconds(1) / 2

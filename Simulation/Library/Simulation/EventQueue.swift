@@ -20,7 +20,7 @@ struct EventQueue: Sendable {
         case beliefEnd
         /// Checks whether an attempt that is over left keys behind; an attempt.
         case orphanCheck
-        case guardCheck
+        case clockCheck
         case faultBegin
         case faultEnd
         /// A node's clock jumps forward and back.

@@ -23,16 +23,16 @@ package struct Simulation {
     var stepLimit: Int
 
     package init(
-        _ schedule: Schedule, tracing: Bool = false,  stopsAtViolation: Bool = true
+        _ schedule: Schedule, tracing: Bool = false, stopsAtViolation: Bool = true
     ) {
         self.schedule = schedule
         self.stopsAtViolation = stopsAtViolation
         stepLimit = schedule.stepLimit
         let mutant = schedule.mutant.flatMap(Mutant.named)
         timeline = Timeline(Checker(schedule, tracing: tracing), tracing: tracing)
-        clients = Clients(schedule, mutant, tracing: tracing)
+        clients = Mutant.activating(mutant) { Clients(schedule, mutant, tracing: tracing) }
         network = Network(schedule.options, seed: schedule.seed)
-        cluster = Cluster(schedule, mutant)
+        cluster = Cluster(schedule)
         faults = Faults(schedule)
         resource = ProtectedResource(
             resources: schedule.options.resources, acceptsLower: mutant?.resourceAcceptsLower == true)
@@ -59,7 +59,9 @@ package struct Simulation {
     }
 
     /// Runs to the end, and returns the outcome.
-    package mutating func run() -> Outcome {
+    package mutating func run() -> Outcome { Mutant.activating(clients.mutant) { runEvents() } }
+
+    private mutating func runEvents() -> Outcome {
         cluster.recordBeginning(&timeline)
         clients.begin(&network, &timeline)
         while let event = timeline.next() {
@@ -93,7 +95,7 @@ package struct Simulation {
         case .heal: timeline.record(.healed)
         case .end: timeline.isOver = true
         // Only the checker's own queue has these.
-        case .beliefEnd, .orphanCheck, .guardCheck: break
+        case .beliefEnd, .orphanCheck, .clockCheck: break
         }
     }
 

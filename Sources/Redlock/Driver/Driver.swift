@@ -5,8 +5,8 @@ internal import RedlockPlatform
 
 /// The production shell: it passes inputs to the engine and carries out the engine's directives.
 ///
-/// Everything except ``post(_:here:)``, ``callerContinues()``, ``clock`` and ``candidates`` runs in turns of the event loop. That makes the
-/// class `Sendable`.
+/// It holds no decision of the lock. Other threads only post messages. Everything else runs on the thread of the event loop, which is why the
+/// class may be `Sendable`. When that thread has ended, the posting threads take turns instead.
 final class Driver: @unchecked Sendable {
     /// A request from another thread.
     enum Message: Sendable {
@@ -30,9 +30,18 @@ final class Driver: @unchecked Sendable {
         /// Resumes the caller after all earlier messages are handled.
         case afterEarlier(Suspension)
         case shutdown(Suspension?)
+        /// The group of votes is empty.
 
         var isAcquire: Bool { if case .acquire = self { true } else { false } }
         var isRelease: Bool { if case .release = self { true } else { false } }
+
+        /// Whether it is posted by a `deinit`, a cancellation handler or a timer, and means nothing after the shutdown.
+        var isNotice: Bool {
+            switch self {
+            case .drop, .cancel, .cancelPause, .observersChanged, .shutdown(nil): true
+            default: false
+            }
+        }
 
         var needsNodes: Bool {
             switch self {
@@ -56,9 +65,6 @@ final class Driver: @unchecked Sendable {
         let caller: Answering<Result<Instant, RedlockError>>
     }
 
-    /// If more broadcasts than this are open, the loop is busy, and new requests gather before they are sent.
-    private static let broadcastsAtOnce = 3
-
     let clock: MonotonicClock
 
     let loop: EventLoop
@@ -80,34 +86,31 @@ final class Driver: @unchecked Sendable {
     private var adminRequests: [AdminRequestID: Answering<[AdminRequest.Answers]>] = [:]
     private var adminRequestCount: UInt64 = 0
     private var detaching: [LockID: Answering<Bool>] = [:]
-    /// The votes that are still open. A broadcast enters the group once for each node that it is sent to. Each node
-    /// leaves the group with its answer, its failure or its time-out. Decisions never wait for the group;
-    /// ``Redlock/shutdown()`` does.
-    private let broadcasts = DispatchGroup()
-    /// The number of entries in `broadcasts` that have not left.
-    private var openVotes = 0
+    /// The votes in flight. A broadcast enters the group once for each node that it asks, and each node leaves it with its answer, its
+    /// failure or its time-out. A quorum decides without waiting for the group. The shutdown needs all answers, and waits for it.
+    private let votesInFlight = DispatchGroup()
+    private var awaitsVotes = false
+    /// Held by whoever handles messages after the loop has stopped.
+    private let afterClose = Locked(())
     private var isStarted = false
     private var hasRequests = false
     private var isClosed = false
     private var pauses = PauseTimers()
     private var progress = ProgressWatch()
-    /// When the timer input of this turn began; nil if the turn has none.
+    /// When the timer input of this iteration began; nil if it has none.
     private var timerTime: Instant?
-    /// The number of timer inputs so far.
-    private(set) var timers = 0
     private var shutdownWaiters: [Suspension] = []
 
     /// - Parameter nodes: The nodes' names in messages, in the order of the links.
     init(
-        _ links: ClientLinks, nodes: [String], loop: EventLoop, _ parameters: Parameters, defect: Defect?,
-        observers: Observers
+        _ links: ClientLinks, nodes: [String], loop: EventLoop, _ parameters: Parameters, observers: Observers
     ) {
         (self.links, confirmations) = links
         self.nodes = nodes
         self.loop = loop
         clock = MonotonicClock(loop.time)
         self.observers = observers
-        core = DriverCore(parameters, defect: defect, time: loop.time)
+        core = DriverCore(parameters, time: loop.time)
     }
 
     /// Starts the loop and dials the nodes. The loop keeps the driver alive until it is shut down.
@@ -116,7 +119,7 @@ final class Driver: @unchecked Sendable {
     func start(connectingOnDemand: Bool = false) throws(EventLoop.SystemError) {
         try loop.start(
             onTimer: { self.timerFired(heardUntil: Instant(nanoseconds: self.loop.servedAt)) },
-            onTurn: { self.takeTurn() })
+            onIteration: { self.iterate() })
         observers.attach(self)
         loop.perform {
             self.core.engine.reports = self.observers.areWanted
@@ -128,40 +131,28 @@ final class Driver: @unchecked Sendable {
         if !exchange(&isStarted, with: true) { handle(.start) }
     }
 
-    /// Posts a message, from any thread. Messages that gather while another thread works are handled in one turn,
-    /// with one write for each node.
-    ///
-    /// - Parameter here: Whether this thread may handle the message before the function returns. Pass false from a
-    ///   `deinit` or a cancellation handler: its caller may hold a lock, and a turn calls the observers, which may
-    ///   take the same lock.
-    func post(_ message: Message, here: Bool = true) {
-        let needsTurn = inbox.withLock { inbox in
-            // Nobody would take the message.
-            (here || !inbox.isClosed) && inbox.add(message)
-        }
-        guard needsTurn else { return }
-        if here {
-            loop.requestTurn { takeTurn() }
-        } else {
-            loop.requestTurnOnAnotherThread()
-        }
+    /// Posts a message, from any thread. Messages that arrive together are handled together, with one write for each node.
+    func post(_ message: Message) {
+        let (isClosed, isDue) = inbox.withLock { ($0.isClosed, !($0.isClosed && message.isNotice) && $0.add(message)) }
+        guard isDue else { return }
+        if isClosed { afterClose.withLock { _ in iterate() } } else { loop.wakeNow() }
     }
 
     /// Call it when the caller of an acquire or a release has its answer; see ``Inbox``.
     func callerContinues() {
-        if inbox.withLock({ $0.countCaller() }) { loop.requestTurnOnAnotherThread() }
+        if inbox.withLock({ $0.countCaller() }) { loop.wakeNow() }
     }
 }
 
-// MARK: - Turns
+// MARK: - Iterations of the loop
 
 extension Driver {
-    private func takeTurn() {
+    private func iterate() {
         let (first, last) = inbox.withLock { $0.take(at: clock.now()) }
         add(first)
         add(last)
         handleAdded()
-        endTurn()
+        endIteration()
     }
 
     private func add(_ messages: [Message]) {
@@ -224,6 +215,7 @@ extension Driver {
             return nil
         case .shutdown(let waiter):
             return shutDown(waiter)
+
         }
     }
 
@@ -256,7 +248,6 @@ extension Driver {
     }
 
     private func timerFired(heardUntil: Instant) {
-        timers += 1
         timerTime = heardUntil
         pauses.finish(dueAt: clock.now())
         links.timer()
@@ -276,7 +267,6 @@ extension Driver {
     /// Carrying out a directive can cause another input at once (a connection that is refused immediately). That
     /// input waits until the directives before it are done.
     private func handleAdded() {
-        loop.preconditionInTurn()
         var directives: [Directive] = []
         guard core.begin(clock, into: &directives) else { return }
         repeat {
@@ -293,10 +283,16 @@ extension Driver {
     }
 
     /// Sends the gathered bytes, and sets the timer.
-    private func endTurn() {
+    private func endIteration() {
         guard !isClosed else { return }
         links.flush()
-        core.wrote(clock, mayHaveSent: openVotes > 0 || timerTime != nil)
+        core.wrote(clock)
+        // The loop asks the group, without blocking: `notify` would start Dispatch's thread pool, which ends the process if
+        // the system refuses it a descriptor. Only this loop leaves the group, so it cannot miss the last vote.
+        if awaitsVotes, votesInFlight.wait(timeout: .now()) == .success {
+            awaitsVotes = false
+            loop.perform { self.handle(.votesEnded) }
+        }
         let deadline = core.engine.nextDeadline
         if let time = timerTime.take(), progress.countTimer(at: time, nextDeadline: deadline) {
             observe(noProgress(core.engine.dueParts(at: time)))
@@ -305,7 +301,6 @@ extension Driver {
         if let deadline = links.deadline { loop.wake(at: deadline) }
         if let end = pauses.nextEnd { loop.wake(at: end.nanoseconds) }
         if let deadline = inbox.withLock({ $0.deadline }) { loop.wake(at: deadline.nanoseconds) }
-        loop.setBusy(openVotes > nodes.count * Self.broadcastsAtOnce)
     }
 }
 
@@ -320,8 +315,7 @@ extension Driver {
             if !discardUnsent { links.flush() }
             links.disconnect(node, discardUnsent: discardUnsent)
         case .broadcast(let command, let targets, _, let awaiting):
-            for _ in awaiting { broadcasts.enter() }
-            openVotes += awaiting.count
+            for _ in awaiting { votesInFlight.enter() }
             links.send(command, to: targets)
         case .send(let command, let node):
             links.send(command, to: NodeSet(node))
@@ -339,8 +333,9 @@ extension Driver {
         case .unsubscribe(let key, let node):
             links.subscribe(false, to: key, at: node)
         case .endParts(let parts):
-            for _ in parts { broadcasts.leave() }
-            openVotes -= parts.count
+            for _ in parts { votesInFlight.leave() }
+        case .awaitVotes:
+            awaitsVotes = true
         case .answer(let answer):
             self.answer(answer)
         case .report(let report):
@@ -458,21 +453,20 @@ extension Driver {
         return .shutdown
     }
 
-    /// Stops the loop. By the end of the turn, every node has left the broadcasts: closing a connection answers all
-    /// its open commands.
+    /// Stops the loop. Closing the connections has ended all votes.
     private func close() {
-        loop.perform {
-            let isOver = self.broadcasts.wait(timeout: .now()) == .success
-            assert(isOver, "a broadcast is open after the nodes were closed")
-            self.isClosed = true
-            self.inbox.withLock { $0.close() }
-            self.observers.detach(self)
-            self.loop.stop()
-            // Its handlers hold this driver.
-            self.links.close()
-            self.confirmations?.close()
-            for waiter in self.shutdownWaiters { waiter.resume() }
-            self.shutdownWaiters = []
+        loop.perform { [self] in
+            afterClose.withLock { _ in
+                isClosed = true
+                inbox.withLock { $0.close() }
+                loop.stop()
+                // Their handlers hold this driver.
+                links.close()
+                confirmations?.close()
+                observers.detach(self)
+                for waiter in exchange(&shutdownWaiters, with: []) { waiter.resume() }
+                iterate()
+            }
         }
     }
 }

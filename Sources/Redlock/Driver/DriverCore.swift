@@ -2,9 +2,6 @@ internal import RedlockCore
 internal import RedlockIO
 
 /// The engine, and the queue of its inputs.
-///
-/// Both are in one struct for speed: Swift checks each use of a class's variable for exclusive access, and a cycle
-/// with five nodes has a dozen inputs.
 struct DriverCore {
     var engine: Engine
     private var wallClock: WallClockBesideBoot
@@ -17,9 +14,9 @@ struct DriverCore {
     /// Empty, and kept for its capacity.
     private var spareDirectives: [Directive] = []
 
-    init(_ parameters: Parameters, defect: Defect? = nil, time: TimeSource = .machine) {
+    init(_ parameters: Parameters, time: TimeSource = .machine) {
         wallClock = WallClockBesideBoot(time)
-        engine = Engine(parameters, defect: defect)
+        engine = Engine(parameters)
     }
 
     /// The token of a lock. Mutating, because Swift would otherwise copy the engine.
@@ -56,11 +53,9 @@ struct DriverCore {
     }
 
     /// Notes that the commands of all batches so far are written.
-    ///
-    /// - Parameter mayHaveSent: False saves a reading of the clock.
-    mutating func wrote(_ clock: MonotonicClock, mayHaveSent: Bool) {
+    mutating func wrote(_ clock: MonotonicClock) {
         defer { unwrittenSince = .distantFuture }
-        guard mayHaveSent, unwrittenSince < .distantFuture, !clock.isManual, case let now = clock.now(),
+        guard unwrittenSince < .distantFuture, !clock.isManual, case let now = clock.now(),
             now - unwrittenSince >= Limits.lateWrite
         else { return }
         engine.wroteLate(batchesSince: unwrittenSince, at: now)

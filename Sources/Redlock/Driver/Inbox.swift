@@ -1,6 +1,6 @@
 internal import RedlockCore
 
-/// The messages for the driver's next turn. Keep it under a mutex.
+/// The messages for the next iteration of the loop. Keep it under a mutex.
 ///
 /// A node's work for a write hardly depends on the number of commands in it. Callers that get their answers together continue one
 /// after the other, and each would cause a write of its own. So messages gather until all of these callers have continued.
@@ -20,7 +20,7 @@ struct Inbox {
     /// When ``take(at:)`` must be called; nil unless messages gather.
     private(set) var deadline: Instant?
 
-    /// Adds a message. Returns whether it needs a turn now.
+    /// Adds a message. Returns whether the messages must be handled now.
     mutating func add(_ message: consuming Driver.Message) -> Bool {
         if message.isAcquire {
             acquires.append(message)
@@ -41,7 +41,7 @@ struct Inbox {
         resumed += count
     }
 
-    /// Notes that a caller continues. Returns whether the messages that have gathered need a turn now.
+    /// Notes that a caller continues. Returns whether the messages must be handled now.
     mutating func countCaller() -> Bool {
         guard resumed > 0 else { return false }
         resumed -= 1

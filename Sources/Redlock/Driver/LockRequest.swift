@@ -16,7 +16,7 @@ struct Granted: Sendable {
     }
 }
 
-/// One call of `acquire`: it goes from the caller's task to a turn of the coordinator's loop and back. Copies share one state.
+/// One call of `acquire`: it goes from the caller's task to a loop iteration of the coordinator's loop and back. Copies share one state.
 ///
 /// It is small, because very many may wait. State that only the engine needs is not kept here.
 struct LockRequest: Sendable {
@@ -47,7 +47,7 @@ extension LockRequest {
     /// request.
     func cancel(at driver: Driver) {
         state.withLock { $0.isCancelled = true }
-        driver.post(.cancel(self), here: false)
+        driver.post(.cancel(self))
     }
 
     /// Returns the lease of a finished request, and the number of attempts that it took. Call it exactly once, because only a

@@ -51,8 +51,6 @@ extension Refusal {
             "this process itself holds the lock: this task or another of its tasks acquired it"
         case (.heldByAnother, .contender):
             "another client holds the lock, and other tasks of this process are ahead in the queue"
-        case (.heldByAnother, .lostHolder):
-            "another client holds the lock, or this process does: it has not released a lease that it lost"
         case (_, .holder):
             "\(reason.message); this process holds the lock itself"
         case (_, .contender):
@@ -162,9 +160,9 @@ extension Loss.Reason {
         case .expired: "the validity of the lease is over"
         case .taken: "a quorum of nodes no longer has the lock"
         case .clockJumped:
-            "a node's clock was set forward, and without it no quorum guards the lock (Configuration.clockGuard)"
+            "a node's clock was set forward, and without it no quorum has the lock (Configuration.watchesClocks)"
         case .keyGone:
-            "a node lost the lock before its time, and without that node no quorum guards it (Configuration.clockGuard)"
+            "a node lost the lock before its time, and without that node no quorum has it (Configuration.watchesClocks)"
         case .clockGained: "the lease may be over, and no quorum of nodes confirmed it"
         case .maximumHold: "the lease was held for as long as it may be (Configuration.maximumHold)"
         case .shutDown: "the client was shut down"

@@ -64,7 +64,7 @@ final class Observers: Sendable {
     func stopKeepingEarlyEvents() { state.withLock { $0.early = nil } }
 
     private func announceChange() {
-        for driver in state.withLock({ $0.drivers }) { driver.post(.observersChanged, here: false) }
+        for driver in state.withLock({ $0.drivers }) { driver.post(.observersChanged) }
     }
 
     func tell(_ event: Redlock.Event) {

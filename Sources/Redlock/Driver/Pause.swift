@@ -1,11 +1,12 @@
 internal import RedlockCore
+internal import RedlockPlatform
 
 /// A wait that is not for a lock: between two terms of a leader, or for the next scheduled run.
 ///
 /// The driver times it, so that it follows the instance's clock, ends at a shutdown, and counts as waiting.
 final class Pause: Sendable {
     let end: Instant
-    private let over = Answering<Void>()
+    private let state = Locked(AnswerState<Void>.empty)
 
     init(until end: Instant) {
         self.end = end
@@ -14,10 +15,12 @@ final class Pause: Sendable {
     /// Returns at the end of the pause, at a shutdown, or when the task or its ``WaitScope`` is cancelled. Call it once.
     func wait(on driver: Driver) async {
         driver.post(.pause(self))
-        await WaitScope.wait({ await over.wait() }, interrupt: { driver.post(.cancelPause(self), here: false) })
+        await WaitScope.suspend(interrupt: { driver.post(.cancelPause(self)) }) { caller in
+            if !state.withLock({ $0.suspend(caller) }) { caller.resumeHere() }
+        }
     }
 
-    fileprivate func finish() { over.answer(()) }
+    fileprivate func finish() { state.withLock { $0.fill(()) }?.resume() }
 }
 
 /// The pauses that a driver times.

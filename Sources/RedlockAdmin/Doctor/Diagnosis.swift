@@ -22,9 +22,9 @@ package struct Diagnosis: Sendable {
         self.reports = reports
         let all = NodeSet(first: reports.count)
         self.lists = lists.isEmpty ? [all] : lists
-        needed = Quorum(ofEach: self.lists, Rules().quorum)
+        needed = Quorum(nodes: reports.count, lists: self.lists)
         findings = reports.flatMap { NodeFindings.all($0, expected) }
-        if let own = SetFindings.ownClock(reports, majority: Rules().quorum(of: reports.count)) {
+        if let own = SetFindings.ownClock(reports, majority: Rules.quorum(of: reports.count)) {
             // Only this machine's clock is off, not the clocks of all nodes.
             findings.removeAll { $0.code == .clockOff }
             findings.append(own)
@@ -41,7 +41,7 @@ package struct Diagnosis: Sendable {
                 continue
             }
             findings += SetFindings.quorum(
-                nodes: list.count, voting: list.intersection(votingNodes).count, quorum: Rules().quorum(of: list.count),
+                nodes: list.count, voting: list.intersection(votingNodes).count, quorum: Rules.quorum(of: list.count),
                 of: name)
         }
         findings += SetFindings.locks(reports, expected, lists: lists)
@@ -74,13 +74,14 @@ package struct Diagnosis: Sendable {
     package var summary: String {
         let silent = reports.count - voting
         let set = lists.map { list in
-            "\(list.count == 1 ? "1 node" : "\(list.count) nodes"), quorum \(Rules().quorum(of: list.count))"
+            "\(list.count == 1 ? "1 node" : "\(list.count) nodes"), quorum \(Rules.quorum(of: list.count))"
         }.joined(separator: " | ")
         guard verdict != .noQuorum else {
             let few = voting == 0 ? "none can vote" : "only \(voting) can vote"
             return "\(set): \(few), so nobody can acquire a lock"
         }
-        let tolerates = "tolerates \(tolerates == 0 ? "no failure" : tolerates == 1 ? "1 failure" : "\(tolerates) failures")"
+        let tolerates =
+            "tolerates \(tolerates == 0 ? "no failure" : tolerates == 1 ? "1 failure" : "\(tolerates) failures")"
         guard silent > 0 else { return "\(set): \(tolerates)" }
         let more = toleratesMore == 0 ? "no more" : "\(toleratesMore) more"
         return "\(set): \(tolerates); \(silent) cannot vote now, so it tolerates \(more)"

@@ -23,7 +23,8 @@ extension NodeFindings {
                 Finding(
                     .note, .noPassword, seen: "{it requires|they require} no password", risk: risk,
                     change:
-                        "Create a user for the lock, and disable the default user (docs/operations.md, Access).")
+                        "Create a user for the lock, and disable the default user (docs/operations/checklist.md#access)."
+                )
             ]
         }
     }

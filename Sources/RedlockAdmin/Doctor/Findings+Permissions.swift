@@ -64,7 +64,7 @@ extension NodeFindings {
 
     private static func grant(_ permissions: [Permission]) -> Wording {
         "Grant \(permissions.map(\.rule).joined(separator: " ")) to {its user|their users} (ACL SETUSER). "
-            + "docs/operations.md has the whole rule."
+            + "docs/operations/checklist.md has the whole rule."
     }
 
     /// The permissions, grouped by the loss that their absence causes.

@@ -50,7 +50,7 @@ extension NodeFindings {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
-        let pause = Rules().quarantineLength(maximumTTL: expected.maximumTTL, partsPerMillion: 10_000).secondsText
+        let pause = Rules.quarantineLength(maximumTTL: expected.maximumTTL, partsPerMillion: 10_000).secondsText
         let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
         var findings = [
             Finding(

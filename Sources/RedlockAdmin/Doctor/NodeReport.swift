@@ -150,7 +150,7 @@ package struct ServerReport: Sendable {
     package init() {}
 
     /// The permissions that the user lacks.
-    package var missingPermissions: [(right: Permission, verdict: PermissionVerdict)] {
-        zip(Permission.all, permissions).filter { $0.1 != .granted }.map { (right: $0.0, verdict: $0.1) }
+    package var missingPermissions: [(permission: Permission, verdict: PermissionVerdict)] {
+        zip(Permission.all, permissions).filter { $0.1 != .granted }.map { (permission: $0.0, verdict: $0.1) }
     }
 }

@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockRedis
 
-/// A permission that the lock's user needs on a node. docs/operations.md has the same list as a line of an ACL file; a
+/// A permission that the lock's user needs on a node. docs/operations/checklist.md has the same list as a line of an ACL file; a
 /// test compares the two.
 package struct Permission: Hashable, Sendable {
     package enum Need: Hashable, Sendable {

@@ -59,16 +59,19 @@ extension SetFindings {
     /// The holder in words.
     private static func holder(_ value: StoredValue, _ report: LockReport) -> String {
         guard let (ownerID, label) = value.owner else { return "a client of another kind" }
-        let name = label.isEmpty ? "a client without a name (token \(ownerID.description.prefix(12)))" : label.printable
+        let name =
+            label.isEmpty ? "a client without a name (owner ID \(ownerID.description.prefix(12)))" : label.printable
         guard case .sharedHolders(let want, _) = report.key, report.holderCount > 1 else { return name }
         return "\(want.holders(report.holderCount)), among them \(name)"
     }
 
     /// How to take the lock away. The command has a line of its own.
     private static func ending(_ value: StoredValue, _ key: [UInt8]) -> String {
-        guard let ownerID = value.owner?.ownerID else { return "run on each of its nodes:\nredis-cli DEL \(key.shellWord)" }
+        guard let ownerID = value.owner?.ownerID else {
+            return "run on each of its nodes:\nredis-cli DEL \(key.shellWord)"
+        }
         let name = (key.first == UInt8(ascii: "-") ? "-- " : "") + key.shellWord
         return
-            "read in docs/holders.md what this breaks, and run:\nredlock break --owner \(ownerID.description.prefix(12)) \(name)"
+            "read in docs/operations/runbook.md what this breaks, and run:\nredlock break --owner \(ownerID.description.prefix(12)) \(name)"
     }
 }

@@ -13,7 +13,8 @@ extension SetFindings {
             + lowWaterMarks(reports, expected, lists)
     }
 
-    private static let procedure = "Do not delete it. Follow “Correcting a number” in docs/fencing.md."
+    private static let procedure =
+        "Do not delete it. Follow docs/operations/maintenance.md#correcting-a-fencing-counter"
 
     private static func numbers(
         of index: Int, _ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]
@@ -25,7 +26,7 @@ extension SetFindings {
             if case .refused(let text) = stored { return refused(key.printable, text, report.node) }
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
-                .problem, .badNumber, seen: "the fencing number of '\(expected.resources[index].printable)' \(fault)",
+                .problem, .badNumber, seen: "the fencing counter of '\(expected.resources[index].printable)' \(fault)",
                 risk: "With fencing, {its vote for this lock fails|their votes for this lock fail}.",
                 change:
                     "\(procedure) Its key is:\n\(key.shellWord)",
@@ -33,7 +34,9 @@ extension SetFindings {
         }
     }
 
-    private static func lowWaterMarks(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet]) -> [Finding] {
+    private static func lowWaterMarks(_ reports: [NodeReport], _ expected: Expectations, _ lists: [NodeSet])
+        -> [Finding]
+    {
         let amongLowWaterMarks = highestPlausible(among: reports, lists) { $0.lowWaterMark?.value }
         return reports.compactMap { report in
             guard let stored = report.server?.lowWaterMark else { return nil }
@@ -44,7 +47,7 @@ extension SetFindings {
                 .reduce(amongLowWaterMarks, min)
             guard let fault = stored.fault(above: plausible) else { return nil }
             return Finding(
-                .problem, .badLowWaterMark, seen: "the floor of the fencing numbers \(fault)",
+                .problem, .badLowWaterMark, seen: "the low-water mark of the fencing counters \(fault)",
                 risk: "With fencing, {its|their} votes for locks without a number fail.",
                 change: "\(procedure)", nodes: [report.node])
         }
@@ -57,11 +60,13 @@ extension SetFindings {
         among reports: [NodeReport], _ lists: [NodeSet], number: (ServerReport) -> Int64?
     ) -> Int64 {
         lists.reduce(0) { highest, list in
-            let stored = list.compactMap { reports[$0].server.flatMap(number) }.filter { $0 < Limits.highestFencingToken }
+            let stored = list.compactMap { reports[$0].server.flatMap(number) }.filter {
+                $0 < Limits.highestFencingToken
+            }
             // The numbers of other stores are not read, and may confirm any.
             let unread = list.count { reports[$0].server?.numbers.isEmpty == true }
-            let spare = max(list.count - Rules().quorum(of: list.count) - unread, 0)
-            return max(highest, Rules().highestPlausible(among: stored, spare: spare))
+            let spare = max(list.count - Rules.quorum(of: list.count) - unread, 0)
+            return max(highest, Rules.highestPlausible(among: stored, spare: spare))
         }
     }
 
@@ -70,7 +75,7 @@ extension SetFindings {
             .warning, .numberDenied, seen: "'\(key)' cannot be read: \(text)",
             risk: "With fencing, votes that need it fail.",
             change: text.hasPrefix("NOPERM")
-                ? "Grant the key ~\(key) to {its user|their users}. docs/operations.md has the whole rule."
+                ? "Grant the key ~\(key) to {its user|their users}. docs/operations/checklist.md has the whole rule."
                 : "Run the doctor again when {it serves|they serve} commands.",
             nodes: [node])
     }
@@ -82,7 +87,8 @@ extension StoredNumber {
     /// What is wrong with it; nil if nothing is.
     fileprivate func fault(above plausible: Int64) -> String? {
         switch self {
-        case .number(let number) where number >= Limits.highestFencingToken: "is \(number), which leaves no higher number"
+        case .number(let number) where number >= Limits.highestFencingToken:
+            "is \(number), which leaves no higher number"
         case .number(let number) where number > plausible:
             "is \(number), which is beyond all clocks, and too few nodes confirm it"
         case .malformed(let what): "is not a number that nodes store: \(what)"
@@ -96,5 +102,7 @@ extension ServerReport {
     fileprivate func number(_ index: Int) -> StoredNumber? { numbers.indices.contains(index) ? numbers[index] : nil }
 
     /// What a proposal must exceed, if that is a number.
-    fileprivate func height(_ index: Int) -> Int64? { (number(index) == .missing ? lowWaterMark : number(index))?.value }
+    fileprivate func height(_ index: Int) -> Int64? {
+        (number(index) == .missing ? lowWaterMark : number(index))?.value
+    }
 }

@@ -39,7 +39,7 @@ enum SetFindings {
             Finding(
                 .note, .evenNumber, seen: "the number of nodes is even (\(count))",
                 risk: "\(count) nodes tolerate no more failures than \(count - 1).",
-                change: "Remove one or add one: docs/operations.md, 'Changing the list of nodes'.")
+                change: "Remove one or add one: docs/operations/maintenance.md#changing-the-list-of-nodes")
         ]
     }
 
@@ -87,7 +87,7 @@ enum SetFindings {
             .warning, .ownClockOff,
             seen: "this machine's clock is \(Nanoseconds(abs(median.count)).text) "
                 + "\(median < .zero ? "ahead of" : "behind") the clocks of \(agree.count) nodes",
-            risk: "Locks do not depend on it, but fencing numbers start from it, and logs cannot be compared.",
+            risk: "Locks do not depend on it, but fencing counters start from it, and logs cannot be compared.",
             change: "Synchronize it with NTP.")
     }
 

@@ -9,7 +9,8 @@ package enum Answer: Hashable, Sendable {
     /// - `remaining`: How long that lasts; `forever` without an expiry, nil if it was not asked.
     /// - `owner`: Whose key it is, if that was asked.
     /// - `ahead`: How many waiters come before this request.
-    indirect case refused(Obstacle = .holder, remaining: Nanoseconds? = nil, owner: OwnerID = .anonymous, ahead: Int = 0)
+    indirect case refused(
+        Obstacle = .holder, remaining: Nanoseconds? = nil, owner: OwnerID = .anonymous, ahead: Int = 0)
     /// The node has no key of ours.
     case missing
     /// The key was ours, and is deleted.
@@ -65,7 +66,7 @@ package enum Obstacle: Hashable, Sendable {
 package struct NodeError: Error, Hashable, Sendable {
     /// The kinds differ in what the engine does.
     package enum Kind: Hashable, Sendable {
-        /// The user has no right to it, or the server has no such command. To ask again is useless.
+        /// The user has no permission to it, or the server has no such command. To ask again is useless.
         case denied
         /// The server takes no writes, because it is a replica.
         case replica

@@ -3,7 +3,7 @@ package enum Push: Hashable, Sendable {
     case subscribed
     case unsubscribed
     case message(Channel.Message, key: [UInt8])
-    /// The node refused a subscription, and why. Usually the user has no right to it.
+    /// The node refused a subscription, and why. Usually the user has no permission to it.
     case refused(String)
 }
 

@@ -99,7 +99,7 @@ extension Command {
     ///
     /// There is one low-water mark for all resources, whatever prefix a client puts before their names. Two clients that build
     /// one key in two ways must find the same low-water mark.
-    package static let lowWaterMarkKey = "redlock:fencing-floor"
+    package static let lowWaterMarkKey = "redlock:fencing-low-water-mark"
 
     /// The prefix of a completion record's value. The owner ID of the client that set it follows, reversed. So an operator who
     /// breaks a lease a moment too late does not delete its completion record.

@@ -1,6 +1,6 @@
 /// What a node keeps under the key of a lock.
 ///
-/// An exclusive lock of this library is `TOKEN` or `TOKEN LABEL`: 40 hexadecimal digits, and the name of its holder in at
+/// An exclusive lock of this library is `OWNER` or `OWNER LABEL`: 40 hexadecimal digits, and the name of its holder in at
 /// most ``Limits/labelBytes`` bytes of printable ASCII. Anybody may have written the value: a longer label is cut, and
 /// must be escaped before people see it.
 package enum StoredValue: Hashable, Sendable {
@@ -54,7 +54,9 @@ package enum StoredValue: Hashable, Sendable {
 
     private static func owner(_ bytes: ArraySlice<UInt8>) -> (OwnerID, label: String)? {
         let label = bytes.dropFirst(OwnerID.digits)
-        guard let ownerID = OwnerID(bytes.prefix(OwnerID.digits)), label.isEmpty || label.first == 0x20 else { return nil }
+        guard let ownerID = OwnerID(bytes.prefix(OwnerID.digits)), label.isEmpty || label.first == 0x20 else {
+            return nil
+        }
         return (ownerID, cut(label.dropFirst()))
     }
 

@@ -106,18 +106,21 @@ struct NodeSession: Sendable {
     /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
     /// has answered what timed out.
     var isStalled: Bool { timedOut > 0 }
-    /// Whether a shutdown has to wait for a release or a change of the record.
+    /// Whether a shutdown has to wait for a command that is no vote in flight: a change of the record, or a release of an earlier connection.
     ///
-    /// - Parameter includingLate: Whether one that has timed out is awaited too, because the link may still hold it back: until the
+    /// - Parameter includingLate: Whether a release that has timed out is awaited too, because the link may still hold it back: until the
     ///   connection ends, and on the next one.
     func awaitsReleases(includingLate: Bool) -> Bool {
         let isPatient = includingLate && endsWithDebt < 2
         if isPatient, !owed.isEmpty { return true }
         return ((isPatient ? 0 : timedOut)..<unanswered.count).contains {
-            let command = unanswered[$0].command
-            return command.isRelease || command.isRecordChange
+            let (command, isInFlight) = (unanswered[$0].command, $0 >= timedOut && unanswered[$0].broadcast != nil)
+            return command.isRelease && !isInFlight || command.isRecordChange
         }
     }
+
+    /// Takes out a command that waits for the connection.
+    mutating func dropQueued() -> Entry? { queued.popFirst() }
     /// Whether a command is unanswered, so that a reply can come.
     var isAsked: Bool { !unanswered.isEmpty }
     var owedCount: Int { owed.count }
@@ -168,7 +171,7 @@ extension NodeSession {
         if entry.command.isRelease {
             guard case .ready = phase else { return .owed(droppedOldest: owe(entry)) }
             endsWithDebt = 0
-        } else if let failure = problem(with: entry.order, at: entry.sentAt, policy.rules) {
+        } else if let failure = problem(with: entry.order, at: entry.sentAt) {
             return .failed(failure)
         } else if case .connecting = phase {
             var entry = entry
@@ -190,14 +193,14 @@ extension NodeSession {
     /// Why the session refuses a command other than a release; nil if it accepts the command.
     ///
     /// A repair is sent now or not at all. It is never queued, so it delays nothing else, and a lease that ends meanwhile
-    /// has nothing to take back. Mutating, because Swift would otherwise copy the session.
-    private mutating func problem(with order: Order, at now: Instant, _ rules: Rules) -> Vote.Failure? {
+    /// has nothing to take back.
+    private mutating func problem(with order: Order, at now: Instant) -> Vote.Failure? {
         let limit = order.command.isRepair && !order.isRenewal ? Limits.commandsBeforeRepairs : Limits.commandsPerNode
         guard waitingCount < limit else { return .overloaded }
         switch phase {
         case .ready:
             guard alias != nil || !isStalled else { return .stalled }
-            return barrier(to: order, at: now, rules)
+            return barrier(to: order, at: now)
         case .connecting:
             return order.command.isRepair ? .unreachable("not connected") : nil
         case .backingOff(_, let reason):
@@ -208,8 +211,8 @@ extension NodeSession {
     }
 
     /// Why the node is not sent this command, because its votes do not count; nil if it is sent.
-    private mutating func barrier(to order: Order, at now: Instant, _ rules: Rules) -> Vote.Failure? {
-        guard let failure = doubt(about: order, at: now, rules), !isSentInDoubt(order, at: now) else { return nil }
+    private mutating func barrier(to order: Order, at now: Instant) -> Vote.Failure? {
+        guard let failure = doubt(about: order, at: now), !isSentInDoubt(order, at: now) else { return nil }
         return failure
     }
 
@@ -299,7 +302,7 @@ extension NodeSession {
                 arrival.drop.append(entry)
                 continue
             }
-            if let failure = barrier(to: entry.order, at: context.now, context.rules) {
+            if let failure = barrier(to: entry.order, at: context.now) {
                 arrival.failed.append((entry, failure))
                 continue
             }
@@ -403,7 +406,8 @@ extension NodeSession {
     /// known before the vote. A renewal that finds its key gone must know why, so it has a shorter interval.
     mutating func probeIfDue(beforeRenewal: Bool = false, at context: borrowing Context) -> Command? {
         let interval = beforeRenewal ? Limits.probeIntervalOfRenewals : Limits.probeInterval
-        guard probedAt + interval <= context.now, probeDeadline(interval: interval, context.policy) <= context.now else {
+        guard probedAt + interval <= context.now, probeDeadline(interval: interval, context.policy) <= context.now
+        else {
             return nil
         }
         probedAt = context.now
@@ -420,7 +424,8 @@ extension NodeSession {
     }
 
     /// Writes the record and reads it back, because another client may have been first.
-    private mutating func write(_ change: Command, at context: borrowing Context, deadline: Instant? = nil) -> [Command] {
+    private mutating func write(_ change: Command, at context: borrowing Context, deadline: Instant? = nil) -> [Command]
+    {
         isReadingBack = true
         return [change, Command(asking: .identity)].map { ask($0, at: context, deadline: deadline) }
     }

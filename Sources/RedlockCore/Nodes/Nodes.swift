@@ -3,11 +3,13 @@
 /// In: events of links, and commands to send. Out: votes and ``News``. It knows no request and no waiter, and is handed no
 /// other part. Its state is private to this file.
 struct Nodes: Sendable {
+    typealias Failure = (node: Int, failure: Vote.Failure)
+
     /// What the other parts must learn about a node.
     enum News: Sendable {
         /// A command gets no answer.
         case failed(Purpose, Vote.Failure)
-        /// Its clock jumped, so grants that were counted already may end too early.
+        /// Its clock jumped or it lost a key, so grants that were counted already may end too early.
         case distrusted(Quarantine)
         /// It may have lost keys, which their holders are to reclaim.
         case lostData
@@ -115,13 +117,13 @@ extension Nodes {
 
     /// Quarantines a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
     /// no key that was set before is certain, and the last of them ends after the maximum TTL.
-    mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) -> Quarantine {
+    mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) {
         let end = batch.now + batch.context.parameters.maximumTTL
         let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
         if sessions[node].distrust(quarantine, at: batch.now) {
             batch.report(.quarantined(node: node, quarantine))
         }
-        return quarantine
+        post(.distrusted(quarantine), of: node)
     }
 
     /// Takes the answer to a probe. The connection ends if the server gives no locks, or if a proxy has led it to another one.
@@ -161,7 +163,7 @@ extension Nodes {
     /// Takes the handshake of the new connection.
     private mutating func confirm(_ node: Int, by facts: NodeFacts, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
         guard let start = endConfirmation(node, &batch), let seen = sessions[node].memory.seen else { return }
-        guard !sessions[node].memory.isUnchanged(facts, batch.context.policy) else {
+        guard !sessions[node].memory.isUnchanged(facts) else {
             sessions[node].memory.confirmedAt = start
             var arrival = NodeSession.Arrival()
             sessions[node].sendQueued(into: &arrival, at: batch.context, isWanted: isWanted)
@@ -190,7 +192,7 @@ extension Nodes {
     /// A release is kept for nodes that cannot be reached. They are neither asked nor failed.
     @discardableResult
     mutating func broadcast(_ command: Command, to nodes: NodeSet, purpose: Purpose, _ batch: inout Batch)
-        -> (asked: NodeSet, failed: [(node: Int, failure: Vote.Failure)])
+        -> (asked: NodeSet, failed: [Failure])
     {
         broadcasts += 1
         let id = BroadcastID(number: broadcasts)
@@ -198,9 +200,10 @@ extension Nodes {
         let isVote = command.isVote
         var sent = NodeSet()
         var asked = NodeSet()
-        var failed: [(node: Int, failure: Vote.Failure)] = []
+        var failed: [Failure] = []
         for node in nodes {
-            if isVote, let sample = sessions[node].sampleIfDue(beforeExtension: command.isExtension, at: batch.context) {
+            if isVote, let sample = sessions[node].sampleIfDue(beforeExtension: command.isExtension, at: batch.context)
+            {
                 batch.directives.append(.send(sample, to: node))
             }
             if isVote, let probe = sessions[node].probeIfDue(beforeRenewal: command.isExtension, at: batch.context) {
@@ -233,7 +236,11 @@ extension Nodes {
     mutating func scriptMode(ofAcquireFor mode: Mode, on targets: NodeSet, at now: Instant) -> Command.ScriptMode {
         let known = mode.hasSharedHolders ? haveSource.sharedHolders : haveSource.locks
         let new = targets.subtracting(known).filter { isUsable($0, at: now) }
-        if mode.hasSharedHolders { haveSource.sharedHolders = known.union(new) } else { haveSource.locks = known.union(new) }
+        if mode.hasSharedHolders {
+            haveSource.sharedHolders = known.union(new)
+        } else {
+            haveSource.locks = known.union(new)
+        }
         return new.isEmpty ? .digest : .source
     }
 
@@ -318,14 +325,14 @@ extension Nodes {
             }
         }
         return policy.quorum.isMet(by: free) || !policy.quorum.isMet(by: free.union(busy))
-            || !policy.rules.keepsToLimits
+
     }
 
     /// When the first dials of this process end at the latest; nil if they have ended.
     var firstDialsDeadline: Instant? { sessions.lazy.compactMap(\.firstDialDeadline).max() }
 
     /// The votes of an attempt or an extension that was never sent, because too few nodes had room.
-    var failuresWithoutCapacity: [(node: Int, failure: Vote.Failure)] { all.map { ($0, sessions[$0].failureWithoutCapacity) } }
+    var failuresWithoutCapacity: [Failure] { all.map { ($0, sessions[$0].failureWithoutCapacity) } }
 }
 
 // MARK: - Connections
@@ -348,7 +355,8 @@ extension Nodes {
 
     /// - Parameter isWanted: Whether a command that was queued for the connection is still of use.
     mutating func connected(
-        _ node: Int, _ connection: ConnectionID, _ handshake: Handshake, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+        _ node: Int, _ connection: ConnectionID, _ handshake: Handshake, isWanted: (Purpose) -> Bool,
+        _ batch: inout Batch
     ) {
         if subscriptions[node].connected(connection, at: batch.now) { return post(.listening, of: node) }
         if sessions[node].confirmation.dial?.connection == connection {
@@ -407,6 +415,15 @@ extension Nodes {
         guard let connection = sessions[node].connection else { return }
         batch.directives.append(.disconnect(node: node, connection, discardUnsent: discardUnsent))
         disconnected(node, connection, reason, kind, &batch)
+    }
+
+    /// Fails the commands that wait for a connection, so that a shutdown does not wait for a node that it does not need.
+    mutating func dropQueued() {
+        for node in all {
+            while let entry = sessions[node].dropQueued() {
+                pending.append((node, .unanswered(entry, .unreachable("shut down"))))
+            }
+        }
     }
 
     /// Closes a node for good. Its unanswered commands fail.

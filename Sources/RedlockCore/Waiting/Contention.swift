@@ -11,7 +11,7 @@ struct Contention: Sendable {
     /// The number of queued requests whose wait is over, and whose answer is not known yet.
     var overdueCount = 0
     /// What the nodes last said, if it answers queued requests too.
-    @Boxed var latestRefusal: Refusal?
+    var latestRefusal: Refusal?
     /// Since when this process has had the lock without a break; the distant future if it has not.
     var busySince = Instant.distantFuture
     /// The nodes at which the resource's channels are subscribed to; nil if this process does not listen to them.

@@ -44,8 +44,13 @@ struct Obstacles: Sendable {
         (owners.map(\.nodes) + [queued]).contains { quorum.isMetInOneList(by: $0.union(others)) }
     }
 
-    /// Whether nobody is seen to hold the lock, and it is kept for a waiter.
-    func showReservation(_ quorum: Quorum) -> Bool {
-        isKeptForWaiter && !owners.contains { quorum.isMetInOneList(by: $0.nodes) }
+    /// Whether the refusals show that the request cannot have the lock now.
+    func areConclusive(_ tally: Tally, _ quorum: Quorum) -> Bool {
+        haveQuorum(quorum) && !freePermits.mayHaveQuorum(quorum, unknown: tally.votes.count - tally.declined.count)
+    }
+
+    func describe(in refusal: inout Refusal, _ quorum: Quorum) {
+        (refusal.waitersAhead, refusal.takenName) = (waitersAhead, heldName?.position)
+        refusal.isReserved = isKeptForWaiter && !owners.contains { quorum.isMetInOneList(by: $0.nodes) }
     }
 }

@@ -25,8 +25,7 @@ struct WaiterQueue: Sendable {
 
     var isEmpty: Bool { oldest == Self.none }
     var count: Int { links.count - free.count }
-    /// The indices of the first and the last request.
-    var ends: (oldest: Index, newest: Index)? { isEmpty ? nil : (oldest, newest) }
+    var first: Index? { isEmpty ? nil : oldest }
 
     subscript(index: Index) -> Waiter {
         get { links[Int(index)].waiter }

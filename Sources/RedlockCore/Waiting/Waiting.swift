@@ -65,17 +65,15 @@ struct Waiting: Sendable {
 // MARK: - The queue in this process
 
 extension Waiting {
-    /// Adds a request. Returns the bytes of the key, which all requests for the resource share, and a turn follows.
-    ///
-    /// Returns nil if the resource is new to this process. The request then tries at once, and gets no turn.
-    mutating func join(_ index: Int, _ key: ResourceKey, deadline: Instant, at context: borrowing Context) -> [UInt8]? {
+    /// Adds a request. A turn follows.
+    mutating func join(_ index: Int, _ key: ResourceKey, deadline: Instant, at context: borrowing Context) {
         while members.count <= index { members.append(.none) }
         guard case .none = members[index] else { preconditionFailure("a request joins once") }
         // Rarely, that request is alone with another resource. A contention does it no harm.
         if let other = loners[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
         guard let entry = contentions.index(of: key) else {
             (members[index], loners[key.shortDigest]) = (.alone(key, isHeld: false), Int32(index))
-            return nil
+            return turns.append((index, .tryNow))
         }
         if contentions[entry].isIdle {
             (contentions[entry].head, contentions[entry].lingersUntil) = (index, .distantFuture)
@@ -84,9 +82,8 @@ extension Waiting {
         } else {
             members[index] = .contending(Int32(entry), contentions[entry].queue.append(Waiter(index: index)))
             turns.append((index, .queued(behind: contentions[entry].queue.count)))
-            if deadline <= context.now { endWait(of: index, context.policy) }
+            if deadline <= context.now { endWait(of: index) }
         }
-        return contentions[entry].key.bytes
     }
 
     /// Takes out a request that does not want the lock any more, has lost it, or holds it beside others.
@@ -104,15 +101,13 @@ extension Waiting {
     }
 
     /// Makes the next request the head of a contention whose head has left; false if there is no such contention.
-    @inline(__always)
     mutating func advance(_ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
         guard let entry = vacated.popLast() else { return false }
-        guard let ends = contentions[entry].queue.ends else {
+        guard let next = contentions[entry].queue.first else {
             retire(entry, &nodes, &batch)
             return true
         }
-        let next = batch.context.rules.next(oldest: Int(ends.oldest), newest: Int(ends.newest))
-        let waiter = contentions[entry].queue.remove(WaiterQueue.Index(next))
+        let waiter = contentions[entry].queue.remove(next)
         if waiter.isOverdue { contentions[entry].overdueCount -= 1 }
         contentions[entry].head = waiter.index
         members[waiter.index] = .contending(Int32(entry), nil)
@@ -122,7 +117,8 @@ extension Waiting {
 
     /// Without wait queues, the tasks of one process could keep the lock for ever. So after a fallback delay they pause once.
     private mutating func turnOfNewHead(_ index: Int, at context: inout Context) -> Turn {
-        guard !context.parameters.hasQueues, contentions[index].busySince <= context.now - context.parameters.fallbackDelay
+        guard !context.parameters.hasQueues,
+            contentions[index].busySince <= context.now - context.parameters.fallbackDelay
         else { return .tryNow }
         contentions[index].busySince = .distantFuture
         return .pause(until: context.now + context.policy.retryDelay(random: context.random()))
@@ -135,21 +131,21 @@ extension Waiting {
         } else if let entry = contention(of: index) {
             (contentions[entry].isHeld, contentions[entry].latestRefusal) = (true, nil)
             contentions[entry].busySince = min(contentions[entry].busySince, context.now)
-            if !isShared { answerOverdue(entry, context.policy) }
+            if !isShared { answerOverdue(entry) }
         }
         if isShared { leave(index) }
     }
 
     /// Notes a refusal of the head. Split votes answer no other request, until they count as an outage.
-    mutating func refused(_ index: Int, _ refusal: Refusal, _ policy: Policy) {
+    mutating func refused(_ index: Int, _ refusal: Refusal) {
         guard let entry = contention(of: index) else { return }
         contentions[entry].latestRefusal = refusal.isSplit && refusal.reason == .heldByAnother ? nil : refusal
         contentions[entry].busySince = .distantFuture
-        answerOverdue(entry, policy)
+        answerOverdue(entry)
     }
 
     /// Ends the wait of a queued request. If nothing is known yet, its answer follows when the head has one.
-    mutating func endWait(of index: Int, _ policy: Policy) {
+    mutating func endWait(of index: Int) {
         guard case .contending(let short, let queued?) = member(index), case let entry = Int(short) else { return }
         if contentions[entry].isHeld, let holder = contentions[entry].head {
             turns.append((index, .refuseBesideHolder(holder)))
@@ -164,12 +160,12 @@ extension Waiting {
         leave(index)
     }
 
-    private mutating func answerOverdue(_ entry: Int, _ policy: Policy) {
-        guard contentions[entry].overdueCount > 0, policy.rules.answersOverdueWaiters else { return }
+    private mutating func answerOverdue(_ entry: Int) {
+        guard contentions[entry].overdueCount > 0 else { return }
         var overdue: [Int] = []
         let queue = contentions[entry].queue
         queue.forEach { if queue[$0].isOverdue { overdue.append(queue[$0].index) } }
-        for index in overdue { endWait(of: index, policy) }
+        for index in overdue { endWait(of: index) }
     }
 
     /// What is ahead of a request in this process; nil unless it is queued.

@@ -15,7 +15,7 @@ extension Script {
                 local name = 'the number'
                 local text = redis.pcall('GET', KEYS[index])
                 if not text then
-                    name = 'the floor (' .. KEYS[#KEYS] .. ')'
+                    name = 'the low-water mark (' .. KEYS[#KEYS] .. ')'
                     text = redis.pcall('GET', KEYS[#KEYS]) or '0'
                 end
                 if type(text) == 'table' then
@@ -84,12 +84,12 @@ extension Script {
             return type(text) == 'string' and tonumber(string.match(text, '^%d+$')) or false
         end
 
-        local floor = numberAt(KEYS[1])
-        if floor == false or (floor or 0) > \(LowWaterMark.highest) then
+        local mark = numberAt(KEYS[1])
+        if mark == false or (mark or 0) > \(LowWaterMark.highest) then
             return {err = 'FENCING \(LowWaterMark.refusal)'}
         end
-        floor = string.format('%.0f', math.max(floor or 0, cutoff))
-        if not isDry then redis.call('set', KEYS[1], floor) end
+        mark = string.format('%.0f', math.max(mark or 0, cutoff))
+        if not isDry then redis.call('set', KEYS[1], mark) end
 
         local found, deleted, implausible, unreadable = 0, 0, 0, 0
         for index = 2, #KEYS do
@@ -103,6 +103,6 @@ extension Script {
                 if not isDry then redis.call('del', KEYS[index]) end
             end
         end
-        return {floor, found, deleted, implausible, unreadable}
+        return {mark, found, deleted, implausible, unreadable}
         """)
 }

@@ -42,7 +42,7 @@ final class TLSContext: @unchecked Sendable {
     let context: OpaquePointer
 
     init(_ settings: TLSSettings, _ files: Files) throws(TLSFailure) {
-        if let failure = LibSSL.failure { throw TLSFailure(.settings, failure) }
+        if let failure = libsslLibrary.failure { throw TLSFailure(.settings, failure) }
         self.files = files
         libssl.ERR_clear_error()
         guard let context = unsafe libssl.SSL_CTX_new(libssl.TLS_client_method()) else {

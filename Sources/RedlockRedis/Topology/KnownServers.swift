@@ -1,7 +1,7 @@
 internal import RedlockCore
 package import RedlockIO
 
-/// What the links of one client know about the servers behind one node. Use it only in turns of the event loop.
+/// What the links of one client know about the servers behind one node. Use it only on the event loop.
 package final class KnownServers {
     /// More lookups within a second fail without asking anybody.
     static let lookupsPerSecond = 20

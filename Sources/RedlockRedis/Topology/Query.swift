@@ -20,8 +20,8 @@ final class Query {
         var formatter = CommandFormatter()
         // If signing in fails and is needed, the questions fail too. A Sentinel often needs no password.
         let session = address.sessionCommands
-        for command in session { socket.write(formatter.format(command).bytes) }
-        for question in questions { socket.write(formatter.format(question).bytes) }
+        for command in session { socket.write(formatter.format(command)) }
+        for question in questions { socket.write(formatter.format(question)) }
         let count = session.count + questions.count
         var replies: [Reply] = []
         socket.open { [self] reader throws(ReplyReader.ProtocolError) in

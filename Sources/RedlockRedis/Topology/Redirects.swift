@@ -10,7 +10,7 @@ internal import RedlockIO
 final class Redirects: ReplySource {
     private final class Entry {
         /// Nil if the command may not be redirected, or has been: there is at most one redirect for a command.
-        var command: WireCommand?
+        var command: [UInt8]?
         var reply: Reply?
     }
 
@@ -33,7 +33,7 @@ final class Redirects: ReplySource {
         (self.source, self.owner, self.connectors, self.addressOfMember) = (source, owner, connectors, addressOfMember)
     }
 
-    func expectReply(to command: WireCommand, mayFollow: Bool) {
+    func expectReply(to command: [UInt8], mayFollow: Bool) {
         let entry = Entry()
         entry.command = mayFollow ? command : nil
         entries.append(entry)
@@ -75,7 +75,7 @@ final class Redirects: ReplySource {
         return NodeAddress.Endpoint(host: place[..<colon], port: place[colon...].dropFirst(), from: owner)
     }
 
-    private func send(_ command: WireCommand, to endpoint: NodeAddress.Endpoint, for entry: Entry) {
+    private func send(_ command: [UInt8], to endpoint: NodeAddress.Endpoint, for entry: Entry) {
         if target?.endpoint != endpoint { target?.socket.end("the slot moves to another server") }
         guard !source.isClosed else { return }
         let (isNew, address) = (target == nil, addressOfMember(endpoint))
@@ -83,10 +83,10 @@ final class Redirects: ReplySource {
         target = (socket, endpoint)
         var formatter = CommandFormatter()
         for words in (isNew ? address.sessionCommands : []) + [["ASKING"]] {
-            socket.write(formatter.format(words).bytes)
+            socket.write(formatter.format(words))
             atTarget.append(nil)
         }
-        socket.write(command.bytes)
+        socket.write(command)
         atTarget.append(entry)
         if isNew {
             socket.open(onReplies: readTarget, onEnd: { [self] reason, _ in failTarget("\(endpoint): \(reason)") })

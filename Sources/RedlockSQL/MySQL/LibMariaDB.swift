@@ -2,23 +2,10 @@
 internal import CRedlockMariaDB
 internal import RedlockPlatform
 
-/// The client library of MariaDB, which is loaded at its first use.
-enum LibMariaDB {
-    nonisolated(unsafe) fileprivate static let loaded = load()
-
-    /// Why the library cannot be used; nil if it can.
-    static var failure: String? { unsafe loaded.failure }
-
-    private static func load() -> (functions: redlock_libmariadb, failure: String?) {
-        var functions = redlock_libmariadb()
-        let failure = unsafe redlock_libmariadb_load(&functions).map {
-            unsafe "\(String(cString: $0)); install libmariadb3"
-        }
-        keepOpenSSLAtExit()
-        return (functions, failure)
-    }
+let libmariadbLibrary = unsafe DynamicLibrary(redlock_libmariadb(), package: "libmariadb3") {
+    unsafe redlock_libmariadb_load(&$0)
 }
 
-/// Its functions. Use them only if ``LibMariaDB/failure`` is nil.
-var libmariadb: redlock_libmariadb { unsafe LibMariaDB.loaded.functions }
+/// The functions of libmariadb. Use them only if the library has no failure.
+var libmariadb: redlock_libmariadb { libmariadbLibrary.functions }
 #endif

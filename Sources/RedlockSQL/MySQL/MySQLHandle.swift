@@ -2,6 +2,7 @@
 internal import CRedlockMariaDB
 internal import RedlockIO
 internal import RedlockCore
+internal import RedlockPlatform
 
 /// An open connection of the client library. It is closed with its last reference.
 @safe final class MySQLHandle {
@@ -19,7 +20,7 @@ internal import RedlockCore
     /// - Parameter name: Names the connection on the server.
     static func connect(to address: NodeAddress, name: String, blocks: Bool = false) throws(DialFailure) -> MySQLHandle
     {
-        if let failure = LibMariaDB.failure { throw DialFailure(failure, .turnedAway) }
+        if let failure = libmariadbLibrary.failure { throw DialFailure(failure, .turnedAway) }
         guard case .tcp(let host, let port) = address.endpoint, isReady, let pointer = libmariadb.mysql_init(nil) else {
             throw DialFailure("out of memory")
         }

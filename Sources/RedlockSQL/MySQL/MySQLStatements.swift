@@ -18,13 +18,13 @@ enum MySQLStatements {
         """,
     ]
 
-    /// They change nothing, and fail if the user lacks a right or the table is missing.
+    /// They change nothing, and fail if the user lacks a permission or the table is missing.
     static let permissions = [
         "EXPLAIN UPDATE redlock SET token = token WHERE FALSE", "EXPLAIN DELETE FROM redlock WHERE FALSE",
         "EXPLAIN INSERT INTO redlock SELECT * FROM redlock WHERE FALSE",
     ]
 
-    /// Names the server of a transaction. It fails if the table has lost its primary key since the last look, and keeps the key
+    /// Names the server of a transaction. It fails if the table has lost its primary key since the last probe, and keeps the key
     /// there until the commit. Without the key, every take would insert a row of its own.
     static let server =
         "SELECT @@hostname, @@port, @@server_id, (SELECT 1 FROM redlock FORCE INDEX (PRIMARY) WHERE FALSE)"
@@ -35,7 +35,7 @@ enum MySQLStatements {
 
     }
 
-    /// What to do if the user lacks a right.
+    /// What to do if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
     /// Makes the table. Users need permission to use it.
@@ -53,12 +53,12 @@ enum MySQLStatements {
     static let clock = "SELECT \(microseconds("UTC_TIMESTAMP(6)"))"
 
     /// See ``BlockingTable/forgetNumbers(upTo:prefix:after:isDry:)``.
-    static func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool) -> [String] {
+    static func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool) -> [String] {
         let isNumber = "number > 0 AND LEFT(resource, \(prefix.count)) = \(literal(prefix))"
         let isOld = "\(isNumber) AND number <= \(horizon) AND expires < UTC_TIMESTAMP(6)"
         let count =
-            "SELECT count(*), SUM(\(isOld)) INTO @numbers, @old FROM redlock WHERE \(page(after: place)) AND \(isNumber)"
-        return [findPage(after: place), count] + (isDry ? [] : [deletePage(after: place, where: isOld)])
+            "SELECT count(*), SUM(\(isOld)) INTO @numbers, @old FROM redlock WHERE \(page(after: cursor)) AND \(isNumber)"
+        return [findPage(after: cursor), count] + (isDry ? [] : [deletePage(after: cursor, where: isOld)])
             + ["SELECT @numbers, \(isDry ? "CAST(@old AS SIGNED)" : "ROW_COUNT()"), HEX(@last)"]
     }
 
@@ -112,11 +112,11 @@ enum MySQLStatements {
             [
                 "UPDATE redlock SET holder = \(literal(text.utf8)) WHERE resource = '' AND holder = \(literal(earlier.utf8))"
             ]
-        case .clean(let place):
+        case .clean(let cursor):
             // An expired key stays for some seconds, because a waiter often takes it.
             [
-                findPage(after: place),
-                deletePage(after: place, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
+                findPage(after: cursor),
+                deletePage(after: cursor, where: "number = 0 AND expires < UTC_TIMESTAMP(6) - INTERVAL 10 SECOND"),
             ].map { limited($0, dialect) } + ["SELECT HEX(@last)"]
         case .subscribers, .subscribe, .unsubscribe:
             preconditionFailure("MariaDB has no channels")
@@ -162,7 +162,8 @@ enum MySQLStatements {
             return changes.isEmpty ? [] : [text]
         }
         let rows = changes.map {
-            let rest = $0.isAcquire ? values($0.ownerID, $0.milliseconds, $0.label) : "'\($0.ownerID)', '1970-01-01', ''"
+            let rest =
+                $0.isAcquire ? values($0.ownerID, $0.milliseconds, $0.label) : "'\($0.ownerID)', '1970-01-01', ''"
             return "(\(literal($0.key)), \(rest))"
         }
         let change = "\(insert) VALUES \(rows.joined(separator: ",")) \(update)"
@@ -220,11 +221,11 @@ enum MySQLStatements {
     }
 
     /// Sets `@last` to the last key of the page after a key, which is given as hexadecimal digits.
-    private static func findPage(after place: String) -> String {
+    private static func findPage(after cursor: String) -> String {
         // The subquery of a SET would lock the rows that it reads, and cause deadlocks with clients that take them.
         """
         SELECT MAX(resource) INTO @last FROM
-        (SELECT resource FROM redlock WHERE \(follows(place)) ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
+        (SELECT resource FROM redlock WHERE \(follows(cursor)) ORDER BY resource LIMIT \(Cleaning.pageRows)) AS page
         """
     }
 
@@ -237,18 +238,18 @@ enum MySQLStatements {
             ? "\(select) /*+ MAX_EXECUTION_TIME(\(milliseconds)) */\(text.dropFirst(select.count))" : text
     }
 
-    private static func follows(_ place: String) -> String {
-        "resource > x'\(place.filter { $0.isASCII && $0.isHexDigit })'"
+    private static func follows(_ cursor: String) -> String {
+        "resource > x'\(cursor.filter { $0.isASCII && $0.isHexDigit })'"
     }
 
-    private static func page(after place: String) -> String { "\(follows(place)) AND resource <= @last" }
+    private static func page(after cursor: String) -> String { "\(follows(cursor)) AND resource <= @last" }
 
     /// Deletes the rows of the page that meet a condition.
     ///
     /// A row that another transaction has locked is left alone. A plain DELETE would wait for any such row of the page.
-    private static func deletePage(after place: String, where condition: String) -> String {
+    private static func deletePage(after cursor: String, where condition: String) -> String {
         """
-        DELETE line FROM (SELECT resource FROM redlock FORCE INDEX (PRIMARY) WHERE \(page(after: place)) AND \(condition)
+        DELETE line FROM (SELECT resource FROM redlock FORCE INDEX (PRIMARY) WHERE \(page(after: cursor)) AND \(condition)
         LIMIT \(Cleaning.pageRows) FOR UPDATE SKIP LOCKED) AS ended
         STRAIGHT_JOIN redlock AS line FORCE INDEX (PRIMARY) ON line.resource = ended.resource
         """

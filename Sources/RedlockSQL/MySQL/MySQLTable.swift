@@ -24,10 +24,10 @@ struct MySQLTable: BlockingTable {
     }
 
     func forgetNumbers(
-        upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool
+        upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult {
         var result = SQLResult()
-        for statement in MySQLStatements.forgetNumbers(upTo: horizon, prefix: prefix, after: place, isDry: isDry) {
+        for statement in MySQLStatements.forgetNumbers(upTo: horizon, prefix: prefix, after: cursor, isDry: isDry) {
             result = try run(statement)
         }
         return result

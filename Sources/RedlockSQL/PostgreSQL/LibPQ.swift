@@ -2,23 +2,10 @@
 internal import CRedlockPostgreSQL
 internal import RedlockPlatform
 
-/// The client library of PostgreSQL, which is loaded at its first use.
-enum LibPQ {
-    fileprivate static let loaded = load()
-
-    /// Why the library cannot be used; nil if it can.
-    static var failure: String? { loaded.failure }
-
-    private static func load() -> (functions: redlock_libpq, failure: String?) {
-        var functions = redlock_libpq()
-        let failure = unsafe redlock_libpq_load(&functions).map {
-            unsafe "\(String(cString: $0)); install libpq5, version 14 or later"
-        }
-        keepOpenSSLAtExit()
-        return (functions, failure)
-    }
+let libpqLibrary = unsafe DynamicLibrary(redlock_libpq(), package: "libpq5, version 14 or later") {
+    unsafe redlock_libpq_load(&$0)
 }
 
-/// Its functions. Use them only if ``LibPQ/failure`` is nil.
-var libpq: redlock_libpq { LibPQ.loaded.functions }
+/// The functions of libpq. Use them only if the library has no failure.
+var libpq: redlock_libpq { libpqLibrary.functions }
 #endif

@@ -35,7 +35,8 @@ extension SQLStatement {
             let channel = PostgreSQLChannel(key)
             return [
                 .prepared(
-                    .free, [.bytes(key), .text(ownerID.description), .text(channel.name), .text(String(channel.number))])
+                    .free,
+                    [.bytes(key), .text(ownerID.description), .text(channel.name), .text(String(channel.number))])
             ]
         case .together(let changes):
             // No element needs an escape: keys and labels are hexadecimal digits.
@@ -55,7 +56,7 @@ extension SQLStatement {
             return [.prepared(.subscribers, [.text(String(PostgreSQLChannel(key).number))])]
         case .clock: return [.prepared(.clock, [])]
         case .facts: return [.prepared(.facts, [])]
-        case .clean(let place): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(place)])]
+        case .clean(let cursor): return [.prepared(.limitCleaning, []), .prepared(.clean, [.text(cursor)])]
         case .replaceRecord(let text, let earlier): return [.prepared(.replaceRecord, [.text(text), .text(earlier)])]
         case .subscribe(let key): return subscriptions.add(key)
         case .unsubscribe(let key): return subscriptions.remove(key)

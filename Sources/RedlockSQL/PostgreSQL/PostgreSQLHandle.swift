@@ -16,7 +16,7 @@ internal import RedlockCore
     ///
     /// - Parameter name: Names the connection on the server.
     static func connect(to address: NodeAddress, name: String) throws(DialFailure) -> PostgreSQLHandle {
-        if let failure = LibPQ.failure { throw DialFailure(failure, .turnedAway) }
+        if let failure = libpqLibrary.failure { throw DialFailure(failure, .turnedAway) }
         let parameters = try parameters(for: address, name: name)
         let pointer = unsafe withCStrings(parameters.map(\.0)) { names in
             unsafe withCStrings(parameters.map(\.1)) { values in unsafe libpq.PQconnectStartParams(names, values, 0) }

@@ -40,13 +40,13 @@ struct PostgreSQLStatements {
             // A refusal locks no row. Otherwise contenders would have to wait for each other's commits, one after the other. So a row
             // that another client is taking is left to it.
             """
-            WITH found AS MATERIALIZED (SELECT \(place(of: "$1::bytea")) AS place),
+            WITH found AS MATERIALIZED (SELECT \(location(of: "$1::bytea")) AS location),
             taken AS (
             UPDATE \(table) SET token = $2::text, holder = $4::text, expires = \(end("$3::bigint"))
             FROM found WHERE \(isTakeable) RETURNING 1),
             made AS (
             INSERT INTO \(table) (resource, token, expires, holder)
-            SELECT $1, $2, \(end("$3")), $4 FROM found WHERE place IS NULL
+            SELECT $1, $2, \(end("$3")), $4 FROM found WHERE location IS NULL
             ON CONFLICT (resource) DO NOTHING RETURNING 1)
             TABLE taken UNION ALL TABLE made
             """
@@ -98,14 +98,14 @@ struct PostgreSQLStatements {
     /// Where the row of a key is; null if it has none.
     ///
     /// While an old snapshot is open, the server keeps every version of a row, and `resource = key` visits all of them. This reads
-    /// the index backwards, so it begins at the end of the table, where the newest usually is. But a change by place misses a
+    /// the index backwards, so it begins at the end of the table, where the newest usually is. But a change by location misses a
     /// row that another transaction moves meanwhile. A take is then repeated, and the holder's changes look again by key.
-    private func place(of key: String) -> String {
+    private func location(of key: String) -> String {
         "(SELECT ctid FROM \(table) WHERE resource BETWEEN \(key) AND \(key) ORDER BY resource DESC LIMIT 1)"
     }
 
-    private var isOfKey: String { "ctid = \(place(of: "$1::bytea"))" }
-    private var isRecord: String { "ctid = \(place(of: "''"))" }
+    private var isOfKey: String { "ctid = \(location(of: "$1::bytea"))" }
+    private var isRecord: String { "ctid = \(location(of: "''"))" }
     private static let lasts = "expires > clock_timestamp()"
 
     /// Begins a statement that changes the row of the key `$1` if it has the owner ID `$2`. Then `changed` has a row.
@@ -120,9 +120,9 @@ struct PostgreSQLStatements {
             """
     }
 
-    /// Locks the row at `place` if its key has expired.
+    /// Locks the row at `location` if its key has expired.
     private var isTakeable: String {
-        "ctid = (SELECT ctid FROM \(table) WHERE ctid = place AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
+        "ctid = (SELECT ctid FROM \(table) WHERE ctid = location AND expires <= clock_timestamp() FOR NO KEY UPDATE SKIP LOCKED)"
     }
 
     private static let freed = "token = '', expires = 'epoch'"
@@ -132,7 +132,7 @@ struct PostgreSQLStatements {
     private var togetherText: String {
         """
         WITH asked AS MATERIALIZED (
-        SELECT *, convert_from(decode(digits, 'hex'), 'UTF8') AS label, \(place(of: "key")) AS place
+        SELECT *, convert_from(decode(digits, 'hex'), 'UTF8') AS label, \(location(of: "key")) AS location
         FROM unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::bigint[])
         AS asked (key, ours, ttl, digits, channel, channel_number)),
         taken AS (
@@ -140,12 +140,12 @@ struct PostgreSQLStatements {
         FROM asked WHERE ttl > 0 AND \(isTakeable) RETURNING resource, token),
         made AS (
         INSERT INTO \(table) (resource, token, expires, holder)
-        SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND place IS NULL
+        SELECT key, ours, \(end("ttl")), label FROM asked WHERE ttl > 0 AND location IS NULL
         ON CONFLICT (resource) DO NOTHING RETURNING resource, token),
-        gone AS (UPDATE \(table) SET \(Self.freed) FROM asked WHERE ttl = 0 AND ctid = place
+        gone AS (UPDATE \(table) SET \(Self.freed) FROM asked WHERE ttl = 0 AND ctid = location
         AND token = ours AND expires > clock_timestamp() RETURNING asked.*),
         missed AS MATERIALIZED (SELECT * FROM asked WHERE ttl = 0 AND key NOT IN (SELECT key FROM gone)
-        AND ours = (SELECT token FROM \(table) WHERE ctid = place)),
+        AND ours = (SELECT token FROM \(table) WHERE ctid = location)),
         moved AS (UPDATE \(table) SET \(Self.freed) FROM missed WHERE resource BETWEEN key AND key
         AND token = ours AND expires > clock_timestamp() RETURNING missed.*)
         SELECT encode(resource, 'hex'), token, 0 FROM (TABLE taken UNION ALL TABLE made) granted
@@ -174,7 +174,7 @@ struct PostgreSQLStatements {
         FROM txid_current_snapshot() seen, txid_snapshot_xmax(seen) horizon) THEN 5 END
         """
 
-    /// What to do if the user lacks a right.
+    /// What to do if the user lacks a permission.
     static let grant = "GRANT SELECT, INSERT, UPDATE, DELETE ON redlock TO the user"
 
     /// The first statement of a session, or of a transaction if `$1` is true. Until it has run, the user's `search_path` applies.
@@ -235,7 +235,7 @@ struct PostgreSQLStatements {
         WHEN current_setting('transaction_read_only')::bool
         THEN 'default_transaction_read_only is on; set it to off for this user'
         WHEN NOT (has_table_privilege(own.oid, 'INSERT') AND has_table_privilege(own.oid, 'UPDATE')
-        AND has_table_privilege(own.oid, 'DELETE')) THEN 'a right is missing; \(Self.grant)'
+        AND has_table_privilege(own.oid, 'DELETE')) THEN 'a permission is missing; \(Self.grant)'
         WHEN row_security_active(own.oid) THEN 'row security may hide locks; ALTER TABLE redlock DISABLE ROW LEVEL SECURITY'
         WHEN own.relkind = 'p' OR EXISTS (SELECT FROM pg_inherits WHERE own.oid IN (inhparent, inhrelid))
         THEN 'its table has partitions or is one; drop it, and make it by redlock init'
@@ -262,18 +262,18 @@ struct PostgreSQLStatements {
     private var cleanText: String {
         """
         WITH page AS MATERIALIZED (
-        SELECT resource, ctid AS place FROM \(table) WHERE resource > decode($1::text, 'hex')
+        SELECT resource, ctid AS location FROM \(table) WHERE resource > decode($1::text, 'hex')
         ORDER BY resource LIMIT \(Cleaning.pageRows)),
         gone AS (DELETE FROM \(table) WHERE ctid = ANY (ARRAY (
-        SELECT ctid FROM \(table) WHERE ctid = ANY (ARRAY (SELECT place FROM page))
+        SELECT ctid FROM \(table) WHERE ctid = ANY (ARRAY (SELECT location FROM page))
         AND number = 0 AND expires < clock_timestamp() - interval '10 s' FOR UPDATE SKIP LOCKED)))
         SELECT encode(resource, 'hex'), set_config('synchronous_commit', 'off', true) FROM page ORDER BY resource DESC LIMIT 1
         """
     }
 
     /// See ``BlockingTable/forgetNumbers(upTo:prefix:after:isDry:)``.
-    func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool) -> String {
-        let page = "resource > decode('\(place.filter(\.isHexDigit))', 'hex')"
+    func forgetNumbers(upTo horizon: Int64, prefix: [UInt8], after location: String, isDry: Bool) -> String {
+        let page = "resource > decode('\(location.filter(\.isHexDigit))', 'hex')"
         let numbers = """
             FROM \(table) WHERE \(page) AND resource <= (TABLE last) AND number > 0
             AND substring(resource FOR \(prefix.count)) = decode('\(prefix.hexadecimal)', 'hex')

@@ -29,9 +29,9 @@ final class PostgreSQLTable: BlockingTable {
     }
 
     func forgetNumbers(
-        upTo horizon: Int64, prefix: [UInt8], after place: String, isDry: Bool
+        upTo horizon: Int64, prefix: [UInt8], after cursor: String, isDry: Bool
     ) throws(SQLTable.Failure) -> SQLResult {
-        try run(statements.forgetNumbers(upTo: horizon, prefix: prefix, after: place, isDry: isDry))
+        try run(statements.forgetNumbers(upTo: horizon, prefix: prefix, after: cursor, isDry: isDry))
     }
 
     @discardableResult

@@ -32,7 +32,7 @@ final class HostileServer: Sendable {
         case floods
         /// Answers the first message of a TLS handshake with an alert, and closes plain connections.
         case speaksTLS
-        /// Names itself as the owner of all slots, and answers every command with a key with this redirect to itself.
+        /// Names itself as the owner of all runs, and answers every command with a key with this redirect to itself.
         case redirects(to: String)
         /// Answers PING, and closes at INFO.
         case closesAtInfo

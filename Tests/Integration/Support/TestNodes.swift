@@ -166,7 +166,7 @@ struct TestNodes: Sendable, RandomAccessCollection {
 
     // MARK: Keys
 
-    /// The token of a key on each node, without the holder's label; nil if there is none, or if the node does not answer.
+    /// The owner ID of a key on each node, without the holder's label; nil if there is none, or if the node does not answer.
     func values(of key: String) -> [String?] { map { $0.value(of: key).map { String($0.prefix(40)) } } }
 
     func hasKey(_ key: String) -> Bool { values(of: key).contains { $0 != nil } }
@@ -370,7 +370,7 @@ private struct MemoryNode: TestNode {
         node.answers ? nodes.keys(of: Resource(key))[index] : nil
     }
 
-    func value(of key: String) -> String? { self.key(key)?.token }
+    func value(of key: String) -> String? { self.key(key)?.ownerID }
     func lifetime(of key: String) -> Duration { self.key(key)?.remaining ?? .zero }
     func occupy(_ key: String, for time: Duration) -> String { node.occupy(Resource(key), for: time) }
     func delete(_ key: String) { node.takeAway(Resource(key)) }

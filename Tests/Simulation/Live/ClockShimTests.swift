@@ -72,7 +72,7 @@ struct ClockShimTests {
         }
     }
 
-    @Test("a jump by six weeks does not delete a fencing number")
+    @Test("a jump by six weeks does not delete a fencing counter")
     func fencingNumber() async throws {
         let server = try Server()
         var configuration = Redlock.Configuration()

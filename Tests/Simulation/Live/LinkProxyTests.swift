@@ -34,17 +34,17 @@ struct LinkProxyTests {
 
     private static let token = String(repeating: "a", count: LockToken.length)
 
-    @Test("the proxy passes commands and answers, and records tokens")
+    @Test("the proxy passes commands and answers, and records owner IDs")
     func passes() async throws {
         try await onOwnThread {
             let network = try Network()
             let client = try network.client()
             #expect(client.command("SET", LiveKeys.key(of: 0), Self.token) == .status("OK"))
             #expect(network.node.command("GET", LiveKeys.key(of: 0)) == .string(Self.token))
-            guard case .token(let sight, node: 0)? = network.sights.withLock({ $0.first }) else {
+            guard case .ownerID(let sight, node: 0)? = network.sights.withLock({ $0.first }) else {
                 throw Unexpected("the token was not seen")
             }
-            #expect(sight.token == Self.token)
+            #expect(sight.ownerID == Self.token)
             // More than a socket takes at once.
             let long = String(repeating: "x", count: 3 << 20)
             #expect(client.command("SET", "long", long) == .status("OK"))

@@ -30,12 +30,12 @@ struct LiveReadingTests {
         }
 
         mutating func attempt(_ token: String, client: Int, at: Int64) {
-            records.append(LiveRecord(.attempt(token: token, resource: 0), at: time(at), client: client))
+            records.append(LiveRecord(.attempt(ownerID: token, resource: 0), at: time(at), client: client))
         }
 
         mutating func key(_ token: String, nodes: [Int], at: Int64) {
             for node in nodes {
-                records.append(LiveRecord(.key(node: node, resource: 0, token: token), at: time(at)))
+                records.append(LiveRecord(.key(node: node, resource: 0, ownerID: token), at: time(at)))
             }
         }
 
@@ -163,13 +163,13 @@ struct LiveReadingTests {
     }
 
     @Test("one token for two locks is noticed")
-    func tokenReuse() {
+    func ownerIDReuse() {
         var story = Story()
         story.attempt("a", client: 0, at: 95)
         story.report(.granted, client: 0, at: 100, value: 2_080)
         story.report(.releasing, client: 0, at: 200, value: 2_080)
         story.report(.granted, client: 0, at: 300, hold: 2, value: 2_280)
-        #expect(story.verdict().outcome.worst?.oracle == .tokenReuse)
+        #expect(story.verdict().outcome.worst?.oracle == .ownerIDReuse)
     }
 
     @Test("a leftover key, a key without expiry, a starved resource and a hung client are noticed")

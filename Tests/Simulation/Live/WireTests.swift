@@ -14,13 +14,13 @@ struct WireTests {
         Array("*\(words.count)\r\n".utf8) + words.flatMap { Array("$\($0.utf8.count)\r\n\($0)\r\n".utf8) }
     }
 
-    @Test("a reservation is nobody's key, and may last longer than the ttl")
+    @Test("a reservation is nobody's key, and may last longer than the TTL")
     func reservation() {
         var options = SimulationOptions()
         options.ttl = options.fallbackDelay
         let (reserved, held) = ("redlock:reserved ff00000000000000", "\(Self.token) web-1")
-        #expect(LiveKeys.token(in: reserved).isEmpty)
-        #expect(LiveKeys.token(in: held) == Self.token)
+        #expect(LiveKeys.ownerID(in: reserved).isEmpty)
+        #expect(LiveKeys.ownerID(in: held) == Self.token)
         #expect(LiveKeys.longestLife(of: reserved, options) > 2 * options.ttl)
         #expect(LiveKeys.longestLife(of: held, options) == options.ttl)
     }
@@ -61,14 +61,14 @@ struct WireTests {
         #expect(count == 0)
     }
 
-    @Test("a token is found after its key, and the digest of a script is not a token")
+    @Test("an owner ID is found after its key, and the digest of a script is not an owner ID")
     func token() throws {
         let resources = LiveKeys.numbers(5)
         func find(_ words: [String]) -> LockToken.Sight? {
             LockToken.find(in: words.map { Array($0.utf8) }, resources: resources)
         }
         let found = try #require(find(["EVALSHA", Self.digest, "1", "redlock-live:3", Self.token]))
-        #expect(found.token == Self.token)
+        #expect(found.ownerID == Self.token)
         #expect(found.resource == 3)
         #expect(found.isRelease, "nothing follows the token")
         #expect(find(["SET", "redlock-live:3", Self.token, "NX", "PX", "100"])?.isRelease == false)

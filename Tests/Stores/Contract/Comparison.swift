@@ -70,7 +70,7 @@ final class Comparison {
         try require(left == 0, "the machine is too busy to compare anything")
     }
 
-    /// One to three commands. Their tokens differ, because a link may skip an acquire whose release is in the same batch.
+    /// One to three commands. Their owner IDs differ, because a link may skip an acquire whose release is in the same batch.
     private func nextBatch() -> [Command] {
         guard random.next() % 30 > 0 else { return [Command(asking: .clock)] }
         var ownerIDs: Set<OwnerID> = []

@@ -10,7 +10,7 @@ struct Story {
     private let store: Capabilities
     /// The commands that took a key, or tried to.
     private var takes: [Command] = []
-    /// The clients that may have set a key with each token. Their labels differ.
+    /// The clients that may have set a key with each owner ID. Their labels differ.
     private var setters: [OwnerID: Set<Int>] = [:]
 
     /// - Parameter server: A model with the scripts and the memory that the server has now.
@@ -24,7 +24,8 @@ struct Story {
     /// When keys, shared holders and entries of queues end, in milliseconds of the server's clock.
     var expiries: [Int64] {
         let queued: [Int64] = model.queues.flatMap { $0.entries.map(\.expiresAt) + [$0.expiresAt] }
-        return model.keys.compactMap { $0?.expiresAt } + model.sharedHolders.joined().map(\.expiresAt) + queued.filter { $0 > 0 }
+        return model.keys.compactMap { $0?.expiresAt } + model.sharedHolders.joined().map(\.expiresAt)
+            + queued.filter { $0 > 0 }
     }
 
     /// Returns the command as this client sends it.
@@ -71,10 +72,11 @@ extension Story {
         return command
     }
 
-    /// A command for most names, with long shared holders of one kind. Most tokens are those of the holders.
+    /// A command for most names, with long shared holders of one kind. Most owner IDs are those of the holders.
     mutating func nextCrowd(_ random: inout SplitMix64) -> [Command] {
         let verbs: [Verb] = [
-            .acquire(milliseconds: 600_000), .acquire(milliseconds: 600_000), .extend(milliseconds: 900_000), .release(),
+            .acquire(milliseconds: 600_000), .acquire(milliseconds: 600_000), .extend(milliseconds: 900_000),
+            .release(),
             .release(),
         ]
         var (verb, entry) = (verbs[0], WaitQueue.Entry?.none)
@@ -107,7 +109,7 @@ extension Story {
             order: WaitQueue.Order(arrival: .seconds(number)), milliseconds: random.choose([0, 6_500, 30_500, 30_500]))
     }
 
-    /// An acquire has a fresh token, as each attempt has.
+    /// An acquire has a fresh owner ID, as each attempt has.
     private mutating func take(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
         let others: [Mode] = [
             .once, .once, .shared, .shared, .permit(0, of: 2), .permit(1, of: 2), .permit(1, of: 3), .several, .several,
@@ -126,7 +128,7 @@ extension Story {
         return takes[takes.count - 1]
     }
 
-    /// A command with the token of an earlier take, most often of one that has its key.
+    /// A command with the owner ID of an earlier take, most often of one that has its key.
     private func followUp(_ ttl: Int64, _ number: Int64, _ random: inout SplitMix64) -> Command {
         let ownerIDs = model.keys.compactMap { $0?.ownerID } + model.sharedHolders.joined().map(\.ownerID)
         let holders = takes.filter { ownerIDs.contains($0.ownerID) }
@@ -135,7 +137,9 @@ extension Story {
         verbs += Array(repeating: .release(), count: 4)
         if take.mode == .exclusive || take.mode == .several { verbs += [.raise(to: number), .raise(to: number)] }
         if take.mode == .exclusive || take.mode == .once {
-            let keptKey: [KeptKey] = [.lock(milliseconds: ttl), .completionRecord(milliseconds: ttl), .completionRecord(milliseconds: 0)]
+            let keptKey: [KeptKey] = [
+                .lock(milliseconds: ttl), .completionRecord(milliseconds: ttl), .completionRecord(milliseconds: 0),
+            ]
             verbs += keptKey.map { .release(keeping: $0) }
         }
         let operation = random.choose(

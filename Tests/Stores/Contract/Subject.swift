@@ -119,7 +119,7 @@ extension Subject {
         }
         guard setClock != nil else { return }
         server.kill()
-        // The user of the server may have no right to read the build.
+        // The user of the server may have no permission to read the build.
         try ServerProcess.run(["cp", ClockShim.path, "\(folder)/shim.so"], as: [])
         try ServerProcess.handOver(folder)
         server.process.wrap(in: ClockShim.launcher(clock, path: "\(folder)/shim.so"))

@@ -93,7 +93,7 @@ struct EtcdAnswerTests {
         }
     }
 
-    @Test("A lease ID says the ttl of its keys, and IDs of a longer ttl are greater")
+    @Test("A lease ID says the TTL of its keys, and IDs of a longer TTL are greater")
     func leases() {
         var generator = SystemRandomNumberGenerator()
         for seconds: Int64 in [1, 5, 60, 86_400] {

@@ -111,7 +111,8 @@ struct EtcdQueueTests {
             for key in 0..<40 as Range<UInt8> {
                 switch burden {
                 case .contendedExtensions, .releasesBehindThem: wire.give(extend, key)
-                case .manyLifetimes: wire.give(.verb(.acquire(milliseconds: (20 + 40 * round + Int64(key)) * 1_000)), key)
+                case .manyLifetimes:
+                    wire.give(.verb(.acquire(milliseconds: (20 + 40 * round + Int64(key)) * 1_000)), key)
                 case .manyHolders: wire.give(.verb(.acquire(milliseconds: 10_000, .contended)), key)
                 case .readsOfOneKey: wire.give(.ask(.key), 0)
                 }
@@ -129,7 +130,7 @@ struct EtcdQueueTests {
         #expect(wire.mostRequests <= 2 + EtcdQueue.requestsAtOnce)
     }
 
-    @Test("Without an answer in time, the rest of another's lock is its whole ttl", arguments: [true, false])
+    @Test("Without an answer in time, the rest of another's lock is its whole TTL", arguments: [true, false])
     func question(isAnswered: Bool) throws {
         var wire = Wire(roundTrip: 10)
         (wire.taken, wire.answersQuestions) = ([1], isAnswered)

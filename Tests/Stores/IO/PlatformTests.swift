@@ -23,13 +23,13 @@ struct PlatformTests {
 
     @Test("is the only module of the library and the command that names a system, its C library or a call of Linux")
     func boundary() {
-        let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/") + "/Sources"
+        let root = "/" + #filePath.split(separator: "/").dropLast(4).joined(separator: "/") + "/Sources"
         let names: Set<Substring> = [
-            "CLinux", "Darwin", "Glibc", "Musl", "PORTABLE", "os", "CLOCK_BOOTTIME", "SOCK_CLOEXEC", "SOCK_NONBLOCK",
+            "CRedlockLinux", "Darwin", "Glibc", "Musl", "PORTABLE", "os", "CLOCK_BOOTTIME", "SOCK_CLOEXEC",
+            "SOCK_NONBLOCK",
             "SOCK_STREAM", "accept4", "pipe2", "pthread_t", "sem_init", "sigtimedwait", "sigwaitinfo", "st_mtim",
         ]
-        // Package.swift builds the last two only on Linux.
-        let modules = (Folder.names(in: root) ?? []).filter { !["Platform", "Benchmarks", "TCPProxy"].contains($0) }
+        let modules = (Folder.names(in: root) ?? []).filter { $0 != "RedlockPlatform" }
         let files = modules.flatMap { sources(in: "\(root)/\($0)") }
         #expect(files.count > 100)
         for file in files {

@@ -12,11 +12,7 @@ import Testing
         return text(formatter.format(command))
     }
 
-    private func text(_ command: consuming WireCommand) -> String {
-        var bytes: [UInt8] = []
-        command.append(to: &bytes)
-        return String(decoding: bytes, as: UTF8.self)
-    }
+    private func text(_ command: [UInt8]) -> String { String(decoding: command, as: UTF8.self) }
 
     @Test("An acquire is a SET with NX and an expiry")
     func acquire() {
@@ -39,12 +35,9 @@ import Testing
     func anyBytes() {
         let key: [UInt8] = [0, 0x0d, 0x0a, 0xff, 0x24]
         var formatter = CommandFormatter()
-        let command = formatter.format(Command(.verb(.acquire(milliseconds: 1)), key: key, ownerID: ownerID))
-        var bytes: [UInt8] = []
-        command.append(to: &bytes)
+        let bytes = formatter.format(Command(.verb(.acquire(milliseconds: 1)), key: key, ownerID: ownerID))
         let head = [UInt8]("*6\r\n$3\r\nSET\r\n$5\r\n".utf8)
         #expect(Array(bytes.prefix(head.count + key.count + 2)) == head + key + [0x0d, 0x0a])
-        #expect(command.bytes == bytes)
     }
 
     @Test("Other commands are sent word by word")
@@ -63,40 +56,7 @@ import Testing
         .requestHandOver,
     ]
 
-    @Test("A cached layout is reused for other keys and tokens", arguments: forms) func cachedLayout(
-        operation: Command.Operation
-    ) {
-        var formatter = CommandFormatter()
-        var generator: any RandomNumberGenerator = SystemRandomNumberGenerator()
-        // Keys of equal and of different lengths, with line ends, digits and dollar signs.
-        let keys = [
-            "k", "q", "\n", "$", "", "invoice:42", "invoice:43", "\r\n$40\r\n012", String(repeating: "x", count: 512),
-        ]
-        var kept: [(WireCommand, String)] = []
-        for key in keys + keys.reversed() {
-            let command = Command(
-                operation, key: [UInt8](key.utf8), ownerID: OwnerID(using: &generator))
-            kept.append((formatter.format(command), bytes(command)))
-        }
-        for (command, bytes) in kept { #expect(text(command) == bytes) }
-        #expect(formatter.layouts.count <= 1)
-    }
-
-    @Test("Kept layouts do not mix up commands")
-    func layouts() {
-        var formatter = CommandFormatter()
-        let forms =
-            Self.forms + [.verb(.acquire(milliseconds: 1_000)), .verb(.extend(milliseconds: 1_000))]
-        for operation in forms + forms.reversed() {
-            let command = Command(operation, key: [UInt8]("k".utf8), ownerID: ownerID)
-            #expect(text(formatter.format(command)) == bytes(command), "\(operation)")
-        }
-        var command = Command(.verb(.release()), key: [UInt8]("k".utf8), ownerID: ownerID)
-        command.scriptMode = .source
-        #expect(text(formatter.format(command)) == bytes(command))
-    }
-
-    @Test("A label follows the token in the value of a key, and in nothing else", arguments: forms)
+    @Test("A label follows the owner ID in the value of a key, and in nothing else", arguments: forms)
     func label(operation: Command.Operation) {
         var formatter = CommandFormatter(label: "web-3 pid=7")
         for _ in 1...2 {
@@ -111,26 +71,6 @@ import Testing
         }
     }
 
-    @Test("The number of kept layouts is limited")
-    func layoutLimit() {
-        var formatter = CommandFormatter()
-        for milliseconds in Int64(1)...100 {
-            let command = Command(.verb(.acquire(milliseconds: milliseconds)), key: [UInt8]("k".utf8), ownerID: ownerID)
-            #expect(text(formatter.format(command)) == bytes(command))
-        }
-        #expect(formatter.layouts.count == CommandFormatter.maximumLayouts)
-    }
-
-    @Test("Commands that always differ have no kept layout")
-    func noLayout() {
-        var formatter = CommandFormatter()
-        for number in Int64(1)...3 {
-            _ = formatter.format(
-                Command(.verb(.acquire(milliseconds: 1, .numbered(number))), key: [UInt8]("k".utf8), ownerID: ownerID))
-        }
-        #expect(formatter.layouts.isEmpty)
-    }
-
     @Test("A formatted command does not depend on the one before it")
     func reuse() {
         var formatter = CommandFormatter()
@@ -140,11 +80,4 @@ import Testing
         #expect(text(formatter.format(command)) == once)
     }
 
-    @Test("Formatted bytes are appended to the buffer")
-    func append() {
-        var formatter = CommandFormatter()
-        var buffer: [UInt8] = []
-        for _ in 1...2 { formatter.format(["PING"]).append(to: &buffer) }
-        #expect(String(decoding: buffer, as: UTF8.self) == "*1\r\n$4\r\nPING\r\n*1\r\n$4\r\nPING\r\n")
-    }
 }

@@ -30,7 +30,7 @@ import Testing
         #expect(node.command("PTTL", "{k}:fencing") == .integer(-1))
     }
 
-    @Test("The floor replaces a missing number")
+    @Test("The low-water mark replaces a missing number")
     func lowWaterMarkReplacesNumber() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -45,14 +45,18 @@ import Testing
         #expect(node.command("GET", Command.lowWaterMarkKey) == .string("900"))
     }
 
-    @Test("A floor that is not a number is an error, and nothing is set", arguments: ["x", "-1", "6755399441055744"])
+    @Test(
+        "A low-water mark that is not a number is an error, and nothing is set",
+        arguments: ["x", "-1", "6755399441055744"])
     func invalidLowWaterMarkCases(value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
         cluster.nodes[0].command("SET", Command.lowWaterMarkKey, value)
         guard case .failed(let error) = acquire(cluster, 100), case let text = error.text else {
             throw CancellationError()
         }
-        #expect(text.hasPrefix("FENCING the key of the floor (redlock:fencing-floor) holds no whole number below"))
+        #expect(
+            text.hasPrefix(
+                "FENCING the key of the low-water mark (redlock:fencing-low-water-mark) holds no whole number below"))
         #expect(cluster.nodes[0].command("EXISTS", "k") == .integer(0))
         // The script reads the low-water mark only if the number is missing.
         cluster.nodes[0].command("SET", "{k}:fencing", "99")
@@ -81,7 +85,7 @@ import Testing
             + [seen, deleted, bad, others].map { BlockingClient.Answer.integer($0) }
     }
 
-    @Test("Forgetting raises the floor and deletes all numbers up to it")
+    @Test("Forgetting raises the low-water mark and deletes all numbers up to it")
     func forgetting() throws {
         let cluster = try LocalCluster(nodes: 1)
         let node = cluster.nodes[0]
@@ -109,13 +113,14 @@ import Testing
         // The caller's clock is far ahead.
         let day: Int64 = 86_400_000_000
         guard case .string(let text)? = forget(cluster, cutoff: Limits.fencingProposal, age: day).first,
-            let lowWaterMark = Int64(text), case .array(let time) = node.command("TIME"), case .string(let seconds) = time[0]
+            let lowWaterMark = Int64(text), case .array(let time) = node.command("TIME"),
+            case .string(let seconds) = time[0]
         else { throw CancellationError() }
         #expect(lowWaterMark <= (Int64(seconds) ?? 0) * 1_000_000 + 1_000_000 - day)
     }
 
     @Test(
-        "A floor that clients may refuse stops forgetting",
+        "A low-water mark that clients may refuse stops forgetting",
         arguments: [("SET", "word"), ("SET", "4503599627370497"), ("RPUSH", "1")])
     func invalidLowWaterMark(verb: String, value: String) throws {
         let cluster = try LocalCluster(nodes: 1)
@@ -125,7 +130,7 @@ import Testing
             case .error(let text) = cluster.nodes[0].command(
                 "EVAL", Script.forgetNumbers.source, "1", Command.lowWaterMarkKey, "100", "0", "0")
         else { throw CancellationError() }
-        #expect(text.hasPrefix("FENCING the floor of the fencing numbers is not a whole number"))
+        #expect(text.hasPrefix("FENCING the low-water mark of the fencing counters is not a whole number"))
         #expect(cluster.nodes[0].command("EXISTS", "a:fencing") == .integer(1))
     }
 
@@ -201,7 +206,8 @@ import Testing
         #expect(acquire(cluster, Limits.highestFencingToken - 2) == .granted)
         #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken - 1))) == .granted)
         #expect(cluster.nodes[0].command("GET", "{k}:fencing") == .string("6755399441055743"))
-        #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken - 1))) == .tooLow(Limits.highestFencingToken - 1))
+        #expect(
+            run(cluster, .verb(.raise(to: Limits.highestFencingToken - 1))) == .tooLow(Limits.highestFencingToken - 1))
         let error = Answer.failed(.other, "FENCING the number offered is too high")
         #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken + 1))) == error)
         #expect(run(cluster, .verb(.raise(to: Limits.highestFencingToken))) == .granted)

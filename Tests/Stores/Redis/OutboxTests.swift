@@ -4,13 +4,14 @@ import Testing
 @testable import RedlockRedis
 
 @Suite struct OutboxTests {
-    private let acquire = Command(.verb(.acquire(milliseconds: 10_000)), key: [UInt8]("a".utf8), ownerID: OwnerID(number: 1))
+    private let acquire = Command(
+        .verb(.acquire(milliseconds: 10_000)), key: [UInt8]("a".utf8), ownerID: OwnerID(number: 1))
     private let release = Command(.verb(.release()), key: [UInt8]("a".utf8), ownerID: OwnerID(number: 1))
 
     private func bytes(_ commands: Command...) -> [UInt8] {
         var formatter = CommandFormatter()
         var bytes: [UInt8] = []
-        for command in commands { formatter.format(command).append(to: &bytes) }
+        for command in commands { bytes += formatter.format(command) }
         return bytes
     }
 

@@ -47,6 +47,6 @@ extension LocalCluster {
         var (command, formatter) = (command, CommandFormatter())
         command.scriptMode = .source
         let client = try? BlockingClient(port: nodes[0].port)
-        return Answer(reply(client?.send(formatted: formatter.format(command).bytes)), to: command.verb!)
+        return Answer(reply(client?.send(formatted: formatter.format(command))), to: command.verb!)
     }
 }

@@ -1,0 +1,71 @@
+/// Commands of people to all nodes, and not of lock requests: who holds a lock, and changes of keys by their owner IDs.
+package struct AdminRequest: Sendable {
+    fileprivate let commands: [Command]
+
+    package static func send(_ commands: [Command]) -> AdminRequest { AdminRequest(commands: commands) }
+
+    /// Asks ``Question/key`` about each key.
+    package static func look(_ keys: [[UInt8]]) -> AdminRequest { .send(keys.map { Command(asking: .key, key: $0) }) }
+
+    /// Deletes the key where it holds this owner ID.
+    package static func release(key: [UInt8], _ ownerID: OwnerID) -> AdminRequest {
+        var command = Command(.verb(.release()), key: key, ownerID: ownerID)
+        command.isForeign = true
+        return .send([command])
+    }
+
+    /// What one node answered.
+    package struct Answers: Sendable {
+        package fileprivate(set) var all: [Answer] = []
+        /// Why answers are missing; nil if all are there.
+        package fileprivate(set) var failure: Vote.Failure?
+        /// When the last answer came.
+        package fileprivate(set) var at: Instant
+        /// How many answers have neither come nor failed.
+        fileprivate var missing: Int
+    }
+}
+
+/// The admin requests that wait for answers. There are few at a time.
+struct AdminRequests: Sendable {
+    private var open: [(id: AdminRequestID, nodes: [AdminRequest.Answers])] = []
+
+    mutating func begin(_ adminRequest: AdminRequest, _ id: AdminRequestID, _ nodes: inout Nodes, _ batch: inout Batch)
+    {
+        precondition(!open.contains { $0.id == id }, "an admin request has a name of its own")
+        precondition(!adminRequest.commands.isEmpty, "an admin request without a question has no end")
+        open.append(
+            (
+                id,
+                Array(
+                    repeating: AdminRequest.Answers(at: batch.now, missing: adminRequest.commands.count),
+                    count: nodes.all.count)
+            ))
+        var failures: [(node: Int, failure: Vote.Failure)] = []
+        for command in adminRequest.commands {
+            let (asked, failed) = nodes.broadcast(command, to: nodes.all, purpose: .adminRequest(id), &batch)
+            failures +=
+                command.isRelease ? nodes.all.subtracting(asked).map { ($0, .unreachable("not connected")) } : failed
+        }
+        for (node, failure) in failures { count(.failed(failure), nil, of: node, id, &batch) }
+    }
+
+    /// Counts an answer, or the failed vote in its place, and answers the caller after the last one.
+    mutating func count(_ vote: Vote, _ answer: Answer?, of node: Int, _ id: AdminRequestID, _ batch: inout Batch) {
+        guard let index = open.firstIndex(where: { $0.id == id }), open[index].nodes[node].missing > 0 else { return }
+        open[index].nodes[node].missing -= 1
+        open[index].nodes[node].at = batch.now
+        if let answer {
+            open[index].nodes[node].all.append(answer)
+        } else if case .failed(let failure) = vote, open[index].nodes[node].failure == nil {
+            open[index].nodes[node].failure = failure
+        }
+        if open[index].nodes.allSatisfy({ $0.missing == 0 }) {
+            batch.answer(.adminAnswered(id, open.remove(at: index).nodes))
+        }
+    }
+
+    static func answersAfterShutdown(nodes: Int, at now: Instant) -> [AdminRequest.Answers] {
+        Array(repeating: AdminRequest.Answers(failure: .unreachable("shut down"), at: now, missing: 0), count: nodes)
+    }
+}

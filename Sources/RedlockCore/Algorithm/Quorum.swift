@@ -1,0 +1,73 @@
+extension Rules {
+    /// How many nodes must grant: more than half, also for even numbers, so that any two quorums share a node.
+    package static func quorum(of nodes: Int) -> Int { nodes / 2 + 1 }
+}
+
+/// Which nodes make a quorum.
+///
+/// A quorum is enough nodes of a list. While the list of nodes changes, it is enough of the old list and enough of the
+/// new one, so that any two quorums share a node whichever list each client knows.
+package struct Quorum: Hashable, Sendable {
+    private struct Share: Hashable, Sendable {
+        var needed: Int
+        var nodes: NodeSet
+
+        func count(_ others: NodeSet) -> Int { nodes.intersection(others).count }
+    }
+
+    private var share: Share
+    /// The share of the second list. Without a second list, no node is needed, and every check of it is true.
+    private var other = Share(needed: 0, nodes: NodeSet())
+
+    /// - Parameter lists: See ``Parameters/lists``.
+    package init(nodes: Int, lists: [NodeSet] = []) {
+        precondition(lists.count <= 2, "a quorum is of one list or two, not of \(lists.count)")
+        let shares = (lists.isEmpty ? [NodeSet(first: nodes)] : lists).map {
+            Share(needed: Rules.quorum(of: $0.count), nodes: $0)
+        }
+        share = shares[0]
+        if shares.count == 2 { other = shares[1] }
+    }
+
+    /// Whether any majority of a list shares a node with any majority of another list, by the numbers of their nodes.
+    package static func majoritiesMeet(_ count: Int, _ other: Int, shared: Int) -> Bool {
+        let all = count + other - shared
+        return count / 2 + 1 + other / 2 + 1 > all
+    }
+
+    /// The least number of nodes that make a quorum. A node that is in both lists counts for both.
+    package var least: Int {
+        let shared = min(share.nodes.intersection(other.nodes).count, share.needed, other.needed)
+        return share.needed + other.needed - shared
+    }
+
+    /// Whether these nodes make a quorum.
+    package func isMet(by nodes: NodeSet) -> Bool {
+        share.count(nodes) >= share.needed && other.count(nodes) >= other.needed
+    }
+
+    /// Whether these nodes make a quorum for a client that knows only one of the lists.
+    package func isMetInOneList(by nodes: NodeSet) -> Bool {
+        share.count(nodes) >= share.needed || other.needed > 0 && other.count(nodes) >= other.needed
+    }
+
+    /// Whether all nodes but these cannot make a quorum.
+    package func isOutOfReach(without nodes: NodeSet) -> Bool {
+        !isMet(by: share.nodes.union(other.nodes).subtracting(nodes))
+    }
+
+    /// Whether any one of these nodes may fail and the others still make a quorum. Also true if a list has no node to
+    /// spare at all.
+    func hasSpare(among nodes: NodeSet) -> Bool { hasSpare(in: share, nodes) && hasSpare(in: other, nodes) }
+
+    private func hasSpare(in share: Share, _ nodes: NodeSet) -> Bool {
+        share.count(nodes) > share.needed || share.nodes.count <= share.needed
+    }
+
+    /// How many of these nodes may fail, whichever they are, and the others still make a quorum.
+    package func spare(among nodes: NodeSet) -> Int {
+        let spare = share.count(nodes) - share.needed
+        return max(other.needed > 0 ? min(spare, other.count(nodes) - other.needed) : spare, 0)
+    }
+
+}

@@ -1,0 +1,59 @@
+/// On how many of the nodes that refused an attempt each permit of a semaphore is free.
+///
+/// If each node counted its holders and any quorum would do, there could be more holders than permits. So a permit is an exclusive
+/// lock over a quorum, and an attempt asks for one. The rule: *a request passes waiters for the same semaphore while there is a free
+/// permit for each, and asks next for a permit that most nodes have called free.*
+struct FreePermits: Sendable {
+    private var counts: [UInt8] = []
+    /// The permits whose holders the attempts just before have found.
+    var held: [UInt16] = []
+
+    mutating func add(_ free: [Bool]) {
+        counts = free.indices.map {
+            (counts.isEmpty ? 0 : counts[$0]) + (free[$0] && !held.contains(UInt16($0)) ? 1 : 0)
+        }
+    }
+
+    /// Whether a permit may be free on a quorum, given the number of nodes that have not refused.
+    func mayHaveQuorum(_ quorum: Quorum, unknown: Int) -> Bool {
+        counts.contains { $0 > 0 && Int($0) + unknown >= quorum.least }
+    }
+
+    /// One of the permits that are free on most nodes; any permit if nothing is known.
+    func choose(of count: UInt16, random: UInt64) -> UInt16 {
+        let most = counts.max() ?? 0
+        let choice = most > 0 ? counts.indices.filter { counts[$0] == most } : Array(0..<Int(count))
+        return UInt16(choice[Int(random % UInt64(choice.count))])
+    }
+}
+
+/// The permit that this process released last. A worker that asks again finds it free at its first try.
+struct ReleasedPermit: Sendable {
+    private var last: (key: [UInt8], mode: Mode)?
+
+    mutating func note(_ request: AcquireRequest) {
+        if case .permit = request.mode { last = (request.key, request.mode) }
+    }
+
+    /// Returns it once, if it is a permit of this semaphore.
+    fileprivate mutating func take(for key: [UInt8], of count: UInt16) -> UInt16? {
+        guard case .permit(let permit, of: count)? = last?.mode, last?.key == key else { return nil }
+        last = nil
+        return permit
+    }
+}
+
+extension LockMachine {
+    /// Chooses the permit that the next attempt asks for. Other kinds of lock have none.
+    mutating func choosePermit(_ released: inout ReleasedPermit, at context: inout Context) {
+        guard case .permit(let last, let count) = request.mode else { return }
+        let (obstacles, released) = (attempt.refusals.obstacles, released.take(for: request.key, of: count))
+        let random = context.random()
+        request.mode = .permit(
+            (attempt.number == 0 ? released : nil) ?? obstacles.freePermits.choose(of: count, random: random), of: count
+        )
+        let found = obstacles.haveQuorum(context.policy.quorum) ? [last] : []
+        attempt.refusals.obstacles.freePermits.held =
+            attempt.refusals.splits == 0 ? [] : obstacles.freePermits.held + found
+    }
+}

@@ -1,0 +1,126 @@
+/// The attempts and renewals that wait in this process until the nodes have capacity. Nothing was sent for them.
+///
+/// If a burst were sent at once, the commands would time out in the nodes' input, and leases would be lost. The rule: *while no quorum
+/// is below its ``InFlightLimit``, attempts and renewals wait here and take turns, and urgent renewals come first.* This only decides
+/// when a round begins, so the validity still counts from before its first command. A request is here once at most.
+struct Backlog: Sendable {
+    enum Admission {
+        case attempt(Int), renewal(Int)
+        /// Only the order has changed.
+        case none
+    }
+
+    /// Leases, by when each is lost.
+    private var renewals = DeadlineQueue()
+    /// Requests, by when each came.
+    private var attempts = DeadlineQueue()
+    /// Since attempts began to wait.
+    private var pace = Pace()
+    private var hasRenewedLast = false
+    /// Whether an overload was reported since the backlog was last empty.
+    private var isReported = false
+
+    var isEmpty: Bool { renewals.count == 0 && attempts.count == 0 }
+
+    func hasRenewal(_ index: Int) -> Bool { renewals.contains(index) }
+    func hasAttempt(_ index: Int) -> Bool { attempts.contains(index) }
+
+    /// Whether a new attempt or renewal must wait. It never passes those that wait already.
+    func mustWait(_ nodes: borrowing Nodes, _ policy: Policy) -> Bool {
+        !isEmpty || !nodes.hasCapacity(policy, waitsForStalled: false)
+    }
+
+    /// How long a request may wait here that has no time to wait, because a burst is no overload.
+    static func shortestWait(_ policy: Policy) -> Nanoseconds {
+        policy.parameters.nodeTimeout * Limits.timeoutsInBacklog
+    }
+
+    /// Lets an attempt wait until the deadline of its request. Returns false, and ends the wait of a new request, if the attempts ahead
+    /// of it will take longer.
+    mutating func addAttempt(of lock: inout LockMachine, _ nodes: borrowing Nodes, at context: borrowing Context)
+        -> Bool
+    {
+        let now = context.now
+        let until = max(
+            lock.request.deadline, max(nodes.firstDialsDeadline ?? now, now) + Self.shortestWait(context.policy))
+        pace.advance(to: now, nodeTimeout: context.parameters.nodeTimeout)
+        // An older request is not the last here.
+        if lock.requestedAt == now, pace.takesLonger(attempts.count, than: until - now) {
+            lock.request.deadline = min(lock.request.deadline, now)
+            return false
+        }
+        lock.become(.waiting(until: until))
+        attempts.set(Int(lock.id.index), to: lock.requestedAt)
+        return true
+    }
+
+    mutating func addRenewal(of lock: borrowing LockMachine, _ policy: Policy) {
+        renewals.set(Int(lock.id.index), to: lock.hold.lossInstant(policy))
+    }
+
+    /// Whether a request is here, and has nothing to send any more.
+    func isStale(_ lock: borrowing LockMachine) -> Bool {
+        let index = Int(lock.id.index)
+        return hasAttempt(index) ? !lock.isUndecided : hasRenewal(index) && !lock.hasUnsentRenewal
+    }
+
+    mutating func remove(_ index: Int) {
+        renewals.set(index, to: .distantFuture)
+        attempts.set(index, to: .distantFuture)
+        if attempts.count == 0 { pace = Pace() }
+        if isEmpty { (isReported, hasRenewedLast) = (false, false) }
+    }
+
+    /// Takes out what is to be sent next. The backlog must not be empty.
+    mutating func admit(_ locks: borrowing LockTable, at context: borrowing Context) -> Admission {
+        let (now, timeout) = (context.now, context.parameters.nodeTimeout)
+        if let (due, index) = renewals.first {
+            let (lostAt, ttl) = (locks[index].hold.lossInstant(context.policy), locks[index].hold.ttl)
+            // Renewals are urgent after half of their time. So a process gets new leases only while half of its speed keeps the old ones.
+            let isUrgent = due - now < now - locks[index].hold.keys.start
+            if attempts.count == 0 || isUrgent || !hasRenewedLast {
+                hasRenewedLast = true
+                // Under overload, the first lease is always about to be lost. If all capacity went to such leases, none would be kept.
+                guard due > lostAt || lostAt - now >= min(timeout, ttl / 10) else {
+                    renewals.set(index, to: lostAt + ttl)
+                    return .none
+                }
+                remove(index)
+                return .renewal(index)
+            }
+        }
+        guard let index = attempts.first?.index else { preconditionFailure("the backlog is empty") }
+        hasRenewedLast = false
+        pace.advance(to: now, nodeTimeout: timeout)
+        pace.countAttempt()
+        remove(index)
+        return .attempt(index)
+    }
+
+    /// Reports an overload once, until the backlog has been empty again.
+    mutating func reportOverload(_ batch: inout Batch) {
+        if !exchange(&isReported, with: true) { batch.report(.overloaded) }
+    }
+}
+
+extension Hold {
+    /// Moves the first renewal of one of many leases to an earlier instant. Otherwise leases that were acquired together would be
+    /// renewed together for as long as they are held.
+    ///
+    /// - Parameter group: The leases of one group share an instant, and so a write. The next group has one that is far from all before.
+    mutating func staggerFirstRenewal(group: Int) {
+        guard nextRenewal < .distantFuture else { return }
+        let step = max((ttl / 3).count / Limits.extensionInstants, 1)
+        // 40 is near the golden section of the 63 earlier instants, and has no factor in common with 63.
+        let earlier = Int64(group) * 40 % (Limits.extensionInstants - 1)
+        nextRenewal = min(Instant(nanoseconds: (nextRenewal.nanoseconds / step - earlier) * step), nextRenewal)
+    }
+}
+
+extension LockMachine {
+    /// Fails an attempt that gets no capacity in time. It asks no node.
+    mutating func failWithoutCapacity(_ nodes: inout Nodes, _ batch: inout Batch) -> Outcome? {
+        beginAttempt(as: OwnerID(using: &batch.context.generator), at: batch.context)
+        return count(nodes.failuresWithoutCapacity, &nodes, &batch)
+    }
+}

@@ -1,0 +1,111 @@
+/// The requests that are being served, by index, with their deadlines.
+///
+/// Any change of a request may move its deadline, end it, or free its resource. So that no step has to remember that, the subscript
+/// records each change, and ``Requests/applyChanges(_:_:)`` follows them all up.
+struct LockTable: Sendable {
+    private struct Entry: Sendable {
+        /// Counts the requests of this index.
+        var generation: UInt32 = 0
+        var isUsed = false
+        var isChanged = false
+        /// Whether it is counted in ``LockTable/heldCount``.
+        var isHeld = false
+    }
+
+    /// The last request of an index. After it the index stays unused, because a name that came twice could release another lease.
+    var lastGeneration = UInt32.max
+    /// The most indices. Only tests change it.
+    var capacity = Limits.locks
+    private(set) var deadlines = DeadlineQueue()
+    /// The number of requests that are being served, and of the leases that are held.
+    private(set) var count = 0
+    private(set) var heldCount = 0
+    private var machines: [LockMachine] = []
+    private var entries: [Entry] = []
+    private var free: [Int] = []
+    /// In the order of their first change.
+    private var changed = Deque<Int>()
+
+    var hasChanges: Bool { !changed.isEmpty }
+    /// The indices in use.
+    var used: [Int] { entries.indices.filter { entries[$0].isUsed } }
+
+    subscript(index: Int) -> LockMachine {
+        @inline(__always) _read { yield machines[index] }
+        @inline(__always) _modify {
+            markChanged(index)
+            yield &machines[index]
+        }
+    }
+
+    /// Nil if the request is not being served.
+    func index(of lock: LockID) -> Int? {
+        let index = Int(lock.index)
+        return index < entries.count && entries[index].generation == lock.generation && entries[index].isUsed
+            ? index : nil
+    }
+
+    /// Whether a command is still of use, after it has waited for a connection.
+    func wants(_ purpose: Purpose) -> Bool {
+        switch purpose {
+        case .release, .adminRequest, .none: true
+        default: purpose.lock.flatMap(index).map { machines[$0].wants(purpose) } ?? false
+        }
+    }
+
+    /// Returns a name for a request that is about to be made; nil if ``Limits/locks`` requests are being served.
+    mutating func newLock() -> LockID? {
+        while let index = free.popLast() {
+            guard entries[index].generation < lastGeneration else { continue }
+            entries[index].generation += 1
+            return LockID(generation: entries[index].generation, index: Int32(index))
+        }
+        guard entries.count < capacity else { return nil }
+        let lock = LockID(generation: 0, index: Int32(entries.count))
+        entries.append(Entry())
+        machines.append(
+            LockMachine(lock, AcquireRequest(key: [], ttl: .zero, deadline: .distantFuture), at: .distantPast))
+        return lock
+    }
+
+    /// Returns the index.
+    mutating func begin(_ lock: LockID, _ request: consuming AcquireRequest, at now: Instant) -> Int {
+        let index = Int(lock.index)
+        precondition(entries[index].generation == lock.generation && !entries[index].isUsed, "a name is used once")
+        entries[index].isUsed = true
+        self[index] = LockMachine(lock, request, at: now)
+        count += 1
+        return index
+    }
+
+    /// Frees the name of a request that is not served at all.
+    mutating func giveBack(_ lock: LockID) {
+        precondition(!entries[Int(lock.index)].isUsed, "a name in use is not given back")
+        free.append(Int(lock.index))
+    }
+
+    mutating func markChanged(_ index: Int) {
+        guard !entries[index].isChanged else { return }
+        precondition(entries[index].isUsed, "only a request that is served changes")
+        entries[index].isChanged = true
+        changed.append(index)
+    }
+
+    /// The next request that has changed. Call ``settle(_:_:)`` when it has been followed up.
+    mutating func nextChange() -> Int? { changed.popFirst() }
+
+    /// Updates the deadline and the counts, and frees the index of a request that has ended.
+    mutating func settle(_ index: Int, _ policy: Policy) {
+        let isHeld = machines[index].isHeld
+        if isHeld != entries[index].isHeld { heldCount += isHeld ? 1 : -1 }
+        (entries[index].isHeld, entries[index].isChanged) = (isHeld, false)
+        deadlines.set(index, to: machines[index].deadline(policy))
+        guard machines[index].state == .ended else { return }
+        entries[index].isUsed = false
+        free.append(index)
+        count -= 1
+    }
+
+    /// Takes a request off the timer until its next change.
+    mutating func setAside(_ index: Int) { deadlines.set(index, to: .distantFuture) }
+}

@@ -1,0 +1,157 @@
+/// Compares the wall clock of one node with the client's clock. If it gains more than is allowed, it was set forward or
+/// runs too fast, and the node's keys end early.
+///
+/// A sample is what the node's clock read at some moment between sending the question and getting the answer. The clock
+/// offset is how far that clock is ahead of ours, less the gain that is allowed since our origin. A sample gives two
+/// bounds for it. While the clock keeps to the allowance, the offset never rises. So the lowest offset is kept: gains
+/// by steps, or by a rate that is a little too high, then add up, however often the clock is sampled.
+struct ClockWatch: Sendable {
+    /// The shortest time between two samples, except before extensions.
+    static let interval = Nanoseconds.seconds(1)
+
+    /// Lower and upper bound of the clock offset.
+    private struct Figure {
+        var least: Int64
+        var most: Int64
+
+        func lowest(_ other: Figure) -> Figure {
+            Figure(least: min(least, other.least), most: min(most, other.most))
+        }
+    }
+
+    /// The lowest offset so far.
+    private var lowest: Figure?
+    /// When the offset was last found to have risen, and the lowest offset since then. Keys that are set from then on
+    /// compare with that.
+    private var rise: (at: Instant, lowest: Figure)?
+    private(set) var lastSample: Instant?
+    /// The best guess of the node's clock minus ours; nil before the first answer. Only ranks depend on it.
+    private(set) var offset: Nanoseconds?
+    /// When the node last answered a sample, with a time or an error.
+    var answeredAt = Instant(nanoseconds: Int64.min / 2)
+
+    var due: Instant { lastSample.map { $0 + Self.interval } ?? Instant(nanoseconds: Int64.min / 2) }
+
+    mutating func began(at now: Instant) {
+        lastSample = now
+    }
+
+    /// Moves the guess into the bounds of a sample. So a sample that was read late does not spoil it.
+    mutating func estimate(wall: Nanoseconds, sentAt: Instant, at now: Instant) {
+        let (least, most) = (wall.count - now.nanoseconds, wall.count - sentAt.nanoseconds)
+        offset = Nanoseconds(min(max(offset?.count ?? least + (most - least) / 2, least), most))
+    }
+
+    struct Jump: Hashable, Sendable {
+        var by: Nanoseconds
+        /// How long keys that were set before the jump may end too early.
+        var lasting: Nanoseconds
+    }
+
+    /// Takes a sample; nil if the clock has kept to the allowance.
+    mutating func detectJump(wall: Nanoseconds, sentAt: Instant, at context: borrowing Context) -> Jump? {
+        let now = context.now
+        let latest = Figure(least: figure(wall, now, context.policy), most: figure(wall, sentAt, context.policy))
+        let longest = context.parameters.maximumTTL
+        // All keys from before the last rise are over.
+        if let rise, rise.at + longest <= now {
+            lowest = rise.lowest
+            self.rise = nil
+        }
+        guard let kept = lowest else {
+            lowest = latest
+            return nil
+        }
+        lowest = kept.lowest(latest)
+        let gained = Nanoseconds(latest.least - kept.most)
+        let lasting = Rules.clockQuarantine(
+            gainedAtLeast: gained, atMost: Nanoseconds(latest.most - kept.least),
+            partsPerMillion: context.parameters.driftPartsPerMillion, maximumTTL: longest)
+        guard let lasting else {
+            rise = nil
+            return nil
+        }
+        let rise = rise(with: latest, at: context)
+        self.rise = rise
+        return Jump(by: gained, lasting: min(lasting, rise.at + longest - now))
+    }
+
+    /// The samples after a jump show the same jump. The offset has risen again only if a sample is higher than those.
+    private func rise(with latest: Figure, at context: borrowing Context) -> (at: Instant, lowest: Figure) {
+        guard let rise, latest.least - rise.lowest.most <= context.policy.drift(of: .zero).count else {
+            return (context.now, latest)
+        }
+        return (rise.at, rise.lowest.lowest(latest))
+    }
+
+    private func figure(_ wall: Nanoseconds, _ instant: Instant, _ policy: Policy) -> Int64 {
+        wall.count - instant.nanoseconds - gain(instant.nanoseconds, policy)
+    }
+
+    /// How much a clock may gain in this many nanoseconds.
+    private func gain(_ time: Int64, _ policy: Policy) -> Int64 {
+        let (millions, rest) = time.quotientAndRemainder(dividingBy: 1_000_000)
+        let rate = Rules.clockGain(partsPerMillion: policy.parameters.driftPartsPerMillion)
+        return millions * rate + rest * rate / 1_000_000
+    }
+}
+
+// MARK: - What follows for the node
+
+extension NodeSession {
+    /// Compares the node's clock with the client's, and quarantines the node if its clock jumped. Returns that quarantine.
+    mutating func compareClock(_ answer: Answer, sentAt: Instant, _ batch: inout Batch) -> Quarantine? {
+        // A failing server may answer every command with another kind of error for a time.
+        if case .failed(let error) = answer, error.kind == .denied || error.kind == .invalid {
+            warn(.clock, .unverified(node: node, error.text), &batch)
+        }
+        clock.answeredAt = batch.now
+        guard case .clock(let wall) = answer else { return nil }
+        clock.estimate(wall: wall, sentAt: sentAt, at: batch.now)
+        guard batch.context.parameters.watchesClocks,
+            let jump = clock.detectJump(wall: wall, sentAt: sentAt, at: batch.context)
+        else { return nil }
+        var quarantine = Quarantine(.clockJumped(by: jump.by), since: batch.now, until: batch.now + jump.lasting)
+        var isNews = true
+        // The samples after a jump show the same jump again.
+        if let known = distrust, batch.now < known.until, case .clockJumped(let by) = known.reason {
+            quarantine.since = known.since
+            quarantine.reason = .clockJumped(by: max(by, jump.by))
+            isNews = false
+        }
+        if distrust(quarantine, at: batch.now), isNews {
+            batch.report(.quarantined(node: node, quarantine))
+        }
+        return quarantine
+    }
+
+}
+
+extension Rules {
+    /// How much a node's clock may gain on ours, in parts per million, rounded up. This is more than the drift: a lease
+    /// that is valid for 99 % of the TTL tolerates a clock that does 100 % in that time.
+    package static func clockGain(partsPerMillion: Int64) -> Int64 {
+        (partsPerMillion * 1_000_000 + 999_999 - partsPerMillion) / (1_000_000 - partsPerMillion)
+    }
+
+    /// How long a node is quarantined whose wall clock gained this much on ours beyond the allowed rate; nil if the gain is
+    /// within the allowance.
+    ///
+    /// As long as a lease lasts its key gains room: the gain that is allowed by the end, and has not happened yet. So
+    /// only keys with little time left can end too early. A small step quarantines the node for a short time, and longer locks
+    /// are in no danger.
+    ///
+    /// With the TTL L, the time left R, the drift f, the allowed gain g = f / (1 − f), and the gain beyond that, E: the
+    /// lease is in danger if f·L + 2 ms < E + g·(L − R), which is R < (E − 2 ms) / g + f·L.
+    package static func clockQuarantine(
+        gainedAtLeast least: Nanoseconds, atMost most: Nanoseconds, partsPerMillion: Int64, maximumTTL: Nanoseconds
+    ) -> Nanoseconds? {
+        let grain = drift(of: .zero, partsPerMillion: partsPerMillion)
+        guard least > grain else { return nil }
+        let beyond = most - grain
+        let driftOfLongest = drift(of: maximumTTL, partsPerMillion: partsPerMillion)
+        guard beyond < driftOfLongest - grain else { return maximumTTL }
+        let length = beyond * 1_000 / clockGain(partsPerMillion: partsPerMillion) * 1_000 + driftOfLongest
+        return min(length, maximumTTL)
+    }
+}

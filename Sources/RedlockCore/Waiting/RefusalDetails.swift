@@ -1,0 +1,78 @@
+/// Why an attempt was refused, and what follows from that for the request.
+///
+/// The votes alone decide that an attempt is lost. What the nodes say beside them decides what the caller is told, and whether another
+/// attempt is of use: ``Obstacles`` tell a holder from split votes, and ``PermanentRefusals`` end the request.
+struct RefusalDetails: Sendable {
+    /// Whether a node that refuses says why. After a plain SET it does not.
+    var areExplained = false
+    var obstacles = Obstacles()
+    private(set) var permanent = PermanentRefusals()
+    /// How many attempts in a row have found no holder, with this one once it has failed.
+    fileprivate(set) var splits: UInt8 = 0
+    /// The nodes that have notified the request while they were being asked.
+    var notified = NodeSet()
+    /// Whether a notification makes the next attempt earlier.
+    var awaitsNotification = false
+
+    var forNextAttempt: RefusalDetails {
+        var next = RefusalDetails(splits: splits)
+        next.obstacles.freePermits.held = obstacles.freePermits.held
+        return next
+    }
+
+    /// Records why a node refused. An obstacle that does not fit the mode counts as a holder.
+    mutating func record(_ answer: Answer, of node: Int, _ mode: Mode, at now: Instant) {
+        guard areExplained, case .refused(let obstacle, let remaining, _, _) = answer else { return }
+        switch (obstacle, mode) {
+        case (.done, .once): permanent.add(.alreadyDone, of: node, doneFor: max(remaining ?? .zero, .milliseconds(1)))
+        case (.otherPermits(let count), .permit): permanent.add(.otherPermits(count), of: node, doneFor: nil)
+        default: obstacles.add(answer, of: node, mode, at: now)
+        }
+    }
+
+    /// Why an attempt is lost; nil while missing votes can still confirm a permanent refusal, or show a holder.
+    func reason(_ tally: Tally, _ quorum: Quorum) -> Refusal.Reason? {
+        if !permanent.nodes.isEmpty {
+            guard permanent.areConfirmed(quorum) || tally.isComplete else { return nil }
+            if let reason = permanent.verdict(tally, quorum) { return reason }
+        }
+        // It is an outage, and not contention, if a quorum is out of reach whatever the others say.
+        guard !quorum.isOutOfReach(without: tally.failed.union(permanent.nodes)) else { return .unavailable }
+        let mayShowHolder =
+            areExplained && !obstacles.haveQuorum(quorum) && obstacles.haveQuorum(quorum, with: tally.pending)
+        return mayShowHolder ? nil : .heldByAnother
+    }
+}
+
+extension LockMachine {
+    mutating func noteRefusal(_ answer: Answer, of node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
+        attempt.refusals.record(answer, of: node, request.mode, at: batch.now)
+        leaveQueuesAsSharedHolder(on: NodeSet(node), &nodes, &batch)
+    }
+
+    /// The reason to end the request with, if waiting cannot change it; otherwise nil.
+    func lastingReason(_ reason: Refusal.Reason, _ nodes: borrowing Nodes, at context: borrowing Context) -> Refusal
+        .Reason?
+    {
+        switch reason {
+        case .alreadyDone, .otherPermits: reason
+        default: request.endsIfDenied && context.policy.quorum.isOutOfReach(without: nodes.denied) ? .denied : nil
+        }
+    }
+
+    /// Whether another attempt follows this one. Split votes are repeated even after the deadline. If they stay split, the refusal
+    /// becomes `unavailable`.
+    mutating func mayTryAgain(after refusal: inout Refusal, at context: borrowing Context) -> Bool {
+        let isSplit =
+            refusal.reason == .heldByAnother
+            && !attempt.refusals.obstacles.areConclusive(attempt.tally, context.policy.quorum)
+        attempt.refusals.splits = isSplit ? min(attempt.refusals.splits + 1, Limits.splitVotes) : 0
+        let hasAttempts = request.maximumAttempts.map { attempt.number < $0 } ?? true
+        let repeats = isSplit && attempt.refusals.splits < Limits.splitVotes && hasAttempts
+        // If its only attempt was a plain SET, the request cannot know better.
+        let staysSplit = isSplit && !repeats && attempt.refusals.areExplained
+        if staysSplit { refusal.reason = .unavailable }
+        refusal.isSplit = repeats || staysSplit
+        return repeats || hasAttempts && context.now < request.deadline
+    }
+}

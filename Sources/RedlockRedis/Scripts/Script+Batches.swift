@@ -1,0 +1,68 @@
+internal import RedlockCore
+
+extension Script {
+    /// ``release`` for many locks without waiters: a ``BatchScript``.
+    ///
+    /// - KEYS: the names; their wait queues.
+    /// - ARGV: all owner IDs in one string.
+    /// - Returns for each name 1 if it was deleted, 0 if not, and 2 if it has a wait queue and was left alone.
+    package static let releaseBatch = Script(
+        """
+        \(batchHelpers)
+        local hasWaiters = redis.pcall('EXISTS', unpack(KEYS, count + 1)) ~= 0
+        local ours = {}
+        for index = 1, count do
+            local waiters = hasWaiters and redis.pcall('ZCARD', KEYS[count + index])
+            if type(waiters) == 'number' and waiters > 0 then
+                results[index] = 2
+            elseif isOurs(index) then
+                ours[#ours + 1] = KEYS[index]
+                results[index] = 1
+            else
+                results[index] = 0
+            end
+        end
+        if ours[1] then
+            redis.call('DEL', unpack(ours))
+        end
+        return results
+        """)
+
+    /// ``extend`` for many locks: a ``BatchScript``.
+    ///
+    /// - KEYS: the names.
+    /// - ARGV: all owner IDs in one string; the TTL in ms.
+    /// - Returns for each name what ``extend`` returns.
+    package static let extendBatch = Script(
+        """
+        \(batchHelpers)
+        for index = 1, count do
+            local value = values[index]
+            if isOurs(index) then
+                if redis.call('PTTL', KEYS[index]) < tonumber(ARGV[2]) then
+                    redis.call('PEXPIRE', KEYS[index], ARGV[2])
+                end
+                results[index] = 1
+            else
+                results[index] = value and not string.find(value, '^\(StoredValue.reservedPrefix)') and -1 or 0
+            end
+        end
+        return results
+        """)
+
+    /// Reads the values of all names. A missing permission must not fail the script: its releases would be sent again, behind later
+    /// acquires of the same names.
+    static let batchHelpers = """
+        local count = #ARGV[1] / \(OwnerID.digits)
+        local results = {}
+        local values = redis.pcall('MGET', unpack(KEYS, 1, count))
+        for index = 1, values.err and count or 0 do
+            values[index] = redis.call('GET', KEYS[index])
+        end
+
+        local function isOurs(index)
+            local owner = string.sub(ARGV[1], (index - 1) * \(OwnerID.digits) + 1, index * \(OwnerID.digits))
+            return values[index] and string.sub(values[index], 1, \(OwnerID.digits)) == owner
+        end
+        """
+}

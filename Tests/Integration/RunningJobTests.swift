@@ -1,0 +1,90 @@
+import RedlockHost
+import RedlockServers
+import RedlockTestSupport
+import Testing
+
+/// The table of the README: what happens to a running job when its servers restart or fail over. The command has no options here.
+@Suite("A running job with default settings")
+struct RunningJobTests {
+    enum Event: String, CaseIterable {
+        case restart = "One server restarts"
+        case emptyRestart = "One server comes back empty"
+        case rollingRestart = "Three servers come back empty, in turn"
+        case promotion = "A replica takes over the address"
+        case sentinel = "Sentinel fails over"
+        case cluster = "A cluster fails over"
+        case slot = "The hash slot moves"
+    }
+
+    @Test("The README has a row for each event")
+    func readme() {
+        let rows = TextFile.lines(of: "README.md")
+        for event in Event.allCases { #expect(rows.contains { $0.hasPrefix("| \(event.rawValue) | keeps it |") }) }
+    }
+
+    @Test("It keeps its lock, no second job starts, and new locks wait", .slow("each event begins a quarantine"))
+    func keepsItsLock() async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            for event in Event.allCases { group.addTask { try await run(through: event) } }
+        }
+    }
+
+    private func run(through event: Event) async throws {
+        let (urls, happen) = try await servers(for: event)
+        let redlock = ["env", "REDLOCK_NODES=\(urls.joined(separator: ","))", Programs.redlock]
+        #expect(try await Programs.run(redlock + ["init"]).status == .exited(0), "\(event)")
+        let work = "trap 'exit 0' TERM; echo started; while :; do sleep 0.1; done"
+        let job = try Conversation(redlock + ["run", "job", "--", "sh", "-c", work])
+        await job.skip(to: "started")
+
+        try await happen()
+        let start = ContinuousClock.now
+        async let second = Programs.run(redlock + ["run", "job", "--", "true"])
+        #expect(try await Programs.run(redlock + ["run", "other", "--", "true"]).status == .exited(0), "\(event)")
+        #expect(ContinuousClock.now - start > .seconds(10), "\(event): a new lock did not wait")
+        #expect(try await second.status == .exited(75), "\(event)")
+        job.process.signal(15)
+        #expect(await job.finish().status == .exited(0), "\(event)")
+        withExtendedLifetime(happen) {}
+    }
+
+    /// Starts servers. The closure lets the event happen, and keeps the servers alive.
+    private func servers(for event: Event) async throws -> (urls: [String], happen: () async throws -> Void) {
+        switch event {
+        case .restart, .emptyRestart, .rollingRestart:
+            let cluster = try await startCluster(
+                nodes: event == .rollingRestart ? 3 : 1, persistence: event == .restart ? .everySecond : .none)
+            func happen() async throws {
+                for node in cluster.nodes {
+                    node.kill()
+                    try await onOwnThread { try node.start() }
+                }
+            }
+            return (cluster.urls, happen)
+        case .promotion:
+            let cluster = try await startCluster(nodes: 2, persistence: .none)
+            try await cluster.nodes[1].follow(cluster.nodes[0])
+            func happen() {
+                cluster.nodes[0].kill()
+                cluster.nodes[1].command("REPLICAOF", "NO", "ONE")
+                cluster.nodes[1].command("CONFIG", "SET", "port", "\(cluster.nodes[0].port)")
+            }
+            return ([cluster.urls[0]], happen)
+        case .sentinel:
+            let set = try await onOwnThread { try LocalSentinels() }
+            try await onOwnThread { try set.waitUntilWatched() }
+            return ([set.url], { try await onOwnThread { try set.failOver() } })
+        case .cluster:
+            let cluster = try await LocalShards.start(hasReplicas: true)
+            let replica = try #require(cluster.replica(of: cluster.owner(of: "{redlock}")))
+            func happen() async throws {
+                replica.command("CLUSTER", "FAILOVER")
+                try await eventually("it is promoted") { cluster.primaries.contains { $0.port == replica.port } }
+            }
+            return ([cluster.url], happen)
+        case .slot:
+            let cluster = try await LocalShards.start(shards: 2)
+            return ([cluster.url], { try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}")() } })
+        }
+    }
+}

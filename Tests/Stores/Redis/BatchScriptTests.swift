@@ -1,0 +1,64 @@
+import RedlockCore
+import Testing
+
+@testable import RedlockRedis
+
+/// Which commands share a script. Tests/NodeContract has what the scripts do.
+@Suite struct BatchScriptTests {
+    private func commands(_ verb: Verb, _ count: Int) -> [Command] {
+        (0..<count).map {
+            Command(.verb(verb), key: [UInt8]("k\($0)".utf8), ownerID: OwnerID(number: UInt64($0)))
+        }
+    }
+
+    /// For three nodes, of which the last takes no batch scripts: how many commands each reply answers, and the bytes.
+    private func sent(_ commands: [Command]) -> [(counts: [Int32], bytes: [UInt8])] {
+        var outbox = Outbox()
+        outbox.refusingBatches = NodeSet(2)
+        for command in commands { outbox.add(command, for: NodeSet(first: 3)) }
+        var sent: [(counts: [Int32], bytes: [UInt8])] = Array(repeating: ([], []), count: 3)
+        _ = outbox.handOut { sent[$0] = ($2.map(\.count), $1) }
+        return sent
+    }
+
+    @Test("After the first command of a turn, 3 to 64 share a script")
+    func lengths() {
+        #expect(sent(commands(.release(), 3))[0].counts == [1, 1, 1])
+        #expect(sent(commands(.release(), 4)).map(\.counts) == [[1, 3], [1, 3], [1, 1, 1, 1]])
+        #expect(sent(commands(.extend(milliseconds: 9), 70))[1].counts == [1, 64, 5])
+    }
+
+    @Test("A command of another form ends the run, and no command passes another")
+    func forms() {
+        var again = commands(.release(), 3)
+        for index in again.indices { again[index].scriptMode = .source }
+        let all = [
+            commands(.acquire(milliseconds: 9), 1), commands(.release(), 4), commands(.acquire(milliseconds: 9), 1),
+            commands(.release(), 4), commands(.extend(milliseconds: 8), 6),
+            commands(.extend(milliseconds: 9), 7), again,
+        ]
+        #expect(sent(all.flatMap { $0 })[0].counts == [1, 1, 3, 1, 4, 6, 7, 1, 1, 1])
+    }
+
+    @Test("The bytes are those that hiredis makes of the same words")
+    func bytes() {
+        var formatter = CommandFormatter()
+        let all = commands(.extend(milliseconds: 100), 12)
+        let words = ["EVAL", Script.extendBatch.source, "11"] + (1...11).map { "k\($0)" }
+        let batch = formatter.format(words + [all.dropFirst().map(\.ownerID.description).joined(), "100"])
+        #expect(sent(all)[0].bytes == formatter.format(all[0]) + batch)
+    }
+
+    @Test("Each command gets its own answer. After a failure, all are sent again and no run follows")
+    func answers() throws {
+        var reader = AnswerReader()
+        reader.expect([4, 3].map { AnswerReader.Expectation(.verb(.release()), count: $0) })
+        var answers: [Answer] = []
+        try reader.read(.list([0, 1, 0, 2].map { .integer($0) }), into: &answers)
+        #expect(answers.prefix(3) == [.missing, .released, .missing])
+        #expect(reader.takesBatches)
+        try reader.read(.error("CROSSSLOT"), into: &answers)
+        #expect(answers.dropFirst(3).map(\.errorKind) == Array(repeating: .unknownScript, count: 4))
+        #expect(!reader.takesBatches)
+    }
+}
