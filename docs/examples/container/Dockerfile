@@ -1,4 +1,4 @@
-# The command `redlock` in an image of less than 30 MB, for a user without rights. From the root of the repository:
+# The command `redlock` in a small image, for a user without privileges. From the root of the repository:
 #
 #   docker build --file docs/examples/container/Dockerfile --tag redlock .
 #   docker run --rm --env REDLOCK_NODES=redis://10.0.0.1,redis://10.0.0.2,redis://10.0.0.3 redlock \
