@@ -16,7 +16,7 @@ enum ExperimentCommand {
         choices: Experiment.all.map(\.name),
         notes: """
             In the page, only the text between the marks of an experiment changes.
-              redlock-sim experiment --all --seeds 300 --docs docs/internals
+              redlock-sim experiment --all --seeds 300 --docs FOLDER
             """,
         run: { try await run($0).rawValue })
 

@@ -81,7 +81,7 @@ enum LockToken {
     struct Sight: Hashable, Sendable {
         let ownerID: String
         let resource: Int
-        /// Whether the command only gives up the token: nothing follows the owner ID, or only `quietly`. A release may be
+        /// Whether the command only releases: nothing follows the owner ID, or only `quietly`. A release may be
         /// the first command seen of an attempt, if a connection died with all earlier ones.
         let isRelease: Bool
     }

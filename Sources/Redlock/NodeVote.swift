@@ -28,8 +28,7 @@ public struct NodeVote: Hashable, Sendable, CustomStringConvertible {
         /// is lost later, its error has the answers that came since then. If this process did not run for a while,
         /// `pending` means that the node has not answered a command that was sent after the pause.
         public static let pending = Kind(rawValue: "pending")
-        /// The node was not asked. Either another task of this process holds the lock or is ahead in the queue, or
-        /// the node that was asked first reported that the lock is held.
+        /// The node was not asked, because another task of this process holds the lock or is ahead in the queue.
         public static let notAsked = Kind(rawValue: "notAsked")
         /// The node did not answer within the node timeout.
         public static let timedOut = Kind(rawValue: "timedOut")

@@ -19,7 +19,7 @@ package struct Engine: Sendable {
 
     private enum Shutdown {
         case no
-        /// Requests, or releases that are no votes in flight, are left.
+        /// Waiting for requests to end, and for releases that the group of votes does not track.
         case draining
         case awaitingVotes
         case done
@@ -77,7 +77,8 @@ package struct Engine: Sendable {
         if let wall, shutdown != .done, policy.parameters.watchesClocks,
             let gain = clocks.detectGain(wall: wall, at: batch.context)
         {
-            requests.doubt(gain: gain, &nodes, &batch)
+            requests.doubt(gain: gain, &batch)
+            finishInput(&batch)
         }
         inputs.reverse()
         while !inputs.isEmpty { handle(inputs.removeLast(), &batch) }

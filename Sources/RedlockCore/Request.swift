@@ -2,7 +2,7 @@
 package struct AcquireRequest: Hashable, Sendable {
     package var key: [UInt8]
     package var ttl: Nanoseconds
-    /// No attempt starts after this instant. An attempt that has started is finished.
+    /// The last attempt begins at this instant. Only split votes, or a wait for capacity, lead to later ones.
     package var deadline: Instant
     package var mode: Mode
     /// Whether the lease is renewed, every third of its TTL, until it is released.

@@ -56,9 +56,8 @@ extension Requests {
     }
 
     /// Treats a gain of the wall clock as time that may have passed for all requests.
-    mutating func doubt(gain: Nanoseconds, _ nodes: inout Nodes, _ batch: inout Batch) {
+    mutating func doubt(gain: Nanoseconds, _ batch: inout Batch) {
         for index in locks.used { locks[index].doubt(gain: gain, &batch) }
-        applyChanges(&nodes, &batch)
     }
 
     mutating func shutDown(_ nodes: inout Nodes, _ batch: inout Batch) {
@@ -134,7 +133,7 @@ extension Requests {
         switch outcome {
         case nil: return
         case .granted:
-            // Fewer leases fit into any in-flight limit together.
+            // Renewals are staggered only if there are more leases than the smallest in-flight limit can renew at once.
             let few = batch.policy.parameters.inFlightLimit.lowerBound
             if locks.heldCount >= few { locks[index].hold.staggerFirstRenewal(group: index / few) }
             locks[index].leaveQueuesAsSharedHolder(on: locks[index].attempt.tally.declined, &nodes, &batch)
@@ -272,6 +271,7 @@ extension Requests {
     /// thread back.
     mutating func timer(_ nodes: inout Nodes, _ batch: inout Batch) {
         waiting.timer(&nodes, &batch)
+        // `callsInARow` stops one request that stays due. `calls` stops several that stay due in turn.
         var calls = Limits.callsPerTimer * (locks.count + 1)
         var (latest, callsInARow, setAside) = (-1, 0, [LockID]())
         while calls > 0, let (deadline, index) = locks.deadlines.first, deadline <= batch.now {
@@ -287,7 +287,7 @@ extension Requests {
             takeTurns(&nodes, &batch)
             applyChanges(&nodes, &batch)
         }
-        // These are due again at once, and the shell counts such timer inputs.
+        // Put them back on the timer. The shell's `ProgressWatch` notices if they stay due.
         for index in setAside.compactMap(locks.index) { locks.markChanged(index) }
     }
 

@@ -32,14 +32,15 @@ enum BenchCommand {
             exit(await Task.detached { await ContendedLock.contenderMain() }.value)
         }
         let bench = Subcommand(
-            "bench", summary: "measures the lock, and bare commands for comparison", options: options,
+            "run", summary: "measures the lock, and bare commands for comparison", options: options,
             notes: """
                 Without nodes, it starts five servers, which end with it.
                 On your nodes, its keys begin with redlock-bench: and are released.
                 """,
             run: { try await run(BenchArguments($0)) })
-        let program = Program("redlock", summary: bench.summary, version: version, notes: "", [bench])
-        let code = try await program.run([[UInt8](bench.name.utf8)] + words)
+        let program = Program("redlock-bench", summary: bench.summary, version: version, notes: "", [bench])
+        let isNamed = ["run", "help"].map { [UInt8]($0.utf8) }.contains(words.first ?? [])
+        let code = try await program.run(isNamed ? words : [[UInt8](bench.name.utf8)] + words)
         Console.flush()
         exit(code)
     }

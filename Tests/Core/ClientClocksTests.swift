@@ -54,6 +54,18 @@ struct ClientClocksTests {
         }
     }
 
+    @Test("A request that arrives with the gain follows the lease that the gain has ended")
+    func requestWithGain() {
+        Self.play { script, lock in
+            script.cancel(script.acquire(wait: .seconds(60)))
+            for node in 1...2 { script.disconnect(node) }
+            script.wallLead = script.wallLead! + .seconds(20)
+            let next = script.acquire(wait: .seconds(60))
+            #expect(!script.machine(of: lock).isHeld && script.machine(of: next).attempt.number == 1)
+            script.cancel(next)
+        }
+    }
+
     @Test("If the keys are gone, the loss names the clock gain")
     func missingKeys() {
         Self.play { script, lock in

@@ -60,7 +60,7 @@ struct CommandTests {
             (["run", "--node", "http://a", "r", "--", "true"], "unknown scheme; write redis://"),
             (["run", "--node", "redis://a:0", "r", "--", "true"], "from 1 to 65535"),
             (["run", "--node", "redis://a", "--node", "redis://a", "r", "--", "true"], "twice"),
-            (["run", "--node", "redis://a", "--ttl", "1ms", "r", "--", "true"], "TTL"),
+            (["run", "--node", "redis://a", "--ttl", "1ms", "r", "--", "true"], "--ttl"),
             (["run", "--node", "redis://a", "", "--", "true"], "empty"),
             (["walk"], "walk"), ([], "usage"),
         ])

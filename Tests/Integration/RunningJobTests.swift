@@ -31,7 +31,9 @@ struct RunningJobTests {
 
     private func run(through event: Event) async throws {
         let (urls, happen) = try await servers(for: event)
-        let redlock = ["env", "REDLOCK_NODES=\(urls.joined(separator: ","))", Programs.redlock]
+        // Through a shell, because `Programs` would add the options for tests.
+        let nodes = "REDLOCK_NODES=\(urls.joined(separator: ","))"
+        let redlock = ["env", nodes, "sh", "-c", "exec \(Programs.redlock) \"$@\"", "sh"]
         #expect(try await Programs.run(redlock + ["init"]).status == .exited(0), "\(event)")
         let work = "trap 'exit 0' TERM; echo started; while :; do sleep 0.1; done"
         let job = try Conversation(redlock + ["run", "job", "--", "sh", "-c", work])
@@ -73,7 +75,16 @@ struct RunningJobTests {
         case .sentinel:
             let set = try await onOwnThread { try LocalSentinels() }
             try await onOwnThread { try set.waitUntilWatched() }
-            return ([set.url], { try await onOwnThread { try set.failOver() } })
+            func happen() async throws {
+                try await onOwnThread { try set.failOver() }
+                try await eventually("all Sentinels name the replica") {
+                    set.sentinels.nodes.allSatisfy {
+                        "\($0.command("SENTINEL", "get-master-addr-by-name", "main") as Any)".contains(
+                            "\(set.servers.nodes[1].port)")
+                    }
+                }
+            }
+            return ([set.url], happen)
         case .cluster:
             let cluster = try await LocalShards.start(hasReplicas: true)
             let replica = try #require(cluster.replica(of: cluster.owner(of: "{redlock}")))

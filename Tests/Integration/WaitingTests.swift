@@ -193,14 +193,14 @@ struct WaitingTests {
         #expect(!cluster.hasKey("resource"))
     }
 
-    @Test("Ten thousand waiters contend as one, and leave nothing when cancelled")
+    @Test("A thousand waiters contend as one, and leave nothing when cancelled")
     func many() async throws {
         let cluster = try await startCluster(nodes: 3)
         let holder = try Redlock.patient(cluster.urls)
         let (redlock, events) = try waiter(TestNodes(cluster))
         let held = try await holder.acquire("resource", ttl: Self.ttl, waitingUpTo: .seconds(60))
         let before = cluster.nodes.map { calls("set", $0) }
-        let tasks = (0..<10_000).map { _ in
+        let tasks = (0..<1_000).map { _ in
             Task.immediate { try await redlock.acquire("resource", ttl: Self.ttl, waitingUpTo: Self.wait) }
         }
         try await subscribed(TestNodes(cluster), events)

@@ -30,7 +30,6 @@ final class Driver: @unchecked Sendable {
         /// Resumes the caller after all earlier messages are handled.
         case afterEarlier(Suspension)
         case shutdown(Suspension?)
-        /// The group of votes is empty.
 
         var isAcquire: Bool { if case .acquire = self { true } else { false } }
         var isRelease: Bool { if case .release = self { true } else { false } }
@@ -97,7 +96,7 @@ final class Driver: @unchecked Sendable {
     private var isClosed = false
     private var pauses = PauseTimers()
     private var progress = ProgressWatch()
-    /// When the timer input of this iteration began; nil if it has none.
+    /// Up to when the sockets had been read at this iteration's timer input; nil if it has none.
     private var timerTime: Instant?
     private var shutdownWaiters: [Suspension] = []
 
@@ -221,7 +220,7 @@ extension Driver {
 
     private func health() -> RedlockCore.Health {
         var health = core.engine.health(at: clock.now())
-        // Between a term, its pause and the next request, a call of `lead` is none of them. It must not look idle then.
+        // Between two terms, a call of `lead` has neither a lease nor a request. It counts as waiting.
         health.waiting = max(health.waiting, candidates.withLock { $0 } - health.leases)
         return health
     }
@@ -276,7 +275,7 @@ extension Driver {
     }
 
     private func resumeAnswered() {
-        // The time for gathering would never end by itself.
+        // A manual clock stands still, so the inbox would wait for ever for these callers' next messages.
         if !clock.isManual { inbox.withLock { $0.expect(callers: answered.count, at: clock.now()) } }
         for caller in answered { caller.resume() }
         answered.empty()
@@ -457,6 +456,7 @@ extension Driver {
     private func close() {
         loop.perform { [self] in
             afterClose.withLock { _ in
+                // From here on, a thread that posts a message answers it itself. The last `iterate` answers those posted before.
                 isClosed = true
                 inbox.withLock { $0.close() }
                 loop.stop()

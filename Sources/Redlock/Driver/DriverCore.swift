@@ -19,7 +19,7 @@ struct DriverCore {
         engine = Engine(parameters)
     }
 
-    /// The token of a lock. Mutating, because Swift would otherwise copy the engine.
+    /// The owner ID of a lock. Mutating, because Swift would otherwise copy the engine.
     mutating func ownerID(of lock: LockID) -> OwnerID? { engine.ownerID(of: lock) }
 
     /// Adds an input. The engine handles it together with the others that were added.

@@ -5,7 +5,7 @@ import RedlockPlatform
 // the other nodes.
 //
 // The advice names no number to set. What the doctor has read may be incomplete, and is old when the operator acts; a number that
-// is too low repeats an owner ID. Only a grant of the lock gives one that is safe.
+// is too low repeats a token. Only a grant of the lock gives one that is safe.
 
 extension SetFindings {
     static func numbers(_ reports: [NodeReport], _ expected: Expectations, lists: [NodeSet]) -> [Finding] {

@@ -33,7 +33,7 @@ struct Attempt: Sendable {
 }
 
 extension LockMachine {
-    /// How an attempt has ended. The nodes and the caller have been told.
+    /// How an attempt has ended. Unless it is retried, the caller has been answered.
     enum Outcome: Sendable {
         case granted
         /// The request waits for its next attempt.
@@ -113,7 +113,7 @@ extension LockMachine {
             return nil
         }
         var refusal = refusal(reason, batch.policy)
-        let goesOn = mayTryAgain(after: &refusal, at: batch.context)
+        let goesOn = decideRetry(after: &refusal, at: batch.context)
         explain(&refusal, at: batch.context)
         guard goesOn else {
             refuse(refusal, &nodes, &batch)

@@ -127,6 +127,7 @@ extension LockMachine {
             checkKeyOfRaise(vote, of: node, &nodes, &batch)
             guard round == attempt.fencing?.raises else { return nil }
         } else if isAcquiring {
+            // `lateOffer` reads the tally. `count` records the vote again, which changes nothing.
             attempt.record(vote, of: node, batch.policy)
             if let raise = attempt.fencing?.lateOffer(to: node, &attempt.tally) { return send(raise, &nodes, &batch) }
         }
@@ -146,7 +147,8 @@ extension LockMachine {
             &nodes, &batch)
     }
 
-    /// Returns the vote as it counts: as failed if it reports a number that is not plausible. The next proposal is above any other.
+    /// Returns the vote as it counts: as failed if it reports a number that is not plausible. A plausible number is remembered, so
+    /// that the next proposal exceeds it.
     mutating func checked(
         _ vote: Vote, of node: Int, attempt number: UInt32, _ counters: inout FencingCounters, _ policy: Policy
     ) -> Vote {

@@ -1,7 +1,7 @@
 /// One request for a lock, from its arrival until its caller has the last answer.
 ///
 /// This file has the states and the timer. The steps are in Acquire.swift, Renew.swift and Release.swift, and each keeps its data in a
-/// value of its own. The machine never decides when an attempt begins or a renewal is sent: ``Requests`` does that for all machines.
+/// value of its own. The machine plans its attempts and renewals, and ``Requests`` decides when they may be sent.
 struct LockMachine: Sendable {
     enum State: Hashable, Sendable {
         /// It has not asked the nodes yet. `isOverdue`: its wait is over, but its answer is not known yet.

@@ -17,7 +17,8 @@
 /// resource refuses a late write.
 ///
 /// A ``LockMachine`` takes one request through these steps. It reads no clock and no socket: a ``Batch`` brings the time and takes the
-/// answers, and ``Nodes`` sends the commands. The other folders add to this, and none of them grants a lock:
+/// answers, and ``Nodes`` sends the commands, which RedlockRedis/CommandFormatter.swift spells out.
+/// The other folders add to this, and none of them grants a lock:
 ///
 /// - Nodes: connections, and in Trust, which votes count. A node that may have lost locks is in quarantine.
 /// - Lease: how a holder keeps its keys, and learns early that it is losing them.

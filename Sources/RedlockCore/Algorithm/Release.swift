@@ -11,7 +11,7 @@ struct Release: Sendable {
     /// Of those, the nodes that had it. If the release keeps a key, they have that now.
     private(set) var deleted = NodeSet()
     /// Nodes that had no key of ours, so that another client may have had them.
-    private(set) var open = NodeSet()
+    private(set) var notOurs = NodeSet()
     private(set) var failed = NodeSet()
     /// Whether the holder was told of a loss before.
     var wasLost = false
@@ -21,8 +21,8 @@ struct Release: Sendable {
     var keeping: KeepingRelease?
 
     /// Records a vote. A later vote of a node replaces an earlier one.
-    mutating func record(_ vote: Vote, of node: Int, isOpen: Bool = false) {
-        if isOpen { open.insert(node) } else { open.remove(node) }
+    mutating func record(_ vote: Vote, of node: Int, wasNotOurs: Bool = false) {
+        if wasNotOurs { notOurs.insert(node) } else { notOurs.remove(node) }
         confirmed.remove(node)
         failed.remove(node)
         if vote == .granted { deleted.insert(node) }
@@ -34,13 +34,15 @@ struct Release: Sendable {
     func isOver(_ policy: Policy) -> Bool {
         let (quorum, isComplete) = (policy.quorum, confirmed.count + failed.count == policy.parameters.nodes)
         guard keeping == nil else {
+            // A quorum has the kept key, or too many nodes have another key for that.
             return isKept(quorum) || isComplete && quorum.isOutOfReach(without: confirmed.subtracting(deleted))
         }
-        return isComplete || wasGone(quorum) || quorum.isMet(by: wasLost ? confirmed : confirmed.subtracting(open))
+        // The holder must learn whether it had the lock until now, unless it knows of a loss already.
+        return isComplete || wasGone(quorum) || quorum.isMet(by: wasLost ? confirmed : confirmed.subtracting(notOurs))
     }
 
     /// Whether another client can have had the lock. One list is enough, because that client may know only one.
-    func wasGone(_ quorum: Quorum) -> Bool { quorum.isMetInOneList(by: open) }
+    func wasGone(_ quorum: Quorum) -> Bool { quorum.isMetInOneList(by: notOurs) }
 
     /// Whether every later quorum has a node with the kept key.
     func isKept(_ quorum: Quorum) -> Bool { quorum.isMet(by: deleted) }
@@ -87,7 +89,7 @@ extension LockMachine {
     mutating func countRelease(_ vote: Vote, of node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
         guard state == .releasing else { return }
         // A node in quarantine has kept other clients out, even without the key.
-        release.record(vote, of: node, isOpen: vote.lacksKey && !nodes.isRecovering(node, at: batch.now))
+        release.record(vote, of: node, wasNotOurs: vote.lacksKey && !nodes.isRecovering(node, at: batch.now))
         if let sign = keySign(vote, of: node, nodes, at: batch.context) {
             follow(sign, of: node, round: KeyAnswers.release, &nodes, &batch)
         }
@@ -98,7 +100,7 @@ extension LockMachine {
         // After the end of validity, the keys may simply have expired.
         if release.wasGone(batch.policy.quorum), !release.wasLost, batch.now < hold.validUntil {
             let votes: [Vote] = nodes.all.map {
-                release.open.contains($0) ? .missing : release.deleted.contains($0) ? .granted : .pending
+                release.notOurs.contains($0) ? .missing : release.deleted.contains($0) ? .granted : .pending
             }
             let (loss, held) = (Loss(reason: .taken, validUntil: batch.now, votes: votes), batch.now - hold.wonAt)
             batch.report(.lost(id, loss, held: held))

@@ -117,10 +117,11 @@ extension LockMachine {
         } else if quorum.isMetInOneList(by: tally.refused) {
             // A quorum lacks our key, so another client may have the lock.
             lose(by: round, .taken, &batch)
-        } else if quorum.isOutOfReach(without: tally.declined),
-            !quorum.isMetInOneList(by: tally.refused.union(tally.pending))
-        {
+        } else if quorum.isOutOfReach(without: tally.declined) {
+            // The renewal has failed, but the missing votes may still show that the lock is gone.
+            guard !quorum.isMetInOneList(by: tally.refused.union(tally.pending)) else { return }
             guard hold.doubt?.isOver != true else { return lose(by: round, .clockGained, &batch) }
+            // The gain of the clock has been subtracted from the validity, so what is left of it is certain.
             hold.doubt = nil
             fail(round, .notExtended, &batch)
         }

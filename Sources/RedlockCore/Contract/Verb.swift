@@ -16,7 +16,7 @@ package enum Verb: Hashable, Sendable {
 
     /// What a node does beside setting the key.
     package enum Acquisition: Hashable, Sendable {
-        /// Nothing: `SET key owner ID NX PX TTL`. Only for exclusive locks.
+        /// Nothing: `SET key ownerID NX PX ttl`. Only for exclusive locks.
         case plain
         /// It heeds the ``WaitQueue``, and a refusal says who has the key and for how long.
         case contended

@@ -120,7 +120,7 @@ extension Hold {
         earlierKeys.removeAll { $0.nodes.isEmpty }
     }
 
-    /// Stops counting on a node whose keys may end too early, if they were to end by this instant. Returns whether it had counted.
+    /// Takes the node out of the confirmed ones if its key expires by `end`. Returns whether it did.
     mutating func distrust(_ node: Int, _ vote: Vote, endingBefore end: Instant) -> Bool {
         guard keys.nodes.contains(node), keys.until <= end else { return false }
         keys.nodes.remove(node)

@@ -5,8 +5,8 @@
 // would not have expired yet, and whose quarantine began after that.
 //
 // That is safe: if the node had kept its data, the key would have kept all other clients out until now, and the quarantine has done
-// that instead. Without the first condition, the node may have forgotten a grant to another client, and would vote for both. Without
-// the second, somebody has deleted the key on purpose.
+// that instead. Without such a key, the node may have forgotten a grant to another client, and would vote for both. Without a
+// later loss of data, somebody has deleted the key on purpose.
 
 extension LockMachine {
     /// Begins a renewal if the lease has a key on the node. One that is under way may have passed the node by, so another follows it.

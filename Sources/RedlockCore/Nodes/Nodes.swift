@@ -92,7 +92,7 @@ extension Nodes {
     /// What the nodes' clocks read at this instant, as the time since 1970; nil if none was read lately. It is the median, so that
     /// one wrong clock does not matter.
     mutating func wallClock(at instant: Instant, _ batch: inout Batch) -> Nanoseconds? {
-        // A watched clock is read with every vote anyway.
+        // A watched clock is read along with the votes anyway, whenever a sample is due.
         for node in all where !batch.context.parameters.watchesClocks {
             if let sample = sessions[node].sampleForOrder(at: batch.context) {
                 batch.directives.append(.send(sample, to: node))

@@ -28,7 +28,8 @@ extension LockMachine {
     /// Plans the next attempt. Returns whether it is to begin at once.
     mutating func planRetry(after refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
         let next =
-            needsEntry(after: refusal, &nodes, &batch) ? batch.now : nextAttempt(after: refusal, at: &batch.context)
+            updateQueuePosition(after: refusal, &nodes, &batch)
+            ? batch.now : nextAttempt(after: refusal, at: &batch.context)
         wait(until: next, at: batch.now)
         let (retryAt, waited) = (deadline(batch.policy), batch.now - requestedAt)
         batch.report(.refused(id, refusal, retryAt: retryAt, waited: waited))
@@ -41,11 +42,13 @@ extension LockMachine {
     }
 
     /// Reports the position of a request that waits for a holder. Returns whether it has to ask at once, to get an entry in the queues.
-    private mutating func needsEntry(after refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch) -> Bool {
+    private mutating func updateQueuePosition(after refusal: Refusal, _ nodes: inout Nodes, _ batch: inout Batch)
+        -> Bool
+    {
         guard batch.policy.parameters.hasQueues, refusal.reason == .heldByAnother, !refusal.isSplit else {
             return false
         }
-        // The first attempt also reads the clocks. If the user may not read them, the request never has an entry.
+        // An entry needs the nodes' clocks, which the first attempt reads. If they cannot be read, only the second attempt is hurried.
         guard var state = queue, state.entry.milliseconds > 0 else { return attempt.number == 1 }
         if exchange(&state.reportedAhead, with: refusal.waitersAhead) != refusal.waitersAhead {
             batch.report(.queued(id, behind: refusal.waitersAhead + 1))

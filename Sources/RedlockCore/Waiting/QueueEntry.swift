@@ -38,7 +38,8 @@ extension LockMachine {
     /// Adds the entry to the command of an attempt.
     func withQueueEntry(_ command: consuming Command, _ nodes: inout Nodes, at now: Instant) -> Command {
         command.entry = queue?.entry
-        // A first attempt that nobody seems to contend must not overtake a release that has to be sent again.
+        // Nodes that may lack the script get its text, so that the entry is made at once. Not so on an uncontended first attempt,
+        // which would then overtake a release that has to be sent again.
         if command.entry?.milliseconds ?? 0 > 0, attempt.number > 1 || nodes.wantsSubscriptions {
             command.scriptMode = nodes.scriptMode(ofAcquireFor: command.mode, on: nodes.all, at: now)
         }

@@ -60,9 +60,10 @@ extension LockMachine {
         }
     }
 
-    /// Whether another attempt follows this one. Split votes are repeated even after the deadline. If they stay split, the refusal
+    /// Decides whether another attempt follows this one, and marks the refusal if its votes were split.
+    /// Split votes are repeated even after the deadline. If they stay split, the refusal
     /// becomes `unavailable`.
-    mutating func mayTryAgain(after refusal: inout Refusal, at context: borrowing Context) -> Bool {
+    mutating func decideRetry(after refusal: inout Refusal, at context: borrowing Context) -> Bool {
         let isSplit =
             refusal.reason == .heldByAnother
             && !attempt.refusals.obstacles.areConclusive(attempt.tally, context.policy.quorum)

@@ -69,6 +69,7 @@ extension Waiting {
     mutating func join(_ index: Int, _ key: ResourceKey, deadline: Instant, at context: borrowing Context) {
         while members.count <= index { members.append(.none) }
         guard case .none = members[index] else { preconditionFailure("a request joins once") }
+        precondition(vacated.isEmpty, "the last input has been settled")
         // Rarely, that request is alone with another resource. A contention does it no harm.
         if let other = loners[key.shortDigest] { _ = makeContention(for: Int(other), at: context.now) }
         guard let entry = contentions.index(of: key) else {

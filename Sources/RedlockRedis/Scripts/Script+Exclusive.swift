@@ -5,7 +5,7 @@ extension Script {
     ///
     /// - KEYS: the names; their wait queues; with a fencing token, their counters and the low-water mark.
     /// - ARGV: 1 to 5 of ``queueHelpers``; the TTL in ms; optionally the fencing token that is proposed.
-    /// - Returns `OK`; `{'low', highest}` if the locks are set but the owner ID is too low; or a refusal. Its reason is `held`, `done`,
+    /// - Returns `OK`; `{'low', highest}` if the locks are set but the fencing token is too low; or a refusal. Its reason is `held`, `done`,
     ///   `waiter`, or for several names `name`, with the index of a held one and 1 if the request keeps a later
     ///   waiter from a name that nobody holds exclusively.
     package static let acquire = Script(

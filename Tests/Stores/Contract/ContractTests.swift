@@ -9,14 +9,14 @@ import Testing
 struct ContractTests {
     /// Every answer that the contract allows for each verb.
     private static let answers: Set = [
-        "take granted", "take tooLow", "take refused", "take failed", "extend granted", "extend refused",
+        "acquire granted", "acquire tooLow", "acquire refused", "acquire failed", "extend granted", "extend refused",
         "extend missing",
         "repair granted", "repair refused", "raise granted", "raise tooLow", "raise refused", "raise missing",
         "release released", "release granted", "release refused", "release missing", "ask key",
     ]
 
     /// Every reason for a refusal, on stores that have all kinds of locks.
-    private static let obstacles: Set = ["holder", "name", "done", "otherPermits", "permitTaken", "readers", "line"]
+    private static let obstacles: Set = ["holder", "name", "done", "otherPermits", "permitTaken", "waiter"]
 
     /// Slow with the package traits: each store starts twice, and a key of etcd takes 10 s to expire.
     @Test(

@@ -31,6 +31,10 @@ struct Story {
     /// Returns the command as this client sends it.
     mutating func send(_ command: Command, from client: Int) -> Command {
         var command = command
+        // A reader or a permit is known by its label too. No ticket can pass it on, so another client can only remove it.
+        if command.mode.hasSharedHolders, let others = setters[command.ownerID], others != [client] {
+            command = Command(.verb(.release()), key: command.key, ownerID: command.ownerID, mode: command.mode)
+        }
         if command.setsKey { setters[command.ownerID, default: []].insert(client) }
         command.isForeign = setters[command.ownerID] != [client]
         return command
@@ -143,7 +147,7 @@ extension Story {
             verbs += keptKey.map { .release(keeping: $0) }
         }
         let operation = random.choose(
-            verbs.map { .verb($0) } + (take.mode.hasSharedHolders ? [] : [Command.Operation.requestHandOver]))
+            verbs.map { .verb($0) } + (take.mode == .exclusive ? [Command.Operation.requestHandOver] : []))
         return Command(
             operation, key: take.key, ownerID: take.ownerID,
             mode: take.mode)

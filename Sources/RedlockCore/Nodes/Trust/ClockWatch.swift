@@ -10,22 +10,22 @@ struct ClockWatch: Sendable {
     static let interval = Nanoseconds.seconds(1)
 
     /// Lower and upper bound of the clock offset.
-    private struct Figure {
+    private struct Bounds {
         var least: Int64
         var most: Int64
 
-        func lowest(_ other: Figure) -> Figure {
-            Figure(least: min(least, other.least), most: min(most, other.most))
+        func lowered(to other: Bounds) -> Bounds {
+            Bounds(least: min(least, other.least), most: min(most, other.most))
         }
     }
 
     /// The lowest offset so far.
-    private var lowest: Figure?
+    private var lowest: Bounds?
     /// When the offset was last found to have risen, and the lowest offset since then. Keys that are set from then on
     /// compare with that.
-    private var rise: (at: Instant, lowest: Figure)?
+    private var rise: (at: Instant, lowest: Bounds)?
     private(set) var lastSample: Instant?
-    /// The best guess of the node's clock minus ours; nil before the first answer. Only ranks depend on it.
+    /// The best guess of the node's clock minus ours; nil before the first answer. Only the order in the wait queues depends on it.
     private(set) var offset: Nanoseconds?
     /// When the node last answered a sample, with a time or an error.
     var answeredAt = Instant(nanoseconds: Int64.min / 2)
@@ -51,7 +51,8 @@ struct ClockWatch: Sendable {
     /// Takes a sample; nil if the clock has kept to the allowance.
     mutating func detectJump(wall: Nanoseconds, sentAt: Instant, at context: borrowing Context) -> Jump? {
         let now = context.now
-        let latest = Figure(least: figure(wall, now, context.policy), most: figure(wall, sentAt, context.policy))
+        let latest = Bounds(
+            least: adjustedOffset(wall, now, context.policy), most: adjustedOffset(wall, sentAt, context.policy))
         let longest = context.parameters.maximumTTL
         // All keys from before the last rise are over.
         if let rise, rise.at + longest <= now {
@@ -62,7 +63,7 @@ struct ClockWatch: Sendable {
             lowest = latest
             return nil
         }
-        lowest = kept.lowest(latest)
+        lowest = kept.lowered(to: latest)
         let gained = Nanoseconds(latest.least - kept.most)
         let lasting = Rules.clockQuarantine(
             gainedAtLeast: gained, atMost: Nanoseconds(latest.most - kept.least),
@@ -71,20 +72,20 @@ struct ClockWatch: Sendable {
             rise = nil
             return nil
         }
-        let rise = rise(with: latest, at: context)
+        let rise = updatedRise(with: latest, at: context)
         self.rise = rise
         return Jump(by: gained, lasting: min(lasting, rise.at + longest - now))
     }
 
     /// The samples after a jump show the same jump. The offset has risen again only if a sample is higher than those.
-    private func rise(with latest: Figure, at context: borrowing Context) -> (at: Instant, lowest: Figure) {
+    private func updatedRise(with latest: Bounds, at context: borrowing Context) -> (at: Instant, lowest: Bounds) {
         guard let rise, latest.least - rise.lowest.most <= context.policy.drift(of: .zero).count else {
             return (context.now, latest)
         }
-        return (rise.at, rise.lowest.lowest(latest))
+        return (rise.at, rise.lowest.lowered(to: latest))
     }
 
-    private func figure(_ wall: Nanoseconds, _ instant: Instant, _ policy: Policy) -> Int64 {
+    private func adjustedOffset(_ wall: Nanoseconds, _ instant: Instant, _ policy: Policy) -> Int64 {
         wall.count - instant.nanoseconds - gain(instant.nanoseconds, policy)
     }
 

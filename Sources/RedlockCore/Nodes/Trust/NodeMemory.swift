@@ -49,16 +49,26 @@ struct NodeMemory: Sendable {
         let record = facts.ownRecord
         let recordedEnd = record.map { now + ($0.grantsFrom - (facts.clock ?? .zero)) }
         if isNew { noteLoss(facts, after: before, recordedEnd: recordedEnd, length: length, at: context) }
-        // No quarantine is longer than a new one, even if the node's clock was set back or the maximum TTL was lowered.
-        ownEnd = min(ownEnd, now + length)
-        let end = min(max(ownEnd, recordedEnd ?? ownEnd, quarantine?.until ?? ownEnd), now + length)
-        if end > now { quarantine = Self.quarantine(of: facts, until: end, length: length, at: context) }
+        let end = updateQuarantine(facts, recordedEnd: recordedEnd, length: length, at: context)
 
+        // The record must not end before this client's own evidence does, nor after a new quarantine would.
         let isEndRight = recordedEnd.map { ownEnd <= max($0, now) && $0 <= now + length } ?? false
         guard let clock = facts.clock, !isEndRight || record?.maximumTTL != maximumTTL else { return nil }
         var new = record ?? NodeRecord(incarnation: facts.incarnation, id: 0)
         (new.grantsFrom, new.maximumTTL) = (max(clock + (end - now), .zero), maximumTTL)
         return new
+    }
+
+    /// Lets the quarantine last until the latest end that anybody knows: this client, the record, or the quarantine so far.
+    private mutating func updateQuarantine(
+        _ facts: NodeFacts, recordedEnd: Instant?, length: Nanoseconds, at context: borrowing Context
+    ) -> Instant {
+        // No quarantine is longer than a new one, even if the node's clock was set back or the maximum TTL was lowered.
+        let endOfNew = context.now + length
+        ownEnd = min(ownEnd, endOfNew)
+        let end = min(max(ownEnd, recordedEnd ?? ownEnd, quarantine?.until ?? ownEnd), endOfNew)
+        if end > context.now { quarantine = Self.quarantine(of: facts, until: end, length: length, at: context) }
+        return end
     }
 
     /// Whether another server would have looked different. A new connection may lead anywhere, so there that is required.
@@ -75,12 +85,14 @@ struct NodeMemory: Sendable {
         let isOverwritten = facts.record.map { NodeRecord($0) == nil } ?? false
         let isRestart = facts.incarnation != before?.incarnation && !isOverwritten
         let end = recordedEnd ?? (isRestart ? Self.latestStart(of: facts, at: context) : context.now) + length
-        // If this client has used other data since then, the address has moved, or the server's clock is wrong.
-        if end < confirmedAt + length {
+        // If this client used other data after that quarantine began, the address has moved, or the server's clock is wrong.
+        let beganBeforeLastContact = end < confirmedAt + length
+        if beganBeforeLastContact {
             ownEnd = context.now + length
         } else if recordedEnd == nil {
             ownEnd = max(ownEnd, end)
         }
+        // Otherwise another client has noticed the loss first, and the end in its record applies.
     }
 
     /// The latest instant at which the incarnation can have begun. Redis subtracts two clocks that count whole seconds, so the

@@ -1,7 +1,7 @@
 // Which commands a node is sent while it may have lost locks, and which of its answers count.
 //
 // There are two reasons to doubt a node. In the quarantine of ``NodeMemory`` it has lost keys once, and keeps them well since: its
-// renewals count. If it is distrusted, because its clock jumped or a key vanished, it may lose keys again: nothing counts.
+// renewals count. If it is distrusted, because its clock jumped or a key vanished, it may lose keys again: no renewal counts either.
 
 extension NodeSession.Order {
     /// Whether it renews a key, or reclaims one for a renewal.
