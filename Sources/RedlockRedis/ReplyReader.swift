@@ -165,8 +165,8 @@ extension Reply {
     fileprivate init(_ reply: redisReply, _ content: ReplyReader.Content) {
         switch unsafe reply.type {
         case REDIS_REPLY_STATUS:
-            let text = unsafe Reply.text(reply)
-            self = text == "OK" ? .ok : .status(text)
+            // Every grant is an OK, which needs no escaping.
+            self = unsafe strcmp(reply.str, "OK") == 0 ? .ok : .status(Reply.text(reply))
         case REDIS_REPLY_INTEGER:
             self = unsafe .integer(reply.integer)
         case REDIS_REPLY_NIL:
