@@ -18,7 +18,7 @@ struct DoctorArguments: Sendable {
 
     static let declared: [Option] =
         [
-            .init("resource", .bytes("NAME"), "check the lock NAME and its numbers; repeatable"),
+            .init("resource", .bytes("NAME"), "check the lock NAME and its counter; repeatable"),
             .init("timeout", .text("TIME"), "time limit for all nodes together (3s)"),
             .init("watch", "repeat the examination, and print what changes"),
             .init("interval", .text("TIME"), "time between examinations with --watch (2s)"),

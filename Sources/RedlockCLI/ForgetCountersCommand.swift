@@ -21,13 +21,13 @@ enum ForgetCountersCommand {
     static let subcommand = Subcommand(
         "forget-counters", summary: "deletes old fencing counters; new tokens stay higher",
         options: NodeOptions.options + [
-            .init("older-than", .text("TIME"), "least age of the numbers, 1h to 3650d; required"),
+            .init("older-than", .text("TIME"), "minimum age of a counter, 1h to 3650d; required"),
             .init("rate", .text("NUMBER"), "keys per second, 1000 to 1000000 (20000)"),
             .init("dry-run", "change nothing; print what would be deleted"),
             .init("json", "print a JSON object for each node"),
         ],
         notes: """
-            It first raises each node's low-water mark, which replaces the deleted numbers.
+            It first raises each node's low-water mark, which replaces deleted counters.
             It is safe while locks are in use. It may be interrupted and repeated.
             On other stores than Redis, --rate has no effect.
             exit: 0 done, 69 a node is incomplete, 64 wrong arguments

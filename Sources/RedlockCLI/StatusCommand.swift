@@ -17,7 +17,7 @@ enum StatusCommand {
         notes: """
             It changes nothing, and needs permission to read the keys.
             exit: 0 held, 1 free, 2 split or reserved, 64 wrong arguments, 69 too few
-              nodes answer, or a cut list shows no held lock; of several, the highest code
+              nodes answer, or a truncated list has no lock; of several, the highest code
             example: redlock status --node redis://a nightly-report
             """,
         run: { try await run($0) })
