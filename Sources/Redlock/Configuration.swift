@@ -42,7 +42,8 @@ extension Redlock {
         /// If the wall clock of this machine gains on its boot clock, held leases are extended at once. A lease that
         /// may be over is not valid before its extension.
         ///
-        /// If false, jumps go unnoticed. docs/guarantees.md says how late a jump is noticed.
+        /// If false, jumps go unnoticed, and the order of waiters may be off by the difference between the nodes' clocks.
+        /// docs/guarantees.md says how late a jump is noticed.
         public var watchesClocks = true
 
         /// How long a node may take to answer before its vote counts as failed. Default 500 ms; 1 ms to 1 minute.

@@ -56,6 +56,38 @@ struct ProtectionTests {
         #expect(await !lease.release())
     }
 
+    @Test("a lease is at risk while renewals fail, and no longer once it is lost")
+    func risk() async throws {
+        let lease = try await redlock.acquire("r")
+        for node in nodes { node.stop() }
+        await clock.advance(by: .seconds(6))
+        #expect(lease.isAtRisk)
+        await clock.advance(by: .seconds(4))
+        #expect(lease.loss != nil && !lease.isAtRisk)
+    }
+
+    @Test("a leader does not take the loss of another lock for the end of its term")
+    func innerLoss() async throws {
+        let inner = RedlockError(.lost, "lost", resource: "inner")
+        await #expect(throws: inner) {
+            try await redlock.lead("r", pause: .zero) { throw $0.number == 1 ? inner : CancellationError() }
+        }
+    }
+
+    @Test("a job's own error is not taken for the news that its run is done")
+    func innerDone() async throws {
+        let inner = RedlockError(.init(rawValue: "alreadyDone"), "done", resource: "inner")
+        await #expect(throws: inner) { try await redlock.once("job", run: ScheduledRun("1")) { _ in throw inner } }
+    }
+
+    @Test("a reader of events gets the newest one, whatever its limit is")
+    func smallestBuffer() async throws {
+        let events = redlock.events(bufferingNewest: 0)
+        try await redlock.withLock("r") { _ in }
+        await redlock.shutdown()
+        #expect(await events.contains { _ in true })
+    }
+
     @Test("a lease is renewed unless its caller says otherwise", arguments: [false, true])
     func renewal(isByDefault: Bool) async throws {
         let lease = try await isByDefault ? redlock.acquire("r") : redlock.acquire("r", autoRenew: false)
@@ -72,5 +104,38 @@ struct ProtectionTests {
         try await lease.extend(ttl: .seconds(15))
         #expect(lease.remaining > .seconds(14))
         await lease.release()
+    }
+
+    @Test("extensions by a short TTL do not keep a lease from being renewed")
+    func shortExtensions() async throws {
+        let lease = try await redlock.acquire("r")
+        for _ in 1...6 {
+            await clock.advance(by: .seconds(3))
+            try await lease.extend(ttl: .seconds(1))
+        }
+        #expect(await lease.release())
+    }
+
+    @Test("a run is remembered until the next one is due, although the caller asks for less")
+    func longPeriod() async throws {
+        let run = try Schedule.every(.seconds(30 * 86_400)).dueRun()
+        try await redlock.once("job", run: run, rememberedFor: .seconds(1)) { _ in }
+        await clock.advance(by: .seconds(60))
+        #expect(try await redlock.once("job", run: run) { _ in true } == nil)
+    }
+
+    @Test("a run whose task was cancelled is not done, although its body returns")
+    func cancelledRun() async throws {
+        let (started, start) = AsyncStream<Void>.makeStream()
+        let task = Task {
+            try await redlock.once("job", run: ScheduledRun("1")) { _ in
+                start.finish()
+                try? await Task.sleep(for: .seconds(600))
+            }
+        }
+        for await _ in started {}
+        task.cancel()
+        await #expect(throws: CancellationError.self) { try await task.value }
+        #expect(try await redlock.once("job", run: ScheduledRun("1")) { _ in true } == true)
     }
 }

@@ -27,14 +27,14 @@ struct OperatorHabitTests {
         let lines = try await cluster.expect(
             """
             cd \(folder.path); umask 077
-            printf '# shared\\nREDLOCK_NODES=%s\\nREDLOCK_KEY_PREFIX=file:\\nREDLOCK_QUARANTINE=off\\n' "$REDLOCK_NODES" >conf
+            printf '# shared\\nREDLOCK_NODES=%s\\nREDLOCK_KEY_PREFIX=file=\\nREDLOCK_QUARANTINE=off\\n' "$REDLOCK_NODES" >conf
             unset REDLOCK_NODES
             $R run --config conf \(keys)
             export REDLOCK_CONFIG=conf REDLOCK_KEY_PREFIX=variable:
             $R run \(keys)
             $R run --key-prefix option: \(keys)
             """)
-        #expect(lines == ["file:r", "variable:r", "option:r"])
+        #expect(lines == ["file=r", "variable:r", "option:r"])
         try await cluster.expect(
             "cd \(folder.path); echo REDLOCK_PREFIX=a >conf; $R run --config conf r -- true", exits: 64,
             saying: "REDLOCK_PREFIX")
@@ -43,6 +43,32 @@ struct OperatorHabitTests {
             saying: "a comment")
         try await cluster.expect("$R run --config /missing r -- true", exits: 64, saying: "/missing")
         withExtendedLifetime(folder) {}
+    }
+
+    @Test("a helper that the shell started before `exec redlock` is not under the lock")
+    func stranger() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            """
+            file=$(mktemp); trap 'kill $(cat $file); rm $file' EXIT
+            (sleep 600 >/dev/null 2>&1 & echo $! >$file; exec $RUN r -- true) && kill -0 $(cat $file)
+            """)
+    }
+
+    @Test("a command that is stopped gets to handle its SIGTERM at a loss")
+    func stoppedAtLoss() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        try await cluster.expect(
+            "$RUN --max-hold 4s --grace 60s r -- sh -c 'trap \"echo tidied; exit\" TERM; kill -STOP $$; sleep 60'",
+            exits: 76, saying: "tidied")
+    }
+
+    @Test("a command that ignores SIGTERM is killed by the end of --max-hold, however long the TTL is")
+    func graceOfShortHold() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let lines = try await cluster.expect(
+            "$RUN --max-ttl 1h --ttl 1h --max-hold 4s r -- sh -c 'trap \"\" TERM; sleep 30; echo outlived'", exits: 76)
+        #expect(!lines.contains("outlived"))
     }
 
     @Test("list shows the locks that are held, and nothing else")

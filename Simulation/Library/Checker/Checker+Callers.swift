@@ -157,9 +157,14 @@ extension Checker {
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
         if options.quarantineLength > 0, lastFaultAt >= 0 { connecting += 2 * options.connectTimeout }
         // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause.
-        let pauses = options.fallbackDelay(of: client) * Int64(attemptsOfCaller - 1)
+        // An earlier caller of the same process may be in such a pause already.
+        let isQueued = callers.contains {
+            $0.client == client && $0.resource == callers[caller].resource && $0.ticket < callers[caller].ticket
+        }
+        let pauses = options.fallbackDelay(of: client) * Int64(attemptsOfCaller - (isQueued ? 0 : 1))
         let bound = Nanoseconds(
-            connecting + options.nodeTimeout * 8 * Int64(attemptsOfCaller) + pauses + SimulationOptions.milliseconds(10))
+            connecting + options.nodeTimeout * 8 * Int64(attemptsOfCaller) + pauses + SimulationOptions.milliseconds(10)
+        )
         guard late > bound else { return }
         violate(
             .answers,

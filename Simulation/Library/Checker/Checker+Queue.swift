@@ -49,10 +49,11 @@ extension Checker {
         options.roundTrip + (now - caller.askedAt + SimulationOptions.milliseconds(4_000)) / 50 + errorAtStart(caller)
     }
 
-    /// A process that has just started reads the clocks of only the nodes that it has reached, and these may differ.
+    /// Until a process has read the clocks of all nodes, its order rests on some of them, and these may differ. That is so when it
+    /// has just started. A process that does not watch the clocks reads them only when it begins to wait.
     private func errorAtStart(_ caller: CallerScene) -> Int64 {
         let age = caller.askedOnClock - clients[caller.client].beganOnClock
-        return age.count < 4 * options.roundTrip ? 2 * Cluster.clockOffset : 0
+        return age.count < 4 * options.roundTrip || !options.watchesClocks ? 2 * Cluster.clockOffset : 0
     }
 
     /// Must be called when a caller has begun or ceased to wait or to hold.

@@ -45,8 +45,10 @@ extension Hold {
         let reached = Rules.validUntil(start: round.start, ttl: round.ttl, drift: context.policy.drift(of: round.ttl))
         // A TTL that is shorter than what is left shortens nothing, here as on the nodes.
         validUntil = min(max(validUntil, reached), end)
-        (nextRenewal, isFailing, doubt) = (regularRenewal(after: round.start), false, nil)
+        (isFailing, doubt) = (false, nil)
         confirm(by: round, at: &context)
+        // An extension by a shorter TTL must not put off the regular renewal, because the keys end as much earlier.
+        nextRenewal = regularRenewal(after: min(round.start, keys.until - ttl))
     }
 
     fileprivate mutating func fail(_ round: Renewal, at context: inout Context) {
