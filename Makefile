@@ -10,8 +10,9 @@ comma := ,
 empty :=
 space := $(empty) $(empty)
 traits = $(subst $(space),$(comma),$(strip $(TRAITS)))
+with_traits = $(if $(traits),--traits $(traits))
 # One folder for all traits, so that `make install` finds the last build.
-trait_flags = $(if $(traits),--traits $(traits)) --scratch-path .build-traits
+trait_flags = $(with_traits) --scratch-path .build-traits
 needs = NEEDS=$(traits) .ci/needs
 
 # `make test-all` also tests a build with every package trait. It has a folder of its own, because a build with other traits
@@ -47,7 +48,7 @@ help:
 	@echo "make test-compose  run tests on the containers of docker-compose.yml (needs a Docker engine)"
 	@echo "make test-debian13 build and run the tests with real servers in Debian 13, on Redis and on Valkey"
 	@echo "make bench     measure the library beside a bare client, in one run"
-	@echo "make sanitize  run the tests with threads and sockets under the thread and the address sanitizer"
+	@echo "make sanitize  the tests with threads and sockets under both sanitizers; TRAITS= adds stores"
 	@echo "make fuzz      fuzz the readers of replies, keys and arguments for two minutes"
 	@echo "make sim       the simulator: all scenarios, all mutants, small runs in full, 10,000 seeds"
 	@echo "make model     check the rules, and broken variants of them, in a model for spin (installs spin if it is missing)"
@@ -92,8 +93,8 @@ test-rest: slow = yes
 test-rest: suites = wire
 test-rest: test-traits
 	@TESTS=portable SLOW=yes .ci/step seeds .ci/test $(SWIFT_FLAGS)
-	@ONLY='^Redlock(API|Store|Integration)' SLOW=yes AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
-	@ONLY=Contract SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
+	@ONLY='^Redlock(API|Store|Integration)' AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step debian13 .ci/debian13 redis
+	@ONLY='Contract|Sentinel|Cluster' AGAIN=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/step valkey .ci/debian13 valkey
 
 redlock:
 	@$(needs)
@@ -127,9 +128,9 @@ test-debian13:
 	@SLOW=yes SWIFT_FLAGS="$(SWIFT_FLAGS)" .ci/debian13 redis valkey
 
 sanitize:
-	@NEEDS=traits .ci/needs
-	@TESTS=wire AGAIN=yes .ci/test $(every_trait) --sanitize=thread --scratch-path .build/thread
-	@TESTS=wire AGAIN=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(every_trait) --sanitize=address --scratch-path .build/address
+	@$(needs)
+	@TESTS=wire AGAIN=yes .ci/test $(with_traits) --sanitize=thread --scratch-path .build/thread
+	@TESTS=wire AGAIN=yes ASAN_OPTIONS=detect_leaks=0 .ci/test $(with_traits) --sanitize=address --scratch-path .build/address
 
 fuzz:
 	@.ci/needs

@@ -134,7 +134,8 @@ enum LiveSummary {
         lines.append("faults: " + (kinds.isEmpty ? "none" : kinds.joined(separator: ", ")))
         let counts = result.verdict.counts.map { entry in
             "\(entry.count) \(entry.oracle.rawValue)"
-                + (entry.unexplained < entry.count ? " (\(entry.count - entry.unexplained) after a broken assumption)" : "")
+                + (entry.unexplained < entry.count
+                    ? " (\(entry.count - entry.unexplained) after a broken assumption)" : "")
         }
         lines.append("broken promises: " + (counts.isEmpty ? "none" : counts.joined(separator: ", ")))
         if outcome.fencedGrants > 0 {

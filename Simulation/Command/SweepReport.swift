@@ -92,7 +92,8 @@ struct SweepReport {
             let checked = Format.grouped(count)
             let failures = Format.grouped(tally.failures(of: oracle))
             let note = count == 0 ? "  never had anything to check" : ""
-            Console.say(name + checked.padded(to: 12, onTheLeft: true) + failures.padded(to: 12, onTheLeft: true) + note)
+            Console.say(
+                name + checked.padded(to: 12, onTheLeft: true) + failures.padded(to: 12, onTheLeft: true) + note)
         }
     }
 

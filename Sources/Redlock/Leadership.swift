@@ -19,7 +19,7 @@ extension Redlock {
     /// ended, the function pauses and then waits for the lock again.
     ///
     /// ```swift
-    /// try await redlock.lead("scheduler", TTL: .seconds(10)) { term in
+    /// try await redlock.lead("scheduler", ttl: .seconds(10)) { term in
     ///     // Whoever receives a plan refuses one with a lower token than it has seen.
     ///     while !Task.isCancelled { try await plan(term.fencingToken) }
     /// }

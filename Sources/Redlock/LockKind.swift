@@ -58,7 +58,7 @@ extension LockKind where Held == Lease {
     /// start at about the same time runs once, even if it takes a second and a clock is minutes late:
     ///
     /// ```swift
-    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), TTL: .seconds(10)) { _ in
+    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), ttl: .seconds(10)) { _ in
     ///     try await report()
     /// }
     /// ```

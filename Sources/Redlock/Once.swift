@@ -13,7 +13,7 @@ extension Redlock {
     /// ```swift
     /// // Twenty machines start this at three o'clock.
     /// let run = try Schedule.cron("0 3 * * *").dueRun()
-    /// try await redlock.once("nightly", run: run, TTL: .seconds(15), waitingUpTo: .seconds(3_600)) { lease in
+    /// try await redlock.once("nightly", run: run, ttl: .seconds(15), waitingUpTo: .seconds(3_600)) { lease in
     ///     try await report()
     /// }
     /// ```

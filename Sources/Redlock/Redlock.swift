@@ -11,7 +11,7 @@ internal import RedlockRedis
 /// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
 ///
 /// // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
-/// try await redlock.withLock("invoice:42", TTL: .seconds(10), waitingUpTo: .seconds(30)) { lease in
+/// try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(30)) { lease in
 ///     // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
 ///     try await charge()
 /// }

@@ -33,7 +33,9 @@ extension Redlock {
                     : RedlockError(.heldByAnother, "the holder has not stepped down", resource: resource)
             }
             // The request is repeated, because the leader may not have heard it.
-            if let ownerID = leader?.owner?.ownerID { _ = await send([Command(.requestHandOver, key: key, ownerID: ownerID)]) }
+            if let ownerID = leader?.owner?.ownerID {
+                _ = await send([Command(.requestHandOver, key: key, ownerID: ownerID)])
+            }
             try? await Task.sleep(for: Self.handOverInterval)
         }
     }

@@ -69,7 +69,7 @@ enum BreakCommand {
                 Console.say("no node that answers has a key with this owner ID; \(after.lines)")
             }
             if isKept {
-                Console.complain("redlock break: too few nodes deleted the key; `redlock doctor` checks the permissions")
+                Console.complain("redlock break: too few nodes deleted the key; `redlock doctor` says why")
             }
             return isKept || after.contains { $0.state == .unclear }
                 ? ExitCode.unavailable : deleted > 0 ? 0 : ExitCode.free

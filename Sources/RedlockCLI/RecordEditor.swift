@@ -20,7 +20,8 @@ final class RecordEditor {
 
     static func addresses(_ arguments: Arguments) throws -> [NodeAddress] {
         do {
-            return try NodeAddress.set(of: try NodeOptions.urls(arguments), tls: try NodeOptions.tls(arguments).settings)
+            return try NodeAddress.set(
+                of: try NodeOptions.urls(arguments), tls: try NodeOptions.tls(arguments).settings)
         } catch let error as NodeAddress.ParseError {
             throw UsageError("\(error)")
         }

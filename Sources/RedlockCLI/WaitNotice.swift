@@ -69,7 +69,9 @@ struct WaitNotice: Sendable {
 
     /// Why and for how long the nodes grant nothing; nil if the quarantine is not the cause.
     private func quarantine(at now: ContinuousClock.Instant) -> (text: String, seconds: Int)? {
-        guard cause == .quarantine, let end = quarantinedVotes.compactMap({ inQuarantine[$0.node] }).max() else { return nil }
+        guard cause == .quarantine, let end = quarantinedVotes.compactMap({ inQuarantine[$0.node] }).max() else {
+            return nil
+        }
         let seconds = max(Int(((end - now) / .seconds(1)).rounded(.up)), 1)
         return ("nodes may have lost locks, so they grant new ones in \(seconds) s\(hidden)", seconds)
     }

@@ -94,7 +94,9 @@ extension Answer {
     }
 
     /// Reads the reply of ``Script/report``, and skips what is malformed.
-    private static func beside(_ reply: Reply) -> (count: Int, sharedHolders: [StoredValue.SharedHolder], waiters: [WaitQueue.Waiter]) {
+    private static func beside(_ reply: Reply) -> (
+        count: Int, sharedHolders: [StoredValue.SharedHolder], waiters: [WaitQueue.Waiter]
+    ) {
         guard case .list(let parts) = reply, parts.count == 3, case .integer(let count) = parts[0],
             case .text(let sharedHolders) = parts[1], case .text(let waiters) = parts[2]
         else { return (0, [], []) }
@@ -104,7 +106,10 @@ extension Answer {
             guard words.count >= 2, let order = WaitQueue.Order(words[0]) else { return nil }
             return WaitQueue.Waiter(order: order, want: Want(words[1]), label: words.count > 2 ? words[2] : "")
         }
-        return (Int(clamping: count), holders.map { StoredValue.SharedHolder(ownerID: $0.ownerID, label: $0.label) }, entries)
+        return (
+            Int(clamping: count), holders.map { StoredValue.SharedHolder(ownerID: $0.ownerID, label: $0.label) },
+            entries
+        )
     }
 }
 

@@ -242,13 +242,16 @@ extension Bench {
         return try await withRedlock(redlock) { redlock in
             let baselinePrefix = "\(site.keyPrefix)baseline:"
             let depth = callers.max() ?? 1
-            func wireBaseline() throws -> WireBaseline { try WireBaseline(addresses, keyPrefix: baselinePrefix, depth: depth) }
+            func wireBaseline() throws -> WireBaseline {
+                try WireBaseline(addresses, keyPrefix: baselinePrefix, depth: depth)
+            }
             let isHealthy = benchCase == .healthy
             let loads = ComparedLoads(
                 benchCase: benchCase, time: options.time, prefix: prefix, progress: progress,
                 library: LibraryLoad(redlock: redlock, keyPrefix: site.keyPrefix), secure: secure,
                 baseline: Baseline(try wireBaseline()), tasks: isHealthy ? TaskBaseline(try wireBaseline()) : nil,
-                hiredis: isHealthy ? Baseline(try HiredisBaseline(addresses, keyPrefix: baselinePrefix, depth: depth)) : nil)
+                hiredis: isHealthy
+                    ? Baseline(try HiredisBaseline(addresses, keyPrefix: baselinePrefix, depth: depth)) : nil)
             _ = try await loads.library.run(callers: 1, for: .milliseconds(50))
 
             var results: [(callers: Int, RoundResult)] = []

@@ -93,7 +93,8 @@ extension BenchReport {
                 + rows.map { row in
                     [row.benchCase.rawValue] + Self.load(row.callers, row.library, row.ratios) + [
                         row.ratios.toHealthy.map { Self.text($0) } ?? "-",
-                        Self.text(row.baseline.cyclesPerSecond, 0), Self.text(row.baseline.median), Self.text(row.baseline.p99),
+                        Self.text(row.baseline.cyclesPerSecond, 0), Self.text(row.baseline.median),
+                        Self.text(row.baseline.p99),
                         row.baseline.cpuPerCycle.map { Self.text($0) } ?? "-",
                     ]
                 })

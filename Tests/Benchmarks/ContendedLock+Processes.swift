@@ -90,7 +90,8 @@ private final class Child: Sendable {
         let (childEnd, ownEnd) = try socketPair()
         defer { close(childEnd) }
         process = try ChildProcess(
-            ["/proc/self/exe", ContendedLock.contenderCommand], input: childEnd, output: childEnd, errors: STDERR_FILENO)
+            ["/proc/self/exe", ContendedLock.contenderCommand], input: childEnd, output: childEnd, errors: STDERR_FILENO
+        )
         socket = ownEnd
     }
 

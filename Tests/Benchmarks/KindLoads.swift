@@ -53,7 +53,10 @@ struct KindLoads {
                     await locks.release(try await locks.acquire(0))
                     let figures = try await TaskLoad(locks: locks).run(callers: callers, for: time)
                     results.append(
-                        (Load(kind: kind, callers: callers), RoundResult(baseline: exclusive ?? figures, library: figures))
+                        (
+                            Load(kind: kind, callers: callers),
+                            RoundResult(baseline: exclusive ?? figures, library: figures)
+                        )
                     )
                     exclusive = exclusive ?? figures
                 }

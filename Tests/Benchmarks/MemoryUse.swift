@@ -117,7 +117,8 @@ struct MemoryUse: Sendable {
             // The completion record reaches the loop after the waiters. It is granted only after their first attempt, if they
             // make one.
             let completionRecord = Resource("\(keyPrefix)completion record")
-            await (try redlock.acquire(completionRecord, ttl: Self.ttl, waitingUpTo: .seconds(120), autoRenew: false)).release()
+            await (try redlock.acquire(completionRecord, ttl: Self.ttl, waitingUpTo: .seconds(120), autoRenew: false))
+                .release()
         }
         let bytes = Double(ProcessUsage.residentBytes - before) / Double(max(1, waiters.count))
         let start = Stopwatch.nanoseconds

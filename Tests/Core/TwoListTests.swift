@@ -98,7 +98,8 @@ import Testing
             switch sign {
             case "?": nil
             case "-": KeyReport()
-            default: KeyReport(value: .lock(OwnerID(number: UInt64(sign.asciiValue!)), label: ""), remaining: .seconds(9))
+            default:
+                KeyReport(value: .lock(OwnerID(number: UInt64(sign.asciiValue!)), label: ""), remaining: .seconds(9))
             }
         }
         let report = LockReport(keys, lists: Self.lists)

@@ -75,11 +75,14 @@ struct CommandEndingTests {
     }
 
     @Test(
-        "A signal that may not be passed on is reported", .enabled(if: canDropPermissions, "permissions have to be given up"))
+        "A signal that may not be passed on is reported",
+        .enabled(if: canDropPermissions, "permissions have to be given up"))
     func signalNotPermitted() async throws {
         let cluster = try await startCluster(nodes: 1)
         let program = try Conversation(
-            Self.withoutPermissions + words(cluster, ["r", "--"]) + Self.asAnotherUser + ["echo ready; read line; exit 5"])
+            Self.withoutPermissions + words(cluster, ["r", "--"]) + Self.asAnotherUser + [
+                "echo ready; read line; exit 5"
+            ])
         await program.expect("ready")
         program.process.signal(SIGTERM)
         #expect(await program.readLine()?.contains("signal 15 was not passed on") == true)

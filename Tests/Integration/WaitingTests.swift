@@ -265,7 +265,7 @@ struct WaitingTests {
         await redlock.shutdown()
     }
 
-    @Test("A user without publish and subscribe permissions gets locks, waits by the fallback, and is reported once a node")
+    @Test("A user who may not publish and subscribe gets locks, waits by the fallback, and is reported once a node")
     func denied() async throws {
         let cluster = try await startCluster(nodes: 3)
         for node in cluster.nodes {

@@ -18,7 +18,9 @@ extension Checker {
 
     /// The broken assumption that explains a failure between two leases, because it has touched one of them.
     func violatedAssumption(for oracle: Oracle, between one: Int, _ other: Int, isNumberLost: Bool = false) -> Breach? {
-        guard showsKeys(of: one), showsKeys(of: other) else { return violatedAssumption(for: oracle, isNumberLost: isNumberLost) }
+        guard showsKeys(of: one), showsKeys(of: other) else {
+            return violatedAssumption(for: oracle, isNumberLost: isNumberLost)
+        }
         return findings.breaches.first { breach in
             guard breach.assumption.explanations(oracle) else { return false }
             switch breach.assumption {
@@ -95,14 +97,18 @@ extension Checker {
         let isExcusable =
             showsKeys(of: index)
             ? hold.touchedBy != nil || hasOtherLists
-            : findings.breaches.contains { $0.assumption.explanations(.overlap) && isInForce($0, since: hold.grantedAt) }
+            : findings.breaches.contains {
+                $0.assumption.explanations(.overlap) && isInForce($0, since: hold.grantedAt)
+            }
         if !isExcusable { findings.unexplainedGrants += 1 }
     }
 
     // MARK: Time
 
     /// How long the effects of a broken assumption can last: one hold, three TTLs and a second.
-    private var violatedAssumptionLength: Int64 { options.hold + 3 * maximumTTL + SimulationOptions.milliseconds(1_000) }
+    private var violatedAssumptionLength: Int64 {
+        options.hold + 3 * maximumTTL + SimulationOptions.milliseconds(1_000)
+    }
 
     /// Whether the effects of a broken assumption can last until a moment, or were in force since then.
     private func isInForce(_ breach: Breach, since moment: Int64) -> Bool {

@@ -101,14 +101,18 @@ extension Checker {
             let oracle = isOrdered ? Oracle.fencingOrder : .fencingOvertaken
             let isNumberLost = isExcusable(grant, after: earlier)
             violate(
-                oracle, violatedAssumption: violatedAssumption(for: oracle, between: earlier.hold, index, isNumberLost: isNumberLost),
+                oracle,
+                violatedAssumption: violatedAssumption(
+                    for: oracle, between: earlier.hold, index, isNumberLost: isNumberLost),
                 lossStory(of: earlier, on: resource)
                     + "\(name(ofHold: index)) asked at \(seconds(began)) and was granted the token \(token); "
                     + "\(name(ofHold: earlier.hold)) had been granted \(earlier.token) at "
                     + seconds(earlier.grantedAt))
         }
         findings.fencedGrants += 1
-        if violatedAssumption(for: .fencingOrder, isNumberLost: highestLost >= least) == nil { findings.unexplainedFencedGrants += 1 }
+        if violatedAssumption(for: .fencingOrder, isNumberLost: highestLost >= least) == nil {
+            findings.unexplainedFencedGrants += 1
+        }
         if fencing.add(grant, on: resource) {
             let node = fencing.lastLoser(of: resource)
             checkLostNumbers("node \(node)")

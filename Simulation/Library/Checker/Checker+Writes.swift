@@ -79,7 +79,8 @@ extension Checker {
         if latest.began > own.grantedAt {
             violate(
                 .outOfOrderWrite,
-                violatedAssumption: violatedAssumption(for: .outOfOrderWrite, isNumberLost: isExcusable(latest, after: own)),
+                violatedAssumption: violatedAssumption(
+                    for: .outOfOrderWrite, isNumberLost: isExcusable(latest, after: own)),
                 lossStory(of: own, on: hold.resource)
                     + "the resource accepted a write of \(name(ofHold: writer)), granted at \(seconds(own.grantedAt)), after "
                     + "one of \(name(ofHold: latest.hold)), which asked for the lock only at \(seconds(latest.began))")

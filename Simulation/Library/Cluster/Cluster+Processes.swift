@@ -114,7 +114,8 @@ extension Cluster {
     }
 
     /// Changes the persistence. A log that is switched on contains all keys once it is written.
-    mutating func setPersistence(_ node: Int, _ persistence: SimulationOptions.Persistence, _ timeline: inout Timeline) {
+    mutating func setPersistence(_ node: Int, _ persistence: SimulationOptions.Persistence, _ timeline: inout Timeline)
+    {
         guard nodes[node].store == .redis else { return }
         let before = nodes[node].persistence
         nodes[node].persistence = persistence

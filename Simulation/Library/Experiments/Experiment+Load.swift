@@ -8,7 +8,9 @@ extension Experiment {
             + "for different locks at a steady rate, does not wait, and releases each after 1 s; node timeout 200 ms. "
             + "Its in-flight limits begin at one command, or are too large to matter.",
         axis: "offered load", points: [3, 6, 12, 24].map { Point("\($0 * 10) %", $0) },
-        series: [Series("with in-flight limits") { $0.inFlightLimit = 1 }, Series("without") { $0.inFlightLimit = 64 }], measure: .goodput,
+        series: [
+            Series("with in-flight limits") { $0.inFlightLimit = 1 }, Series("without") { $0.inFlightLimit = 64 },
+        ], measure: .goodput,
         simulation: { simulation, workers in
             simulation.clients = 1
             simulation.workersPerClient = Int(workers)

@@ -76,7 +76,10 @@ package struct Branch: Sendable {
         switch record.kind {
         case .send:
             // Others overtake it, within the node timeout.
-            return [.fault(fault(.linkDelay, for: 1).with(amount: SimulationOptions.milliseconds(SmallSimulation.nodeTimeout)))]
+            return [
+                .fault(
+                    fault(.linkDelay, for: 1).with(amount: SimulationOptions.milliseconds(SmallSimulation.nodeTimeout)))
+            ]
         case .execute:
             return (late(.toNode) + [fault(.nodeKill, for: 10), fault(.nodePowerLoss, for: 10)]).map(Deviation.fault)
         case .reply:

@@ -37,7 +37,9 @@ package struct Shrinker {
         runs += 1
         var simulation = Simulation(candidate)
         // The first failure, not one that follows from it.
-        guard let worst = simulation.run().worst, worst.oracle == oracle, (worst.violatedAssumption != nil) == isExplained else {
+        guard let worst = simulation.run().worst, worst.oracle == oracle,
+            (worst.violatedAssumption != nil) == isExplained
+        else {
             return false
         }
         schedule = candidate

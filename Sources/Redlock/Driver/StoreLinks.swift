@@ -64,7 +64,8 @@ package enum StoreLinks {
             #if Etcd
             case .etcd:
                 return EtcdLinks(
-                    to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout, isReadOnlyClient: isReadOnlyClient)
+                    to: addresses, loop: loop, identity: identity, nodeTimeout: nodeTimeout,
+                    isReadOnlyClient: isReadOnlyClient)
             #endif
             // The URL of a store that is not built in is refused.
             default:

@@ -75,7 +75,8 @@ extension ServerReport {
     /// user may delete nothing either.
     private static func access(_ answers: NodeAnswers) -> Access? {
         guard answers.hasPassword else {
-            guard let index = Permission.all.firstIndex(where: { $0.rule == "+del" }), answers.permissions.indices.contains(index)
+            guard let index = Permission.all.firstIndex(where: { $0.rule == "+del" }),
+                answers.permissions.indices.contains(index)
             else { return nil }
             return PermissionVerdict(answers.permissions[index]) == .granted ? .noPassword : nil
         }
@@ -92,8 +93,10 @@ extension ServerReport {
     }
 
     private static func refusal(_ answers: NodeAnswers) -> String? {
-        guard let index = Permission.all.firstIndex(where: { $0.rule == "+set" }), answers.permissions.indices.contains(index),
-            case .error(let text) = answers.permissions[index], PermissionVerdict(answers.permissions[index]) == .granted
+        guard let index = Permission.all.firstIndex(where: { $0.rule == "+set" }),
+            answers.permissions.indices.contains(index),
+            case .error(let text) = answers.permissions[index],
+            PermissionVerdict(answers.permissions[index]) == .granted
         else { return nil }
         return text
     }

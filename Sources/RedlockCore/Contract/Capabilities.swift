@@ -40,7 +40,8 @@ package struct Capabilities: Hashable, Sendable {
         switch command.operation {
         case .requestHandOver where !hasAllModes: reason = "\(store) passes on no request for a hand-over"
         case .ask(.clock) where !hasWallClock: reason = "the locks of \(store) do not depend on a wall clock"
-        case .verb(.acquire(let milliseconds, _)): reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))
+        case .verb(.acquire(let milliseconds, _)):
+            reason = problem(with: command.mode, ttl: .milliseconds(milliseconds))
         case .verb(.release(.completionRecord)), .note: reason = problem(with: .once)
         case .verb, .requestHandOver, .ask, .replaceRecord: reason = problem(with: command.mode)
         }

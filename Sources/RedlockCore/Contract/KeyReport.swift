@@ -27,7 +27,9 @@ package struct KeyReport: Hashable, Sendable {
     }
 
     /// The report on a key with this value. Without its shared holders, a key for several holders counts as a value of another client.
-    package init(stored bytes: some Sequence<UInt8>, sharedHolders: [StoredValue.SharedHolder] = [], remaining: Nanoseconds) {
+    package init(
+        stored bytes: some Sequence<UInt8>, sharedHolders: [StoredValue.SharedHolder] = [], remaining: Nanoseconds
+    ) {
         var value = StoredValue(Array(bytes))
         if case .sharedHolders(let want, _) = value {
             value = sharedHolders.isEmpty ? .other(Array(bytes)) : .sharedHolders(want, sharedHolders)

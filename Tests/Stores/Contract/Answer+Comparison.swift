@@ -21,7 +21,8 @@ extension Answer {
         case .key(let report):
             let form =
                 if case .sharedHolders(let want, _) = report.value { "rows of \(want)" } else {
-                    report.value?.isCompletionRecord == true ? "completion record" : report.value == .reserved ? "reserved" : "lock"
+                    report.value?.isCompletionRecord == true
+                        ? "completion record" : report.value == .reserved ? "reserved" : "lock"
                 }
             let ownerIDs = (report.value?.holders ?? []).map { $0.owner?.ownerID.description ?? "" }.sorted()
             let waiters = report.waiters.map { "\($0.order) \($0.want)" }

@@ -70,7 +70,10 @@ import Testing
             (.requestHandOver, .null, violation("a null")),
             (.verb(.acquire(milliseconds: 1, .contended)), .ok, .granted),
             (.verb(.acquire(milliseconds: 1, .contended)), held(7, 0), .heldByAnother),
-            (.verb(.acquire(milliseconds: 1, .numbered(5))), .list([.text("low"), .integer(8)]), .fencingTokenTooLow(8)),
+            (
+                .verb(.acquire(milliseconds: 1, .numbered(5))), .list([.text("low"), .integer(8)]),
+                .fencingTokenTooLow(8)
+            ),
             (.verb(.raise(to: 5)), .list([.text("low"), .integer(1 << 53)]), .failed(.implausibleNumber(1 << 53))),
             (.verb(.raise(to: 5)), .ok, .granted), (.verb(.raise(to: 5)), .integer(0), .missing),
             (.verb(.acquire(milliseconds: 1, .contended)), .null, violation("a null")),

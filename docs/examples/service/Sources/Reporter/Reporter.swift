@@ -5,6 +5,7 @@ import Redlock
 import ServiceLifecycle
 
 extension Redlock: @retroactive Service {
+    /// Shuts the client down at a graceful shutdown.
     public func run() async throws { await run(until: gracefulShutdown) }
 }
 
