@@ -2,7 +2,7 @@ public import Redlock
 internal import RedlockCore
 internal import RedlockPlatform
 
-/// Who holds a lock, since when and for how long, as its nodes say it; see ``Redlock/status(of:)``.
+/// Who holds a lock, since when and for how long, as its nodes say it; see `Redlock.status(of:)`.
 ///
 /// It is true for the moment at which the nodes answered, and for people. Never decide by it whether to write: acquire the lock.
 public struct LockStatus: Hashable, Sendable {
@@ -63,7 +63,7 @@ public struct LockStatus: Hashable, Sendable {
     public struct Owner: Hashable, Sendable {
         /// The owner ID of the lease: 40 hexadecimal digits. For a client of another library, the first 128 bytes that it stores.
         public let id: String
-        /// How the client names itself (``Redlock/Configuration/holder``); empty if it does not. It is cut after 128 bytes.
+        /// How the client names itself (`Redlock.Configuration.holder`); empty if it does not. It is cut after 128 bytes.
         ///
         /// Anybody who may write to the nodes can put any characters here, and into a foreign ``id``. ``description`` escapes
         /// them.
@@ -232,7 +232,7 @@ extension LockStatus.Owner: CustomStringConvertible {
             + " (owner \(id.prefix(Self.shownDigits)))"
     }
 
-    /// Digits of an owner ID that ``Redlock/breakLock(_:ownerID:ifHolder:)`` accepts in its place.
+    /// Digits of an owner ID that `Redlock.breakLock(_:ownerID:ifHolder:)` accepts in its place.
     package static let shownDigits = Lease.idDigits
 }
 

@@ -11,7 +11,7 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: What the leader does, as the name of a lock.
     ///   - wait: How long the leader may take to end its work. Default 30 s.
-    /// - Throws: ``RedlockError`` with the code `heldByAnother` if the holder is still there after that time; only a leader steps
+    /// - Throws: `RedlockError` with the code `heldByAnother` if the holder is still there after that time; only a leader steps
     ///   down. With `unavailable` if too few nodes answer, or with `invalidArgument`; or `CancellationError`.
     public func handOver(_ resource: some ResourceConvertible, waitingUpTo wait: Duration = .seconds(30))
         async throws

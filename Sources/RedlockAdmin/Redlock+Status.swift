@@ -16,7 +16,7 @@ extension Redlock {
     /// // 'invoice:42' is held by web-3 pid=4711 … (owner 9f86d081884c) for another 7.2 s, on 5 of 5 nodes
     /// ```
     ///
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if the name is empty or too long.
+    /// - Throws: `RedlockError` with the code `invalidArgument` if the name is empty or too long.
     public func status(of resource: some ResourceConvertible) async throws(RedlockError) -> LockStatus {
         try await statuses(of: [resource.lockResource])[0]
     }
@@ -24,7 +24,7 @@ extension Redlock {
     /// Asks all nodes who holds each of these locks, in one round trip.
     ///
     /// - Parameter resources: At most 1,000.
-    /// - Throws: ``RedlockError`` with the code `invalidArgument` if there are more, or if a name is empty or too long.
+    /// - Throws: `RedlockError` with the code `invalidArgument` if there are more, or if a name is empty or too long.
     package func statuses(of resources: [Resource]) async throws(RedlockError) -> [LockStatus] {
         guard resources.count <= Self.resourcesPerStatus else {
             throw RedlockError(
@@ -58,7 +58,7 @@ extension Redlock {
     ///   - holder: If it is given, the lock is only taken away if the holder's name contains this text. Not empty.
     /// - Returns: How many nodes deleted the key; 0 if no node that answered has a key with this owner ID. Nodes that cannot be reached
     ///   now delete it when this instance next connects to them.
-    /// - Throws: ``RedlockError`` with the code `heldByAnother` if the holder has another name, or with `invalidArgument` if the
+    /// - Throws: `RedlockError` with the code `heldByAnother` if the holder has another name, or with `invalidArgument` if the
     ///   resource, the owner ID or the holder is invalid, or if several owner IDs on the nodes begin with these digits.
     public func breakLock(
         _ resource: some ResourceConvertible, ownerID digits: String, ifHolder holder: String? = nil
