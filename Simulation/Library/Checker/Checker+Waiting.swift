@@ -70,7 +70,9 @@ extension Checker {
         guard isPlain(resource), options.lyingLines == 0 else { return }
         checked(.lostWakeUp)
         let since = waits[resource].triedAt
-        let bound = options.wakeUpBound(hasFaults: !faults.isEmpty || options.rollout != nil) + setBack
+        // A process that is replaced may not have delivered its last release.
+        let hasFaults = !faults.isEmpty || options.rollout != nil || options.processLifetime > 0
+        let bound = options.wakeUpBound(hasFaults: hasFaults) + setBack
         guard now - since > bound, let free = quorumFreeSince(resource), now - max(since, free) > bound else { return }
         let voters = NodeSet(nodes.indices.filter { mayVote($0, forWaitersOf: resource) })
         guard options.allLists.allSatisfy({ $0.intersection(voters).count >= $0.count / 2 + 1 }) else {

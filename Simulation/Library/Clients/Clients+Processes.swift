@@ -179,11 +179,12 @@ extension Clients {
         restart(client, &network, &timeline)
     }
 
-    /// Replaces a short-lived process, unless it holds a lock or is paused, and plans its next end.
+    /// Replaces a short-lived process, unless it is paused or has a request, and plans its next end. Waiters that die are a fault
+    /// of their own, because each keeps its turn for a while.
     mutating func endLifetime(_ client: Int, _ network: inout Network, _ timeline: inout Timeline) {
         timeline.add(.lifetimeOver, client, at: timeline.now + options.processLifetime)
-        let isHolding = workers.contains { $0.client == client && ($0.phase == .held || $0.phase == .releasing) }
-        guard processes[client].isRunning, !processes[client].isShuttingDown, !isHolding else { return }
+        let isBusy = workers.contains { $0.client == client && $0.phase != .thinking }
+        guard processes[client].isRunning, !processes[client].isShuttingDown, !isBusy else { return }
         crash(client, &network, &timeline)
         restart(client, &network, &timeline)
     }

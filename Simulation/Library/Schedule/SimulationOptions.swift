@@ -52,7 +52,7 @@ package struct SimulationOptions: Hashable, Sendable {
 
     /// The maximum TTL, which sets the length of the quarantine; zero for no quarantine, negative for ``ttl``.
     package var quarantine: Int64 = -1_000
-    /// How long the processes of all clients but the first live, unless they hold a lock; zero for the whole run.
+    /// How long the processes of all clients but the first live, unless they have a request; zero for the whole run.
     package var processLifetime: Int64 = 0
     /// The settings of each client. A client without an entry uses the run's.
     package var clientSettings: [ClientSettings] = []
