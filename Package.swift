@@ -117,7 +117,9 @@ let tests: [Target] = [
         path: "Tests/API"),
     .testTarget(
         name: "RedlockStoreTests",
-        dependencies: ["RedlockEtcd", "RedlockLive", "RedlockSQL", "RedlockTestSupport", "RedlockTesting"],
+        dependencies: [
+            "RedlockAdmin", "RedlockEtcd", "RedlockLive", "RedlockSQL", "RedlockTestSupport", "RedlockTesting",
+        ],
         path: "Tests/Stores"),
     .testTarget(
         name: "RedlockCommandTests", dependencies: ["RedlockAdmin", "RedlockBenchmarks", "RedlockTestSupport"],
