@@ -13,10 +13,10 @@ final class TaskBaseline: Locking, @unchecked Sendable {
         let caller: Int
         let isAcquire: Bool
         /// Unchecked, like the library's continuations in a release build.
-        let answer: UnsafeContinuation<Void, any Error>
+        let answer: CheckedContinuation<Void, any Error>
 
         func resume(with outcome: Result<Void, any Error>) {
-            unsafe answer.resume(with: outcome)
+            answer.resume(with: outcome)
         }
     }
 
@@ -54,9 +54,9 @@ final class TaskBaseline: Locking, @unchecked Sendable {
     }
 
     private func ask(_ caller: Int, isAcquire: Bool) async throws {
-        unsafe try await withUnsafeThrowingContinuation { answer in
+        try await withCheckedThrowingContinuation { answer in
             let isFirst = wishes.withLock { wishes in
-                unsafe wishes.append(Wish(caller: caller, isAcquire: isAcquire, answer: answer))
+                wishes.append(Wish(caller: caller, isAcquire: isAcquire, answer: answer))
                 return wishes.count == 1
             }
             if isFirst { bell.signal() }
