@@ -175,10 +175,11 @@ struct JobTests {
             "/usr/local/bin/redlock run", with: "REDLOCK_CONFIG=\(folder.path)/conf $RUN"
         )
         .replacing("/usr/local/bin/report", with: "env")
-        let lines = try await cluster.expect("env -i TZ=AEST-10 \(job)", saying: "T17:00Z")
+        let lines = try await cluster.expect("env -i ASAN_OPTIONS=$ASAN_OPTIONS TZ=AEST-10 \(job)", saying: "T17:00Z")
         #expect(!lines.contains { $0.hasPrefix("REDLOCK_NODES") })
         for zone in ["Australia/Sidney", "'CET 1'", "/etc/passwd"] {
-            try await cluster.expect("env -i TZ=\(zone) \(job)", exits: 64, saying: "no such time zone")
+            try await cluster.expect(
+                "env -i ASAN_OPTIONS=$ASAN_OPTIONS TZ=\(zone) \(job)", exits: 64, saying: "no such time zone")
         }
         try folder.write("REDLOCK_NODES=redis://:secret@127.0.0.1:1", to: "conf")
         try await cluster.expect(
