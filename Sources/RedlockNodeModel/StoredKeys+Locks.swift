@@ -41,7 +41,7 @@ extension StoredKeys {
             return isForeign ? (.refused(), .nothing) : prolong(entry(milliseconds), resources)
         case .release(.nothing): return release(command, resources, wall)
         case .release(let keptKey): return leave(keptKey, entry(keptKey.milliseconds), resources[0])
-        case nil: return execute(command, on: resources[0], origin: origin, at: reading)
+        case nil: preconditionFailure("\(command.operation) changes no lock")
         }
     }
 

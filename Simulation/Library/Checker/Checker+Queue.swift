@@ -22,7 +22,7 @@ extension Checker {
     var isCalm: Bool {
         faults.isEmpty && evidence == .everything && options.rollout == nil && options.views.isEmpty
             && options.stores.isEmpty
-            && options.processLifetime == 0 && options.foreignClients == 0 && options.lyingLines == 0
+            && options.processLifetime == 0 && options.foreignClients == 0 && options.lyingQueues == 0
             && options.clientSettings.isEmpty
             && clockRatesAgree && options.roundTrip < options.nodeTimeout
     }

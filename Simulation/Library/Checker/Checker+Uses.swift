@@ -108,7 +108,7 @@ extension Checker {
     /// which let no new readers in from then on.
     mutating func checkPassing(_ index: Int) {
         let hold = holders.all[index]
-        guard hold.mode == .shared, hold.attempt >= 0, options.lyingLines == 0 else { return }
+        guard hold.mode == .shared, hold.attempt >= 0, options.lyingQueues == 0 else { return }
         let start = attempts[Int(hold.attempt)].start
         for caller in callers
         where caller.phase == .waiting && caller.resource == hold.resource && caller.request.mode == .exclusive {

@@ -67,7 +67,7 @@ extension Checker {
 
     /// Checks wake-ups while a resource is wanted and nobody believes in a lease of it.
     private mutating func checkWakeUp(_ resource: Int) {
-        guard isPlain(resource), options.lyingLines == 0 else { return }
+        guard isPlain(resource), options.lyingQueues == 0 else { return }
         checked(.lostWakeUp)
         let since = waits[resource].triedAt
         // A process that is replaced may not have delivered its last release.
@@ -142,7 +142,7 @@ extension Checker {
     /// to learn for how long the lock is held; when its subscription is complete; when it woke too late; when the keys
     /// could have expired but were extended; and at each fallback.
     mutating func checkPolling(_ index: Int) {
-        guard faults.isEmpty, options.rollout == nil, !options.scripted, options.lyingLines == 0,
+        guard faults.isEmpty, options.rollout == nil, !options.scripted, options.lyingQueues == 0,
             isPlain(holders.all[index].resource)
         else {
             return

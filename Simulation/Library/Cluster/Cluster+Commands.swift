@@ -37,7 +37,7 @@ extension Cluster {
     }
 
     private mutating func misplaced(_ command: Command, on node: Int) -> Command {
-        guard node >= options.nodes - options.lyingLines, let order = command.entry?.order, order != .last else {
+        guard node >= options.nodes - options.lyingQueues, let order = command.entry?.order, order != .last else {
             return command
         }
         if nodes[node].memoryRandom.chance(perMille: 100) { nodes[node].stored.forgetQueues() }

@@ -90,27 +90,6 @@ extension Schedule {
         endAt = max(endAt, lastFaultEnd + options.livenessBound)
     }
 
-    /// Makes leases are renewed for a long time, and restarts nodes one after the other. Each node is down for
-    /// longer than a TTL. The clients have no faults.
-    mutating func restartInTurn() {
-        var random = Randomness(seed: seed, .test)
-        options.autoRenewing = 1_000
-        options.cancelled = 0
-        options.hold = options.ttl * 20
-        faults = faults.filter { $0.kind.target != .client && $0.kind != .nodeKill }
-        var time = options.ttl
-        var node = 0
-        while time < healAt {
-            let length = options.ttl + random.below(options.ttl)
-            faults.append(Fault(.nodeKill, at: time / 1_000 * 1_000, nodes: [node], for: length / 1_000 * 1_000))
-            node = (node + 1) % options.nodes
-            time += length + random.below(options.ttl * 2)
-        }
-        faults.sort { $0.at < $1.at }
-        keepContracts(.tolerated)
-        endAt = max(endAt, lastFaultEnd + options.livenessBound)
-    }
-
     /// Sets wall clocks of clients to and fro.
     mutating func setClientClocks() {
         var random = Randomness(seed: seed, .test)

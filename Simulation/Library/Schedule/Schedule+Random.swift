@@ -277,7 +277,7 @@ extension SimulationOptions {
         var random = Randomness(seed: seed, .options, 4)
         resources = Int(random.within(1...4))
         uses = (0..<resources).map { _ in random.choose(ResourceUse.allCases) }
-        if random.chance(perMille: 125) { lyingLines = Int(random.within(1...Int64(nodes))) }
+        if random.chance(perMille: 125) { lyingQueues = Int(random.within(1...Int64(nodes))) }
         guard random.chance(perMille: 125) else { return }
         (clients, workersPerClient, permits) = (16, 1, 8)
     }

@@ -35,7 +35,7 @@ extension SimulationOptions {
             "bodies_per_mille": bodies == 0 ? nil : .number(bodies),
             "uses": uses.isEmpty ? nil : .array(uses.map { .string($0.rawValue) }),
             "permits": permits == Self().permits ? nil : JSON(permits),
-            "lying_lines": lyingLines == 0 ? nil : JSON(lyingLines),
+            "lying_queues": lyingQueues == 0 ? nil : JSON(lyingQueues),
             "in_flight_limit": inFlightLimit == 0 ? nil : JSON(inFlightLimit), "has_capacity": hasCapacity ? true : nil,
             "write_delay_us": writeDelay == 0 ? nil : time(writeDelay), "scripted": .bool(scripted),
         ])
@@ -81,7 +81,7 @@ extension SimulationOptions {
         autoRenewing = try record.optionalNumber("self_extending_per_mille", 0...1_000) ?? autoRenewing
         cancelled = try record.optionalNumber("cancelled_per_mille", 0...1_000) ?? cancelled
         permits = Int(try record.optionalNumber("permits", 1...64) ?? Int64(permits))
-        lyingLines = Int(try record.optionalNumber("lying_lines", 0...15) ?? 0)
+        lyingQueues = Int(try record.optionalNumber("lying_queues", 0...15) ?? 0)
         inFlightLimit = Int(try record.optionalNumber("in_flight_limit", 0...64) ?? 0)
         try set(&writeDelay, "write_delay_us")
         hasCapacity = try record.optionalBool("has_capacity") ?? false
@@ -134,7 +134,7 @@ extension SimulationOptions {
         "visits_first", "think_us", "wait_us",
         "node_rates_ppb", "client_rates_ppb", "fenced_clients", "late_writes_per_mille", "wall_skew_us", "views",
         "rollout", "client_settings", "log_time_us", "maximum_hold_per_mille", "maximum_attempts_per_mille",
-        "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_lines", "in_flight_limit",
+        "other_extensions_per_mille", "bodies_per_mille", "uses", "permits", "lying_queues", "in_flight_limit",
         "has_capacity",
         "scripted", "write_delay_us",
     ]

@@ -24,7 +24,7 @@ package struct SimulationOptions: Hashable, Sendable {
     /// The number of permits of each resource that has any.
     package var permits = 2
     /// How many nodes, starting with the last, put requests at random places in their lines, and forget their lines.
-    package var lyingLines = 0
+    package var lyingQueues = 0
     /// What each node runs. A shorter list is repeated, and an empty one means Redis.
     package var stores: [NodeStore] = []
     /// How Redis nodes persist their keys.
