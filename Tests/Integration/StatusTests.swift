@@ -255,14 +255,12 @@ struct StatusCommandTests {
         cluster.nodes[0].command("SET", "r1", "somebody", "PX", "600000")
         let program = try cluster.start("exec $R status $LOOK --watch --interval 100ms --prefix r")
         await program.skip(to: "'r1' is held")
-        cluster.nodes[0].command("DEL", "r1")
         cluster.nodes[0].command("SET", "r2", "somebody", "PX", "600000")
-        var lines: [String] = []
-        while !lines.contains(where: { $0.contains("'r2' is held") }) {
-            lines.append(try #require(await program.readLine()))
-        }
+        #expect(await program.readLine()?.contains(" 'r2' is held") == true)
+        cluster.nodes[0].command("DEL", "r1")
+        #expect(await program.readLine()?.hasSuffix(" 'r1' is free") == true)
         program.process.signal(2)
-        #expect(await (lines + program.finish().lines).contains { $0.hasSuffix("'r1' is free") })
+        #expect(await program.finish().status == .exited(130))
     }
 
     @Test(
