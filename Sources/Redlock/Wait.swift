@@ -7,7 +7,7 @@ package struct Wait: Sendable {
     /// Nil if there is no limit.
     var attemptsLeft: Int?
     /// Whether the caller would wait for ever, so that a wrong password must end the wait.
-    var endsIfDenied = false
+    package var endsIfDenied = false
 }
 
 extension Redlock {

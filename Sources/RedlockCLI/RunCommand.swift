@@ -68,6 +68,7 @@ enum RunCommand {
             for: options.resource, heldByParent: HeldLocks.inherited.holder(of: options.keys, on: redlock.databases))
         do {
             var wait = redlock.wait(upTo: options.wait)
+            wait.endsIfDenied = options.isForever
             while true {
                 let lease = try await redlock.acquire(
                     options.lock, options.kind, ttl: options.ttl, &wait, autoRenew: true)
@@ -205,7 +206,7 @@ extension RunCommand {
                 EventLog.words(error.description), code: error.code.rawValue, hint: hint ?? log.hint(for: error.code))
             switch error.code {
             case .heldByAnother: return options.conflictExitCode
-            case .unavailable, .expired: return ExitCode.unavailable
+            case .unavailable, .expired, .accessDenied: return ExitCode.unavailable
             case .invalidArgument: return ExitCode.usage
             default: return ExitCode.system
             }

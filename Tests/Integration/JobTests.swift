@@ -199,7 +199,15 @@ struct JobTests {
         for (url, reason) in [
             (cluster.urls[0], "needs a password"), (wrong, "WRONGPASS"), ("redis://127.0.0.1:1", "refused"),
         ] {
-            try await cluster.start("\(run) --forever --node \(url) r -- true").skip(to: reason)
+            try await cluster.start("\(run) --wait forever --node \(url) r -- true").skip(to: reason)
         }
+    }
+
+    @Test("--forever ends if the nodes refuse its password, as `lead` does")
+    func wrongPassword() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        cluster.onAll("CONFIG", "SET", "requirepass", "right")
+        let wrong = cluster.urls[0].replacing("//", with: "//:wrong@")
+        try await cluster.expect("$R run --forever --node \(wrong) r -- true", exits: 69, saying: "WRONGPASS")
     }
 }
