@@ -22,7 +22,8 @@ public struct RedlockError: Error, Hashable, Sendable {
         public static let alreadyHeld = Code(rawValue: "alreadyHeld")
         /// Until the wait was over, fewer nodes than a quorum could be asked.
         public static let unavailable = Code(rawValue: "unavailable")
-        /// Too many nodes refuse the user, the password or the commands. Only calls that would wait for ever throw it.
+        /// Too many nodes refuse the user, the password or the commands. Only calls that would wait for ever throw it,
+        /// and only if the password is fixed.
         public static let accessDenied = Code(rawValue: "accessDenied")
         /// The validity was over before the lock was acquired or extended.
         public static let expired = Code(rawValue: "expired")

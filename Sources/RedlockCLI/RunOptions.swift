@@ -44,7 +44,7 @@ struct RunOptions: Sendable {
             Option("permits", .text("COUNT"), "run beside up to COUNT - 1 others"),
             Option("fencing", "get a fencing token in REDLOCK_FENCING_TOKEN"),
             Option("at-least", .text("TIME"), "hold the lock this long, even if COMMAND is quicker"),
-            Option("max-hold", .text("TIME"), "end COMMAND after this time (no limit)"),
+            Option("max-hold", .text("TIME"), "end COMMAND by this time (no limit)"),
         ].under("The lock") + OnceOptions.options.under("A job that runs once, on one of many machines")
         + [
             Option("forever", "start COMMAND again whenever the lock is held again"),

@@ -7,7 +7,8 @@ import RedlockPlatform
 enum TicketCommands {
     static let acquire = Subcommand(
         "acquire", operands: "RESOURCE", summary: "acquires a lock for later steps, and prints its ticket",
-        options: options(["ttl", "wait", "nonblock", "conflict-exit-code", "fencing"]),
+        options: [Option("fencing", "get a fencing token: `cut -d. -f4` of the ticket")]
+            + options(["ttl", "wait", "nonblock", "conflict-exit-code"]),
         notes: """
             Nobody extends the lock. If the script dies, it lasts for the rest of its ttl;
             if a step takes longer than the ttl, another client gets it. Prefer `run`.

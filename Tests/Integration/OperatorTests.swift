@@ -143,6 +143,13 @@ struct OperatorTests {
             """)
     }
 
+    @Test("The fourth field of a ticket is its fencing token")
+    func fencingTokenOfTicket() async throws {
+        let cluster = try await startCluster(nodes: 1)
+        let token = try await cluster.expect("$ACQUIRE --fencing r | cut -d. -f4")[0]
+        try await cluster.expect("$R status $LOOK --json r", saying: "\"fencing_token\":\(token)")
+    }
+
     @Test("release deletes by owner ID, also on nodes in quarantine, with other settings, and twice")
     func release() async throws {
         let cluster = try await startCluster(nodes: 3)
