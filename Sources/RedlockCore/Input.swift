@@ -77,7 +77,7 @@ package struct BroadcastPart: Sendable {
 
 /// An answer to a caller.
 package enum CallerAnswer: Sendable {
-    case granted(LockID, Grant)
+    case granted(LockID, Grant, OwnerID)
     case refused(LockID, Refusal)
     /// The lease is extended. There are no callers if it was renewed.
     case extended(LockID, validUntil: Instant, callers: [ExtensionID])

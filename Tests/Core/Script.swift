@@ -698,7 +698,7 @@ extension Script {
 
     private func note(_ answer: CallerAnswer) {
         switch answer {
-        case .granted(let lock, let grant):
+        case .granted(let lock, let grant, _):
             told.append(.granted(lock, grant))
             accounts[lock]!.decided += 1
             accounts[lock]!.validUntil = grant.validUntil

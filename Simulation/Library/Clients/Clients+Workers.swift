@@ -215,7 +215,7 @@ extension Clients {
     /// Delivers an answer to a caller, as `Driver.answer` does.
     mutating func answer(_ answer: CallerAnswer, _ client: Int, _ timeline: inout Timeline) {
         switch answer {
-        case .granted(let lock, let grant): granted(lock, grant, client, &timeline)
+        case .granted(let lock, let grant, _): granted(lock, grant, client, &timeline)
         case .refused(let lock, let refusal): refused(lock, refusal, client, &timeline)
         case .extended(let lock, let validUntil, let callers):
             timeline.outcome.extensions += 1

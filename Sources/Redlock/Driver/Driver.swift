@@ -364,8 +364,7 @@ extension Driver {
 extension Driver {
     private func answer(_ answer: CallerAnswer) {
         switch answer {
-        case .granted(let lock, let grant):
-            guard let ownerID = core.ownerID(of: lock) else { return }
+        case .granted(let lock, let grant, let ownerID):
             let state = LeaseState(ownerID, validUntil: grant.validUntil)
             let request = callers.replaceRequest(of: lock, by: state)
             if let caller = request?.finish(.success(Granted(lock, grant, state))) { answered.append(caller) }

@@ -19,9 +19,6 @@ struct DriverCore {
         engine = Engine(parameters)
     }
 
-    /// The owner ID of a lock. Mutating, because Swift would otherwise copy the engine.
-    mutating func ownerID(of lock: LockID) -> OwnerID? { engine.ownerID(of: lock) }
-
     /// Adds an input. The engine handles it together with the others that were added.
     mutating func add(_ input: Input) {
         waiting.append(input)

@@ -102,7 +102,7 @@ extension LockMachine {
             fencingToken: attempt.fencing?.number ?? adoption?.fencingToken, mode: request.mode)
         let waited = batch.now - requestedAt
         batch.report(.granted(id, grant, attempt.ownerID, waited: waited))
-        batch.answer(.granted(id, grant))
+        batch.answer(.granted(id, grant, attempt.ownerID))
         return .granted
     }
 
