@@ -82,16 +82,18 @@ struct AccessTests {
     func runbook() async throws {
         let (cluster, urls) = try await cluster(Self.rules)
         cluster.onAll("ACL", "SETUSER", "default", "off")
+        let settings = "export REDLOCK_NODES=\(urls[0]) REDLOCK_KEY_PREFIX=lock:"
         let job = try cluster.start(
+            "\(settings); $R init; exec $RUN --every 1d report -- sh -c 'echo runs $REDLOCK_RUN; exec sleep 600'")
+        let run = await job.skip(to: "runs ").dropFirst("runs ".count)
+        try await cluster.expect(
             """
-            export REDLOCK_NODES=\(urls[0]) REDLOCK_KEY_PREFIX=lock:
-            $R init
-            $RUN --every 1d report -- sh -ec '
-                $R doctor $LOOK --node-timeout 1m --max-ttl 60s; $R list $LOOK | grep report@; $R status $LOOK report
-                owner=$($R status $LOOK --json report | grep -o "owner_id.:.[0-9a-f]*" | head -n 1 | cut -c 12-)
-                $R break $LOOK --owner $owner report@$REDLOCK_RUN'
-            """)
-        await job.expect(exit: 0, ["is held by", "deleted on 1 of 1"])
+            set -e; \(settings)
+            $R doctor $LOOK --node-timeout 1m --max-ttl 60s; $R list $LOOK | grep report@; $R status $LOOK report
+            owner=$($R status $LOOK --json report | grep -o "owner_id.:.[0-9a-f]*" | head -n 1 | cut -c 12-)
+            $R break $LOOK --owner $owner report@\(run)
+            """, saying: "is held by", "deleted on 1 of 1")
+        await job.expect(exit: 76)
     }
 
     /// Without PING and CLIENT SETNAME a node still counts as connected. Refused commands would only fill the node's log.
@@ -107,7 +109,7 @@ struct AccessTests {
         #expect(try await !works(cluster, urls, wait: .seconds(1)), "it works without \(permission)")
     }
 
-    @Test("Readers need sorted sets , and exclusive locks do not", arguments: ["", "-@sortedset"])
+    @Test("Readers need sorted sets, and exclusive locks do not", arguments: ["", "-@sortedset"])
     func beside(rule: String) async throws {
         let (cluster, urls) = try await cluster(Self.rules + (rule.isEmpty ? [] : [rule]))
         #expect(try await works(cluster, urls))
