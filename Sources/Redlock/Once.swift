@@ -37,8 +37,8 @@ extension Redlock {
     ///   - body: The work. It must heed cancellation, as in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     /// - Returns: The value that `body` returned; nil if the run was done already.
     /// - Throws: The same as ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``, and ``RedlockError`` with the code `notRemembered`
-    ///   if `body` returned but no quorum took the completion record. `CancellationError` if `body` returned after the caller was
-    ///   cancelled.
+    ///   if `body` returned but no quorum took the completion record. If a quorum took it, the run is done, and no loss is
+    ///   thrown. `CancellationError` if `body` returned after the caller was cancelled.
     @discardableResult
     public func once<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,

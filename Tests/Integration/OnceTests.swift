@@ -116,6 +116,15 @@ struct OnceTests {
         await redlock.shutdown()
     }
 
+    @Test("Work that has succeeded is done although its key is gone, if nobody else has the run", arguments: Store.all)
+    func doneWithoutKey(store: Store) async throws {
+        let nodes = try await startNodes(1, on: store)
+        let redlock = try nodes.patient()
+        try await redlock.once("job", run: ScheduledRun("a"), ttl: .seconds(60)) { _ in nodes[0].delete("job@a") }
+        #expect(try await redlock.once("job", run: ScheduledRun("a")) { _ in true } == nil)
+        await redlock.shutdown()
+    }
+
     @Test("A node that forgot a run is told again by the next client that asks", arguments: Store.all)
     func toldAgain(store: Store) async throws {
         let nodes = try await startNodes(3, on: store)
