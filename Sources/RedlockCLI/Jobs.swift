@@ -56,8 +56,8 @@ extension RunCommand {
     /// How often the pause looks for a signal.
     private static let look = Duration.milliseconds(50)
 
-    /// Runs the command under the lock, again and again, until a signal ends it. Until it has run once, a command that cannot
-    /// be started ends this program too, because that is usually a mistake in the arguments.
+    /// Runs the command under the lock, again and again, until a signal or a refused password ends it. Until it has run once, a
+    /// command that cannot be started ends this program too, because that is usually a mistake in the arguments.
     @MainThread
     static func runForever(_ jobs: Jobs, _ options: RunOptions, _ redlock: Redlock, _ log: EventLog) async -> Outcome {
         var (hasRun, failures) = (false, 0)
@@ -67,6 +67,7 @@ extension RunCommand {
             switch outcome {
             case _ where jobs.isToEnd || Task.isCancelled: return outcome
             case .done(let end) where end.wasEndedByUser, .lost(_, let end) where end.wasEndedByUser: return outcome
+            case .notStarted(let error as RedlockError) where error.code == .accessDenied: return outcome
             case .notStarted(let error):
                 guard hasRun else { return outcome }
                 log.warning("\(error); it is tried again", "startsAgain")

@@ -206,8 +206,13 @@ struct JobTests {
     @Test("--forever ends if the nodes refuse its password, as `lead` does")
     func wrongPassword() async throws {
         let cluster = try await startCluster(nodes: 1)
-        cluster.onAll("CONFIG", "SET", "requirepass", "right")
-        let wrong = cluster.urls[0].replacing("//", with: "//:wrong@")
-        try await cluster.expect("$R run --forever --node \(wrong) r -- true", exits: 69, saying: "WRONGPASS")
+        let run = "exec $RUN --forever --node \(cluster.urls[0].replacing("//", with: "//app:secret@")) r -- echo ran"
+        try await cluster.expect(run, exits: 69, saying: "WRONGPASS")
+
+        cluster.onAll("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
+        let service = try cluster.start(run)
+        await service.skip(to: "ran")
+        cluster.onAll("ACL", "DELUSER", "app")
+        await service.expect(exit: 69, ["WRONGPASS"])
     }
 }
