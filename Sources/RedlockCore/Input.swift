@@ -110,7 +110,7 @@ package enum Report: Sendable {
     case vote(LockID, node: Int, Vote)
     /// A fencing token was too low; this one is offered to these nodes.
     case raised(LockID, number: Int64, nodes: NodeSet)
-    /// The request is queued behind this many requests of its process, or stands behind so many in the lines, with the holder.
+    /// The request is queued behind this many requests of its process, or stands behind so many in the nodes' queues, with the holder.
     case queued(LockID, behind: Int)
     /// `waited`: the time since the request.
     case refused(LockID, Refusal, retryAt: Instant?, waited: Nanoseconds)

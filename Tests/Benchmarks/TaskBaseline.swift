@@ -12,7 +12,6 @@ final class TaskBaseline: Locking, @unchecked Sendable {
     private struct Wish {
         let caller: Int
         let isAcquire: Bool
-        /// Unchecked, like the library's continuations in a release build.
         let answer: CheckedContinuation<Void, any Error>
 
         func resume(with outcome: Result<Void, any Error>) {

@@ -133,7 +133,7 @@ struct Plot {
             + " points=\"\(list(points))\"/>\n"
     }
 
-    /// Draws the completion record of a line. Each line has its own shape.
+    /// Draws the marker of a line. Each line has its own shape.
     private func marker(_ index: Int, _ x: Double, _ y: Double) -> String {
         let fill = "class=\"f\(index % Self.strokes.count)\""
         func polygon(_ points: [(Double, Double)]) -> String {

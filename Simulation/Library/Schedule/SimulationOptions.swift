@@ -23,7 +23,7 @@ package struct SimulationOptions: Hashable, Sendable {
     package var uses: [ResourceUse] = []
     /// The number of permits of each resource that has any.
     package var permits = 2
-    /// How many nodes, starting with the last, put requests at random places in their lines, and forget their lines.
+    /// How many nodes, starting with the last, put requests at random places in their queues, and forget their queues.
     package var lyingQueues = 0
     /// What each node runs. A shorter list is repeated, and an empty one means Redis.
     package var stores: [NodeStore] = []
