@@ -1,10 +1,19 @@
+import RedlockCommandSupport
 import RedlockHost
 import RedlockPlatform
 import Testing
 
+@testable import RedlockCLI
+
 /// The scripts of `redlock completion`, each run by its own shell.
 @Suite("Completion")
 struct CompletionTests {
+    private static let run = RunCommand.subcommand
+
+    /// The help of an option of `redlock run`, from the option table.
+    private static func help(_ name: String) -> String {
+        run.options.first { $0.name == name }?.help ?? "there is no option --\(name)"
+    }
     /// The completions that bash offers. bash has already split the line; the last word is the one to complete.
     private func bash(_ words: [String]) async throws -> [String] {
         let script = """
@@ -49,12 +58,13 @@ struct CompletionTests {
         "zsh completes subcommands, options with their meaning, and the command after --",
         .enabled(if: hasZsh, "zsh is not installed"), .timeLimit(.minutes(2)),
         arguments: [
-            ("redlock ", "runs a command while it holds the lock"), ("redlock run --n", "how long a node may take"),
-            ("redlock completion ", "bash*fish*zsh"), ("redlock run -w", "seconds if there is no unit"),
-            ("redlock run -v -", "exit code if another holds"), ("redlock run r -- printe", "printenv"),
-            ("redlock-sim run --profile ", "amnesia*tolerated"), ("redlock-sim scenario gc-", "gc-pause-after-check"),
+            ("redlock ", [run.summary]), ("redlock run --n", [help("node-timeout")]),
+            ("redlock completion ", ["bash", "fish", "zsh"]), ("redlock run -w", [help("wait")]),
+            ("redlock run -v -", [help("conflict-exit-code")]), ("redlock run r -- printe", ["printenv"]),
+            ("redlock-sim run --profile ", ["amnesia", "tolerated"]),
+            ("redlock-sim scenario gc-", ["gc-pause-after-check"]),
         ])
-    func zsh(_ line: String, _ shown: String) async throws {
+    func zsh(_ line: String, _ shown: [String]) async throws {
         let script = """
             zmodload zsh/zpty
             zpty shell zsh -f -i
@@ -62,13 +72,16 @@ struct CompletionTests {
             zpty -w shell "source <($1 completion zsh); source <($2 completion zsh); print READY-$((1 + 1))"
             zpty -r shell output '*READY-2*'
             zpty -n -w shell "$3"$'\\t'
-            zpty -r shell output "*$4*"
+            for text in "${@:4}"; do zpty -r shell output "*${(b)text}*" || exit 1; done
             zpty -d shell
             """
+        // zsh cuts a long text at the edge of the terminal.
+        let beginnings = shown.map { String($0.prefix(30)) }
         // Without the time limit a missing list would block the test forever.
-        let outcome = try await Programs.run([
-            "timeout", "60", "zsh", "-f", "-c", script, "zsh", Programs.redlock, Programs.simulator, line, shown,
-        ])
+        let outcome = try await Programs.run(
+            [
+                "timeout", "60", "zsh", "-f", "-c", script, "zsh", Programs.redlock, Programs.simulator, line,
+            ] + beginnings)
         #expect(outcome.status == .exited(0), "\(outcome.lines)")
     }
 
@@ -92,16 +105,14 @@ struct CompletionTests {
         "fish completes subcommands, options with their meaning, and their values",
         .enabled(if: hasFish, "fish is not installed"))
     func fish() async throws {
-        #expect(try await fish("redlock ru") == ["run\truns a command while it holds the lock on RESOURCE"])
-        #expect(try await fish("redlock run --nonb") == ["--nonblock\tdo not wait, as --wait 0s"])
+        #expect(try await fish("redlock ru") == ["run\t\(Self.run.summary)"])
+        #expect(try await fish("redlock run --nonb") == ["--nonblock\t\(Self.help("nonblock"))"])
         #expect(try await fish("redlock run -").contains { $0.hasPrefix("-w\t") })
         #expect(try await fish("redlock completion ") == ["bash", "fish", "zsh"])
         #expect(try await fish("redlock help ru") == ["run"])
         #expect(try await fish("redlock help --js") == [])
         // fish has its own quoting.
-        #expect(
-            try await fish("redlock doctor --node-").contains(
-                "--node-timeout\tnode timeout of the lock's clients (100ms)"))
+        #expect(try await fish("redlock run --wai") == ["--wait\t\(Self.help("wait"))"])
         let profiles = try await fish("redlock-sim run --profile to")
         #expect(profiles.count == 1 && profiles[0].hasPrefix("tolerated"))
         #expect(try await fish("redlock-sim run --profile=to").first?.hasPrefix("--profile=tolerated") == true)
