@@ -151,10 +151,8 @@ final class MainLoop: SerialExecutor, TaskExecutor {
         var number: Int32 = -1
         if let time {
             let wait = min(max(time - ContinuousClock.now, .zero), Self.longestWait)
-            var limit = timespec()
-            limit.tv_sec = Int(wait.components.seconds)
             // Round up, or the loop would wait once more for the rest. Zero stays zero: any other limit makes the thread sleep.
-            limit.tv_nsec = min(Int((wait.components.attoseconds + 999_999_999) / 1_000_000_000), 999_999_999)
+            var limit = cprocess_timespec(Int((wait / .nanoseconds(1)).rounded(.up)))
             number = unsafe cprocess_take_signal(&signals, &info, &limit)
         } else {
             number = unsafe cprocess_take_signal(&signals, &info, nil)

@@ -72,7 +72,7 @@ struct ProcessStart: Sendable {
         defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
         if withGroup { kill(0, number) } else { raise(number) }
         unsafe pthread_sigmask(SIG_UNBLOCK, &stop, nil)
-        var now = timespec()
+        var now = cprocess_timespec(0)
         var info = unsafe siginfo_t()
         return unsafe cprocess_take_signal(&goOn, &info, &now) == SIGCONT
     }

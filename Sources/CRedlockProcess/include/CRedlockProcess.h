@@ -56,6 +56,11 @@ void cprocess_signals(sigset_t *blocked, sigset_t *ignored, sigset_t *defaults);
 // Lets SIGCHLD stay pending while it is blocked, whatever action this process inherited.
 void cprocess_expect_children(void);
 
+// A limit for cprocess_take_signal. Which initializers of timespec Swift sees depends on the order in which it loads modules.
+static inline struct timespec cprocess_timespec(long nanoseconds) {
+    return (struct timespec){.tv_sec = nanoseconds / 1000000000, .tv_nsec = nanoseconds % 1000000000};
+}
+
 // Takes one of these blocked signals, as sigtimedwait does, and returns its number. Returns -1 if the limit comes first;
 // NULL is no limit. Only one thread of a process may call it.
 int cprocess_take_signal(const sigset_t *signals, siginfo_t *info, const struct timespec *limit);
