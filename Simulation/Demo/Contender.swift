@@ -11,8 +11,6 @@ struct Contender: Sendable {
         self.name = name
         self.timeline = timeline
         var configuration = Redlock.Configuration()
-        // A short maximum TTL makes the quarantine short enough to watch.
-        configuration.ttlLimits = .milliseconds(10)...Demo.ttl
         configuration.observe { timeline.show($0, of: name) }
         redlock = try Redlock(nodes: cluster.urls, configuration: configuration)
     }

@@ -1,4 +1,5 @@
 internal import Redlock
+internal import RedlockCore
 internal import RedlockJSON
 internal import RedlockSimulation
 
@@ -13,8 +14,8 @@ struct ClientConfiguration: Hashable, Sendable {
     var lossMargin: Int64
     /// Whether leases get fencing tokens.
     var fencing: Bool
-    /// The maximum TTL that is requested, and therefore the upper limit of TTLs.
-    var maximumTTL: Int64
+    var quarantine: Int64
+    var recovery: Int64
     var quarantines: Bool
     var watchesClocks: Bool
     var fallbackDelay: Int64
@@ -31,7 +32,8 @@ struct ClientConfiguration: Hashable, Sendable {
         retryJitter = options.retryJitter
         driftPartsPerMillion = options.drift(of: client)
         lossMargin = options.lossMargin
-        maximumTTL = options.maximumTTL(of: client)
+        quarantine = options.quarantineTimes(of: client).request.count
+        recovery = options.quarantineTimes(of: client).recovery.count
         fencing = client < options.fencedClients
         quarantines = options.quarantineLength > 0
         watchesClocks = options.watchesClocks
@@ -48,8 +50,8 @@ struct ClientConfiguration: Hashable, Sendable {
         configuration.driftFactor = Double(driftPartsPerMillion) / 1_000_000
         configuration.lossMargin = lossMargin < 0 ? nil : .nanoseconds(lossMargin)
         configuration.fencing = fencing
-        configuration.ttlLimits = Swift.min(.nanoseconds(maximumTTL), .milliseconds(10)) ... .nanoseconds(maximumTTL)
-        configuration.quarantine = quarantines ? .on : .off
+        configuration.automaticQuarantine = QuarantineTimes(short: Nanoseconds(quarantine), long: Nanoseconds(recovery))
+        configuration.quarantine = quarantines ? .automatic : .off
         configuration.watchesClocks = watchesClocks
         configuration.fallbackDelay = .nanoseconds(fallbackDelay)
         if maximumHold > 0 { configuration.maximumHold = .nanoseconds(maximumHold) }
@@ -62,7 +64,8 @@ struct ClientConfiguration: Hashable, Sendable {
             "node_timeout_us": .number(nodeTimeout / 1_000), "connect_timeout_us": .number(connectTimeout / 1_000),
             "retry_delay_us": .number(retryDelay / 1_000), "retry_jitter_us": .number(retryJitter / 1_000),
             "drift_ppm": .number(driftPartsPerMillion), "loss_margin_us": .number(lossMargin / 1_000),
-            "fencing": .bool(fencing), "longest_ttl_us": .number(maximumTTL / 1_000),
+            "fencing": .bool(fencing), "quarantine_us": .number(quarantine / 1_000),
+            "recovery_us": .number(recovery / 1_000),
             "quarantines": .bool(quarantines), "clock_watch": .bool(watchesClocks),
             "fallback_delay_us": .number(fallbackDelay / 1_000),
             "maximum_hold_us": .number(maximumHold / 1_000), "maximum_attempts": JSON(maximumAttempts),
@@ -77,7 +80,8 @@ struct ClientConfiguration: Hashable, Sendable {
         guard let nodeTimeout = time("node_timeout_us"), let connectTimeout = time("connect_timeout_us"),
             let retryDelay = time("retry_delay_us"), let retryJitter = time("retry_jitter_us"),
             let drift = time("drift_ppm"), let lossMargin = time("loss_margin_us"),
-            let maximumTTL = time("longest_ttl_us"), case .bool(let fencing)? = json["fencing"],
+            let quarantine = time("quarantine_us"), let recovery = time("recovery_us"),
+            case .bool(let fencing)? = json["fencing"],
             case .bool(let quarantines)? = json["quarantines"], case .bool(let watchesClocks)? = json["clock_watch"],
             let fallbackDelay = time("fallback_delay_us"), let maximumHold = time("maximum_hold_us"),
             let maximumAttempts = time("maximum_attempts")
@@ -88,7 +92,8 @@ struct ClientConfiguration: Hashable, Sendable {
         self.retryJitter = retryJitter * 1_000
         driftPartsPerMillion = drift
         self.lossMargin = lossMargin * 1_000
-        self.maximumTTL = maximumTTL * 1_000
+        self.quarantine = quarantine * 1_000
+        self.recovery = recovery * 1_000
         self.fencing = fencing
         self.quarantines = quarantines
         self.watchesClocks = watchesClocks

@@ -101,10 +101,11 @@ extension SimulationOptions {
             clientSettings[index].ttl = clientSettings[index].ttl.map { $0 * factor }
             clientSettings[index].nodeTimeout = clientSettings[index].nodeTimeout.map { $0 * factor }
             clientSettings[index].fallbackDelay = clientSettings[index].fallbackDelay.map { $0 * factor }
-            clientSettings[index].maximumTTL = clientSettings[index].maximumTTL.map { $0 * factor }
+            clientSettings[index].quarantine = clientSettings[index].quarantine.map { $0 * factor }
         }
         if lossMargin > 0 { lossMargin *= factor }
         if quarantine > 0 { quarantine *= factor }
+        recovery *= factor
         delay *= delays
         jitter *= delays
         hold *= factor

@@ -158,7 +158,9 @@ package final class LocalNode: Sendable {
         guard case .string(let info)? = command("INFO", "server"), let process = InfoText(info)["run_id"] else {
             return
         }
-        command("SET", keyPrefix + NodeRecord.name, NodeRecord(incarnation: String(process), id: 1).description)
+        command(
+            "SET", keyPrefix + NodeRecord.name,
+            NodeRecord(incarnation: String(process), id: 1, cause: .declaredEmpty).description)
     }
 }
 

@@ -5,28 +5,19 @@ internal import RedlockRedis
 extension Redlock {
     /// The settings of a ``Redlock``. The defaults suit nodes up to 150 ms away, and work that takes seconds.
     public struct Configuration: Sendable {
-        /// The longest TTL that callers may request. Default 15 s; 10 ms to 24 hours.
+        /// For how long a node that may have lost locks grants no new ones. Default: 3 s for requests, and 36 s for jobs.
         ///
-        /// It sets the length of the ``quarantine``, so keep it near the TTLs that you use. Longer work does not need a longer TTL,
-        /// because the lease is renewed. Give all clients of the same nodes the same value. The nodes record the largest, and clients
-        /// with a smaller one report ``Event/Kind/maximumTTLDiffers``.
-        public var maximumTTL: Duration {
-            get { ttlLimits.upperBound }
-            set { ttlLimits = min(ttlLimits.lowerBound, newValue)...newValue }
-        }
-        /// The TTLs that callers may request. Only tests lower the shortest.
-        package var ttlLimits: ClosedRange<Duration> = .milliseconds(10) ... .seconds(15)
+        /// It begins when the first client notices a restart, a failover or a `FLUSHALL`, and stores that under the key
+        /// `redlock:node` after the ``keyPrefix``. Holders set their keys again meanwhile, and calls wait instead of failing. Until
+        /// 36 s have passed, the node's grant counts only if all nodes grant. No attempt may take longer than the shortest quarantine.
+        ///
+        /// **A second holder is possible if nodes lose a holder's key, and the holder does not restore it within the shortest
+        /// quarantine among the clients of that lock.** ``Quarantine/fixed(_:)`` can rule that out. The rule follows the grace period
+        /// of NFS (RFC 7530, section 9.6.2).
+        public var quarantine = Quarantine.automatic
 
-        /// Whether a node that may have lost locks waits before it grants new ones. Default on.
-        ///
-        /// After its start, a failover or a `FLUSHALL`, a node grants no new lock for the ``maximumTTL`` and a third
-        /// of it more (1 to 5 s): about 20 s by default. Holders keep their locks meanwhile. The node records the end under the key
-        /// `redlock:node` after the ``keyPrefix``, so all clients wait together, and only once. `redlock init` declares new nodes
-        /// empty, so that nobody waits for them.
-        ///
-        /// While this client holds or acquires locks, it also opens a connection to each node every few seconds, to see whether the
-        /// address leads to another server. The rule follows the grace period of NFS (RFC 7530, section 9.6.2).
-        public var quarantine = Quarantine.on
+        /// The times unless the quarantine is fixed. The command, whose requests are all jobs, and experiments have others.
+        package var automaticQuarantine = QuarantineTimes.standard
 
         /// Whether this client watches the wall clocks of the nodes and of this machine. Default true.
         ///
@@ -36,7 +27,7 @@ extension Redlock {
         ///
         /// If a node's clock gained on the client's by more than the drift, the node's grants do not count any more. A
         /// lease that needs them is lost. The node is in quarantine until all locks that the jump can concern have
-        /// expired, at most for the maximum TTL. The same happens if a lock of this process is gone from a node before
+        /// expired, at most for 36 s, or for a longer ``quarantine``. The same happens if a lock of this process is gone from a node before
         /// its time while another node has it.
         ///
         /// If the wall clock of this machine gains on its boot clock, held leases are extended at once. A lease that
@@ -60,9 +51,14 @@ extension Redlock {
 
         /// How long each try to connect and sign in may take. Default 2 s; 1 ms to 1 minute.
         ///
-        /// Requests of a new instance wait for its first try, and the ``nodeTimeout`` begins after that. During later tries, a
-        /// node has only the node timeout.
+        /// Requests of a new instance wait for its first try, and the ``nodeTimeout`` begins after that. When the nodes
+        /// stop answering, requests wait this long for them to come back. After that they fail at the end of their own wait.
+        ///
+        /// Keep it below the ``quarantine``: a holder whose try hangs cannot reach the next primary meanwhile.
         public var connectTimeout: Duration = .seconds(2)
+
+        /// Whether requests wait for a reconnect. Tests with a very long connect timeout turn it off.
+        package var waitsForReconnect = true
 
         /// How much the clocks of this machine and the nodes may differ in rate, as a share of the TTL. Default 0.01;
         /// 0 to 0.5. The validity is shorter than the TTL by this share and 2 ms.
@@ -187,8 +183,7 @@ extension Redlock.Configuration {
 // MARK: - Checking
 
 extension Redlock.Configuration {
-    static let shortestTTL = Duration.milliseconds(3)
-    package static let maximumTTLLimit = Duration(Limits.maximumTTL)
+    package static let ttlLimits = Duration.milliseconds(10)...Duration(Limits.longestTTL)
     package static let nodeTimeoutLimits: ClosedRange<Duration> = .milliseconds(1) ... .seconds(60)
     package static let shortestMaximumHold = Duration.milliseconds(10)
 
@@ -209,16 +204,9 @@ extension Redlock.Configuration {
         parameters.lossMargin = lossMargin.map { Nanoseconds($0) }
         parameters.reports = !observers.isEmpty
         parameters.watchesClocks = watchesClocks
-        parameters.quarantines = quarantine == .on
-        parameters.maximumTTL = Nanoseconds(ttlLimits.upperBound)
-
-        let drift = Rules.drift(
-            of: Nanoseconds(ttlLimits.lowerBound), partsPerMillion: parameters.driftPartsPerMillion)
-        guard Nanoseconds(ttlLimits.lowerBound) > drift else {
-            throw RedlockError(
-                .invalidArgument,
-                "ttlLimits begin at \(ttlLimits.lowerBound), which the clock drift of \(Duration(drift)) uses up")
-        }
+        parameters.quarantines = quarantine != .off
+        parameters.quarantineTimes = quarantineTimes
+        parameters.reconnectWait = waitsForReconnect ? parameters.connectTimeout : .zero
         return parameters
     }
 
@@ -234,9 +222,8 @@ extension Redlock.Configuration {
             throw RedlockError(.invalidArgument, "driftFactor is \(driftFactor); it must be from 0 to 0.5")
         }
 
-        try check("maximumTTL", ttlLimits.upperBound, Self.shortestTTL...Self.maximumTTLLimit)
-        try check("ttlLimits.lowerBound", ttlLimits.lowerBound, Self.shortestTTL...Self.maximumTTLLimit)
-        if let lossMargin { try check("lossMargin", lossMargin, .zero...Self.maximumTTLLimit) }
+        if case .fixed(let length) = quarantine { try check("quarantine", length, Self.quarantineLimits) }
+        if let lossMargin { try check("lossMargin", lossMargin, .zero...Self.ttlLimits.upperBound) }
         if let maximumAttempts, maximumAttempts < 1 {
             throw RedlockError(
                 .invalidArgument, "maximumAttempts is \(maximumAttempts); it must be at least 1, or nil")
@@ -282,12 +269,9 @@ extension Redlock.Configuration {
     }
 
     func checkTTL(_ ttl: Duration, _ resource: Resource) throws(RedlockError) {
-        guard ttlLimits.contains(ttl) else {
+        guard Self.ttlLimits.contains(ttl) else {
             throw RedlockError(
-                .invalidArgument,
-                "the ttl is \(ttl); it must be from \(ttlLimits.lowerBound) to \(ttlLimits.upperBound) "
-                    + "(Configuration.maximumTTL)",
-                resource: resource)
+                .invalidArgument, "the ttl is \(ttl); it must be from 10 ms to 24 hours", resource: resource)
         }
     }
 

@@ -69,7 +69,7 @@ extension Redlock {
             /// A node grants no new lock for ``Event/remaining``, because it may have lost locks that it granted.
             /// ``Event/reason`` says why. See ``Configuration/quarantine`` and ``Configuration/watchesClocks``.
             public static let nodeQuarantined = Kind(rawValue: "nodeQuarantined")
-            /// A quarantine is over. The node votes again.
+            /// A quarantine is over, and the node grants to requests again. Jobs may have to wait longer.
             public static let nodeQuarantineEnded = Kind(rawValue: "nodeQuarantineEnded")
             /// A node is the same server as another node of the list. ``Event/reason`` names the other node, which
             /// has the server's one vote; this node has none. Reported once for each pair, until the pair changes.
@@ -80,9 +80,6 @@ extension Redlock {
             /// A node has a memory limit and evicts keys, locks among them. ``Event/reason`` names the policy. Reported once for
             /// each node.
             public static let nodeEvicts = Kind(rawValue: "nodeEvicts")
-            /// Other clients of a node have a larger ``Configuration/maximumTTL``. This client uses it for the
-            /// quarantine too. Reported once for each node.
-            public static let maximumTTLDiffers = Kind(rawValue: "maximumTTLDiffers")
             /// A release that a node had not confirmed was given up. The key on that node expires after its TTL.
             public static let releaseDropped = Kind(rawValue: "releaseDropped")
             /// This process asks for more than the nodes answer in time: a request was refused, or a lease was lost, while

@@ -5,13 +5,13 @@ extension Redlock {
     public struct Health: Hashable, Sendable {
         /// How many nodes are in the list, or in both lists together.
         public let nodes: Int
-        /// How many nodes vote now: they are connected, do not hang, and are not quarantined from voting.
+        /// How many nodes vote now: they are connected, do not hang, and have at most 3 s of a quarantine left.
         public let voting: Int
         /// How many votes a lock needs: more than half of the nodes.
         public let quorum: Int
         /// How many of the voting nodes may fail, and locks can still be acquired.
         public let spare: Int
-        /// Whether a quorum votes. A service that needs locks is ready if this is true.
+        /// Whether the voting nodes can grant a lock. It stays true in a short quarantine, because requests wait for its end.
         public let hasQuorum: Bool
         /// How many leases are held.
         public let leases: Int

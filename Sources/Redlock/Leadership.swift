@@ -19,7 +19,7 @@ extension Redlock {
     /// ended, the function pauses and then waits for the lock again.
     ///
     /// ```swift
-    /// try await redlock.lead("scheduler", ttl: .seconds(10)) { term in
+    /// try await redlock.lead("scheduler") { term in
     ///     // Whoever receives a plan refuses one with a lower token than it has seen.
     ///     while !Task.isCancelled { try await plan(term.fencingToken) }
     /// }
@@ -32,8 +32,7 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - resource: What the leader does, as the name of a lock.
-    ///   - ttl: How long nobody leads after the leader's machine dies: 10 ms to ``Configuration/maximumTTL``. Default
-    ///     10 s.
+    ///   - ttl: How long nobody leads after the leader's machine dies: 10 ms to 24 hours. Default 30 s.
     ///   - pause: How long this process stands back after each of its terms, so that another can lead. Zero to 366 days;
     ///     default 1 s. A random time of up to half of it is added.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.
@@ -41,7 +40,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw, unless the term was lost; `CancellationError` if the task was cancelled; or
     ///   ``RedlockError`` with the code `accessDenied`, `shutDown`, `alreadyHeld` or `invalidArgument`.
     public func lead(
-        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10),
+        _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
         pause: Duration = .seconds(1),
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Term) async throws -> Void

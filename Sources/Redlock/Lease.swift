@@ -178,7 +178,7 @@ extension Lease {
     /// Makes the lease valid for a whole TTL from now, minus the drift. The validity never becomes shorter, and the
     /// lease is never held for longer than ``Redlock/Configuration/maximumHold``.
     ///
-    /// - Parameter ttl: At most ``Redlock/Configuration/maximumTTL``; nil for the TTL that the lease was acquired with.
+    /// - Parameter ttl: 10 ms to 24 hours; nil for the TTL that the lease was acquired with.
     /// - Returns: The new end of validity.
     /// - Throws: ``RedlockError`` with the code `notExtended` if no quorum extended the lease (it stays valid until
     ///   its previous end), `expired` if that end had passed, `lost` or `released` if the lease is over, or

@@ -50,7 +50,7 @@ extension LeaseTicket: LosslessStringConvertible {
         let parts = description.split(separator: ".", omittingEmptySubsequences: false)
         guard [5, 7].contains(parts.count), parts[0] == Self.mark, let ownerID = OwnerID([UInt8](parts[1].utf8)),
             let milliseconds = Int64(parts[2]), milliseconds > 0,
-            .milliseconds(milliseconds) <= Redlock.Configuration.maximumTTLLimit,
+            .milliseconds(milliseconds) <= Redlock.Configuration.ttlLimits.upperBound,
             let name = Self.bytes(parts[4]), !name.isEmpty
         else { return nil }
         if parts[3] == "-" {

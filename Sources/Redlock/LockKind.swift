@@ -58,7 +58,7 @@ extension LockKind where Held == Lease {
     /// start at about the same time runs once, even if it takes a second and a clock is minutes late:
     ///
     /// ```swift
-    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840)), ttl: .seconds(10)) { _ in
+    /// try await redlock.withLock("report", .exclusive(holdingAtLeast: .seconds(840))) { _ in
     ///     try await report()
     /// }
     /// ```
@@ -124,8 +124,12 @@ extension LockKind {
         case .shared: (request.mode, hasFencing) = (.shared, false)
         case .permit(let count): (request.mode, hasFencing) = (.permit(0, of: UInt16(count)), false)
         case .minimumHold(let minimum): request.minimumHold = Nanoseconds(minimum)
-        case .once: request.mode = .once
-        case .candidate: request.stepsDown = true
+        case .once:
+            request.mode = .once
+            request.workload = .job
+        case .candidate:
+            request.stepsDown = true
+            request.workload = .job
         }
     }
 

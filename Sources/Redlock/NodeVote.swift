@@ -99,7 +99,7 @@ extension NodeVote {
             case .failed(.quarantined(let quarantine, let moment)):
                 (
                     .quarantined,
-                    "for another \((quarantine.until - moment).secondsRoundedUp) s: \(quarantine.message(at: moment))"
+                    "for another \((quarantine.until - moment).secondsRoundedUp) s: \(quarantine.message)"
                 )
             }
         self.detail = ownDetail.isEmpty ? detail : ownDetail

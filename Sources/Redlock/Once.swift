@@ -13,7 +13,7 @@ extension Redlock {
     /// ```swift
     /// // Twenty machines start this at three o'clock.
     /// let run = try Schedule.cron("0 3 * * *").dueRun()
-    /// try await redlock.once("nightly", run: run, ttl: .seconds(15), waitingUpTo: .seconds(3_600)) { lease in
+    /// try await redlock.once("nightly", run: run, waitingUpTo: .seconds(3_600)) { lease in
     ///     try await report()
     /// }
     /// ```
@@ -28,7 +28,7 @@ extension Redlock {
     ///   - resource: The name of the job.
     ///   - kind: `.exclusive` or `.fenced`.
     ///   - run: Which run of the job it is.
-    ///   - ttl: How long the lock outlives a process that dies: 10 ms to ``Configuration/maximumTTL``. Default 10 s.
+    ///   - ttl: How long the lock outlives a process that dies: 10 ms to 24 hours. Default 30 s.
     ///   - wait: How long to wait while another process runs the run, to take over if it fails; zero or more. Default zero.
     ///   - memory: For how long the nodes remember that the run is done: 1 s to 366 days. Default: one day. It must be
     ///     longer than the time between the first and the last process that ask for the run. The run of a schedule is
@@ -42,7 +42,7 @@ extension Redlock {
     @discardableResult
     public func once<Held, Value>(
         _ resource: some ResourceConvertible, _ kind: LockKind<Held>, run: ScheduledRun,
-        ttl: Duration = .seconds(10),
+        ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero, rememberedFor memory: Duration = .seconds(86_400),
         isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Value
     ) async throws -> Value? {

@@ -1,24 +1,36 @@
-internal import RedlockCore
+package import RedlockCore
 
 extension Redlock.Configuration {
-    /// Whether a node that may have lost locks waits before it grants new ones; see ``quarantine``.
-    public enum Quarantine: String, Hashable, Sendable {
-        /// It waits.
-        case on
+    /// For how long a node that may have lost locks grants no new ones; see ``quarantine``.
+    public enum Quarantine: Hashable, Sendable {
+        /// 3 s for `withLock`, `acquire` and their variants, and 36 s for `lead`, `once` and schedules. On a server with no sign of
+        /// earlier use, 3 s for all.
+        case automatic
+        /// This time for all calls, on new servers too: 1 s to 25 hours.
+        ///
+        /// If all clients of a lock set at least its TTL, plus 1 % and 5 s, no restart or failover can give it a second holder.
+        case fixed(Duration)
         /// Every node grants at once. A node that restarts without its data then grants locks that others still hold, and so does
         /// a promoted replica. Use it if the nodes lose nothing and never fail over, and in tests.
         case off
+    }
+
+    package static let quarantineLimits: ClosedRange<Duration> = .seconds(1) ... .seconds(25 * 3_600)
+
+    package var quarantineTimes: QuarantineTimes {
+        guard case .fixed(let length) = quarantine else { return automaticQuarantine }
+        return QuarantineTimes(all: Nanoseconds(length))
     }
 }
 
 extension Quarantine {
     /// The reason for the quarantine as text.
-    func message(at now: Instant) -> String {
-        let seconds = max(now - since, .zero).secondsRoundedUp
-        return switch reason {
-        case .started: "it was started \(seconds) s ago and may have lost locks"
-        case .replaced: "it may have lost locks in a failover, a restart or a restore \(seconds) s ago"
-        case .unidentified: "it does not say who it is, and may have lost locks"
+    var message: String {
+        switch reason {
+        case .dataLoss(.firstUse), .dataLoss(.declaredEmpty): "it is new, or has restarted without its data"
+        case .dataLoss(.lostData): "it may have lost locks in a restart, a failover or a flush"
+        case .dataLoss(.restored): "it was marked as restored from a backup"
+        case .recovering: "it is new or has lost data recently, so its grant counts only if all nodes grant"
         case .clockJumped(let gain):
             "its clock gained \(gain.millisecondsRoundedUp) ms on ours, so locks on it may have ended early"
         case .keyGone(let early):

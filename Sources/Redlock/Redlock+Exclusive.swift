@@ -2,7 +2,7 @@
 extension Redlock {
     /// Runs `body` under an exclusive lock: see ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``.
     public func withLock<Value>(
-        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10), waitingUpTo wait: Duration = .zero,
+        _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL, waitingUpTo wait: Duration = .zero,
         reentrant: Bool = false,
         isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Value
     ) async throws -> Value {
@@ -12,7 +12,7 @@ extension Redlock {
 
     /// Runs `body` under an exclusive lock if that is free: see ``withLockIfAvailable(_:_:ttl:isolation:_:)``.
     public func withLockIfAvailable<Value>(
-        _ resource: some ResourceConvertible, ttl: Duration = .seconds(10),
+        _ resource: some ResourceConvertible, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease) async throws -> Value
     ) async throws -> Value? {
@@ -22,7 +22,7 @@ extension Redlock {
     /// Runs `body` once, without a fencing token: see ``once(_:_:run:ttl:waitingUpTo:rememberedFor:isolation:_:)``.
     @discardableResult
     public func once<Value>(
-        _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration = .seconds(10),
+        _ resource: some ResourceConvertible, run: ScheduledRun, ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero,
         rememberedFor memory: Duration = .seconds(86_400), isolation: isolated (any Actor)? = #isolation,
         _ body: (Lease) async throws -> Value
@@ -34,7 +34,7 @@ extension Redlock {
 
     /// Runs `body` on a schedule, without a fencing token: see ``runOnSchedule(_:_:_:ttl:isolation:_:)``.
     public func runOnSchedule(
-        _ resource: some ResourceConvertible, _ schedule: Schedule, ttl: Duration = .seconds(10),
+        _ resource: some ResourceConvertible, _ schedule: Schedule, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation, _ body: (Lease) async throws -> Void
     ) async throws {
         try await runOnSchedule(resource, schedule, .exclusive, ttl: ttl, isolation: isolation, body)

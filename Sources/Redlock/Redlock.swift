@@ -11,7 +11,7 @@ internal import RedlockRedis
 /// let redlock = try Redlock(nodes: ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"])
 ///
 /// // Waits up to 30 s for the lock. Without `waitingUpTo` it does not wait.
-/// try await redlock.withLock("invoice:42", ttl: .seconds(10), waitingUpTo: .seconds(30)) { lease in
+/// try await redlock.withLock("invoice:42", waitingUpTo: .seconds(30)) { lease in
 ///     // The lock is extended while this runs. If it is lost, this task is cancelled before the lock expires.
 ///     try await charge()
 /// }
@@ -22,6 +22,9 @@ internal import RedlockRedis
 /// The algorithm is from the Redis documentation, "Distributed locks with Redis". The nodes must be independent of
 /// each other. A primary with its replicas, a set of Sentinels or a whole cluster is one node. With one node, it is the plain lock on a single server.
 public final class Redlock: Sendable {
+    /// The TTL of a lock unless its caller names another: 30 s. Its holder survives an outage of the nodes of about 20 s.
+    public static let defaultTTL = Duration.seconds(30)
+
     /// The settings that the instance was created with.
     public let configuration: Configuration
     /// The endpoints of the nodes, in the order given; without users and passwords. A node of two lists is here once.
@@ -146,13 +149,17 @@ extension Redlock {
     /// If the lease cannot be kept, `body` is cancelled before the validity ends, ``Configuration/lossMargin`` ahead. So `body` must heed
     /// cancellation. The function then throws `lost`, whatever `body` returned or threw. It does so too if the release finds the lock gone.
     ///
+    /// A reconnect and a quarantine do not count towards `wait`, and cancellation ends both. So the answer comes at the latest after
+    /// `wait`, the ``Configuration/connectTimeout``, the ``Configuration/quarantine`` and one last attempt, which is no longer than that: by default
+    /// `wait` plus 8 s. Once the nodes have been away for longer than the connect timeout, calls fail at the end of `wait`.
+    ///
     /// `body` runs on the caller's actor, with its task-local values, priority and executor preference. If the lease is over before
     /// `body` can start, because this process was paused, the function waits for the lock again until the same deadline.
     ///
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: What the lock excludes, and whether it has a fencing token.
-    ///   - ttl: How long the lock outlives a client that dies: 10 ms to ``Configuration/maximumTTL``. Default 10 s.
+    ///   - ttl: How long the lock outlives a client that dies: 10 ms to 24 hours. Default 30 s.
     ///   - wait: How long to wait while another client holds the lock, or too few nodes can be reached. The default, zero, does not wait
     ///     for a holder, and neither does a negative time. Split votes are repeated even after this time, ten times at most.
     ///   - reentrant: What happens if the calling task is in the body of another call for this lock. If true, `body` runs at once under
@@ -164,7 +171,7 @@ extension Redlock {
     /// - Throws: The error that `body` threw; `CancellationError` if the task was cancelled before it had the lock; or ``RedlockError`` with
     ///   the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `lost`, `shutDown` or `invalidArgument`.
     public func withLock<Held, Value>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = .seconds(10),
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero, reentrant: Bool = false, isolation: isolated (any Actor)? = #isolation,
         _ body: (Held) async throws -> Value
     ) async throws -> Value {
@@ -196,7 +203,7 @@ extension Redlock {
     ///
     /// - Returns: What `body` returned; nil if another client holds the lock.
     public func withLockIfAvailable<Held, Value>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = .seconds(10),
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held>, ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Value
     ) async throws -> Value? {
         var hasBegun = false
@@ -217,13 +224,13 @@ extension Redlock {
     /// - Parameters:
     ///   - resource: The name to lock, or several: `["a", "b"]` (see ``Resource``).
     ///   - kind: What the lock excludes, and whether it has a fencing token. Default: every other holder, and no token.
-    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms to ``Configuration/maximumTTL``. Default 10 s.
+    ///   - ttl: How long the lock lasts unless it is renewed: 10 ms to 24 hours. Default 30 s.
     ///   - wait: As in ``withLock(_:_:ttl:waitingUpTo:reentrant:isolation:_:)``. Default zero.
-    ///   - autoRenew: Whether the lease is renewed at every third of its TTL. Default true. Otherwise call ``Lease/extend(ttl:)``.
+    ///   - autoRenew: Whether the lease is renewed after a third of its TTL, and at least every 5 s. Default true. Otherwise call ``Lease/extend(ttl:)``.
     /// - Throws: `CancellationError`; or ``RedlockError`` with the code `heldByAnother`, `alreadyHeld`, `unavailable`, `expired`, `shutDown`
     ///   or `invalidArgument`.
     public func acquire<Held>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = .seconds(10),
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
         waitingUpTo wait: Duration = .zero, autoRenew: Bool = true
     ) async throws -> Held {
         let resource = resource.lockResource
@@ -242,7 +249,7 @@ extension Redlock {
     ///
     /// - Returns: Nil if another client holds the lock.
     public func tryLock<Held>(
-        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = .seconds(10),
+        _ resource: some ResourceConvertible, _ kind: LockKind<Held> = .exclusive, ttl: Duration = Redlock.defaultTTL,
         autoRenew: Bool = true
     ) async throws -> Held? {
         do { return try await acquire(resource, kind, ttl: ttl, autoRenew: autoRenew) } catch RedlockError.heldByAnother

@@ -11,7 +11,7 @@ internal import RedlockPlatform
 /// An array literal is several resources: a lock has all of them or none. Their order does not matter.
 ///
 /// ```swift
-/// try await redlock.withLock(["account:\(payer)", "account:\(payee)"], ttl: .seconds(10)) { _ in
+/// try await redlock.withLock(["account:\(payer)", "account:\(payee)"]) { _ in
 ///     try await transfer()
 /// }
 /// ```

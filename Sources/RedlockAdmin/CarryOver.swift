@@ -2,7 +2,7 @@ package import RedlockCore
 
 /// Whether the completion record or the minimum hold of one key must be copied to a new list of nodes.
 package enum CarryOver: Hashable, Sendable {
-    /// The key has nothing that outlives the maximum TTL.
+    /// The key has nothing that outlives the recovery time.
     case nothing
     /// A quorum of the new list has it, for all of its time.
     case complete(Command)
@@ -14,10 +14,10 @@ package enum CarryOver: Hashable, Sendable {
     case unknown
 
     /// - Parameter keys: What each node says; nil for a node that did not answer.
-    package init(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], maximumTTL: Nanoseconds) {
+    package init(_ key: [UInt8], _ keys: [KeyReport?], lists: [NodeSet], recovery: Nanoseconds) {
         let quorum = Quorum(nodes: keys.count, lists: lists)
         let silent = NodeSet(first: keys.count).filter { keys[$0] == nil }
-        let lasting = keys.map { key in key.map { $0.outlives(maximumTTL) ? $0 : KeyReport() } }
+        let lasting = keys.map { key in key.map { $0.outlives(recovery) ? $0 : KeyReport() } }
         let report = LockReport(lasting, lists: lists)
         guard !quorum.isOutOfReach(without: silent) else {
             self = .unknown
@@ -38,7 +38,7 @@ package enum CarryOver: Hashable, Sendable {
             ? Command.completionRecord(ownerID, key: key, milliseconds: time.millisecondsRoundedUp)
             : Command(.verb(.repair(milliseconds: time.millisecondsRoundedUp)), key: key, ownerID: ownerID)
         // The keys were not all set in the same moment.
-        let having = nodes(lasting: time - maximumTTL)
+        let having = nodes(lasting: time - recovery)
         let isConfirmed = quorum.isOutOfReach(without: having)
         let isComplete = Quorum(nodes: keys.count, lists: lists.suffix(1)).isMet(by: having)
         self = isComplete ? .complete(command) : isConfirmed ? .needed(command) : .unconfirmed(command)
@@ -54,11 +54,11 @@ package enum CarryOver: Hashable, Sendable {
 }
 
 extension KeyReport {
-    /// Whether it is a completion record, or a lock that lasts longer than a lease can.
-    fileprivate func outlives(_ maximumTTL: Nanoseconds) -> Bool {
+    /// Whether it is a completion record, or a lock that outlasts the step of the change in which clients have both lists.
+    fileprivate func outlives(_ recovery: Nanoseconds) -> Bool {
         switch value {
         case .done: remaining > .zero
-        case .lock: remaining > maximumTTL && remaining < .forever
+        case .lock: remaining > recovery && remaining < .forever
         case .sharedHolders, .reserved, .other, nil: false
         }
     }

@@ -6,7 +6,7 @@ extension Redlock {
     ///
     /// - Parameter resources: At most ``resourcesPerStatus``.
     /// - Returns: The state of each resource before and after.
-    package func carryOver(_ resources: [Resource], maximumTTL: Duration) async throws(RedlockError) -> [(
+    package func carryOver(_ resources: [Resource], recovery: Duration) async throws(RedlockError) -> [(
         before: CarryOver, after: CarryOver
     )] {
         let keys = try resources.map(configuration.key)
@@ -15,7 +15,7 @@ extension Redlock {
                 CarryOver(
                     key, reports.map { $0 == .failure(NodeError.tooLong.failure) ? KeyReport() : try? $0.get() },
                     lists: lists,
-                    maximumTTL: Nanoseconds(maximumTTL))
+                    recovery: Nanoseconds(recovery))
             }
         }
         let before = await states()

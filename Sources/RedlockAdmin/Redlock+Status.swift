@@ -46,7 +46,7 @@ extension Redlock {
     /// Takes a lock away from a holder that does not release it. For operators, when nobody can stop the holder.
     ///
     /// It deletes the key on each node where it still holds this owner ID, so it never ends the lease of a successor.
-    /// Clients that wait are woken. **The holder learns of it with its next extension**, up to a third of its TTL
+    /// Clients that wait are woken. **The holder learns of it with its next extension**, up to 5 s
     /// later, and may work until then beside the next holder. A holder that had to wait for the lock learns of it at
     /// once.
     ///

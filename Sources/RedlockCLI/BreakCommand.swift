@@ -44,7 +44,7 @@ enum BreakCommand {
                 let question =
                     before[0].kind == .done
                     ? "Let the work be done again?"
-                    : "Its holder may work on for up to a third of its ttl. Take the lock away?"
+                    : "Its holder may work on for up to 5 s. Take the lock away?"
                 Console.complain("\(before.lines)\n\(question) [y/N]")
                 guard await isConfirmed() else {
                     Console.complain("nothing was changed")

@@ -4,11 +4,11 @@ import RedlockCommandSupport
 import RedlockCore
 import RedlockIO
 
-/// `redlock admin carry-over`: copies what outlives the maximum TTL from the old list of nodes to the new one.
+/// `redlock admin carry-over`: copies what outlives the recovery time from the old list of nodes to the new one.
 enum CarryOverCommand {
     static let subcommand = Subcommand(
         "carry-over", operands: "[RESOURCE...]", summary: "copies completion records and minimum holds to new nodes",
-        options: ReadOnlyClient.options + RunOptions.options.filter { $0.name == "max-ttl" },
+        options: ReadOnlyClient.options + [ClientOptions.quarantine],
         notes: """
             Give both lists of nodes: REDLOCK_NODES='old,old,old | new,new,new'.
             It searches the nodes by SCAN; RESOURCE limits it. It can be run again.
@@ -24,7 +24,9 @@ enum CarryOverCommand {
 
     @MainThread
     private static func run(_ arguments: Arguments) async throws -> Int32 {
-        let maximumTTL = try ClientOptions.ttlLimits(arguments).upperBound
+        var configuration = Redlock.Configuration()
+        configuration.quarantine = try ClientOptions.quarantine(arguments)
+        let recovery = Duration(configuration.quarantineTimes.recovery)
         return try await ReadOnlyClient.using(arguments) { readOnlyClient in
             guard let old = readOnlyClient.nodes.lists.first else {
                 throw UsageError("give the old list of nodes, '|', and the new one")
@@ -37,7 +39,7 @@ enum CarryOverCommand {
             guard hasSlots || !named.isEmpty else {
                 return fail("only Redis nodes can be searched; name the resources")
             }
-            guard hasSlots else { return try await copy(named, readOnlyClient.redlock, maximumTTL) }
+            guard hasSlots else { return try await copy(named, readOnlyClient.redlock, recovery) }
 
             let found = try await readOnlyClient.search(
                 named.count == 1 ? named[0] : [], limit: limit, within: searchTime, skipsNumbers: false)
@@ -51,18 +53,18 @@ enum CarryOverCommand {
             let names = found.names.filter { name in
                 named.isEmpty || named.contains { name == $0 || name.starts(with: $0 + "@".utf8) }
             }
-            return try await copy(names, readOnlyClient.redlock, maximumTTL)
+            return try await copy(names, readOnlyClient.redlock, recovery)
         }
     }
 
-    private static func copy(_ names: [[UInt8]], _ redlock: Redlock, _ maximumTTL: Duration) async throws
+    private static func copy(_ names: [[UInt8]], _ redlock: Redlock, _ recovery: Duration) async throws
         -> Int32
     {
         var complete = 0
         var missing: [Resource] = []
         for start in stride(from: 0, to: names.count, by: keysPerStep) {
             let resources = names.dropFirst(start).prefix(keysPerStep).map { Resource(bytes: $0) }
-            for (resource, state) in zip(resources, try await redlock.carryOver(resources, maximumTTL: maximumTTL)) {
+            for (resource, state) in zip(resources, try await redlock.carryOver(resources, recovery: recovery)) {
                 if case .unconfirmed = state.before {
                     Console.complain(
                         "redlock admin carry-over: '\(resource)' is copied from a minority, because nodes are away; if it is stale, use `redlock break`"

@@ -1,17 +1,16 @@
 import Redlock
 import RedlockCommandSupport
+import RedlockCore
 import RedlockPlatform
 
 /// The options of all subcommands that hold locks, and the settings that they mean.
 enum ClientOptions {
-    static let maximumTTL = Option("max-ttl", .text("TIME"), "highest TTL of any client (15s)").orVariable(
-        "REDLOCK_MAX_TTL")
+    static let quarantine = Option("quarantine", .text("TIME|off"), "pause after a failover (36s)").orVariable(
+        "REDLOCK_QUARANTINE")
     static let options =
         NodeOptions.options
         + [
-            maximumTTL,
-            Option("quarantine", .text("on|off"), "off if nodes never lose locks (on)").orVariable(
-                "REDLOCK_QUARANTINE"),
+            quarantine,
             Option("node-timeout", .text("TIME"), "time for an answer (500ms)").orVariable("REDLOCK_NODE_TIMEOUT"),
         ].under(NodeOptions.heading)
     static let holder = Option("holder", .text("TEXT"), "name on the nodes, after host and process")
@@ -20,7 +19,7 @@ enum ClientOptions {
 
     static func configuration(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration {
         var configuration = Redlock.Configuration()
-        configuration.ttlLimits = try ttlLimits(arguments)
+        configuration.automaticQuarantine.request = configuration.automaticQuarantine.job
         if let time = try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) {
             configuration.nodeTimeout = time
             // A handshake takes several round trips.
@@ -34,43 +33,29 @@ enum ClientOptions {
         return configuration
     }
 
-    static func ttlLimits(_ arguments: Arguments) throws(UsageError) -> ClosedRange<Duration> {
-        let usual = Redlock.Configuration().ttlLimits
-        let longest = try arguments.time("max-ttl", usual.lowerBound...Redlock.Configuration.maximumTTLLimit)
-        return usual.lowerBound...(longest ?? usual.upperBound)
-    }
-
     static func quarantine(_ arguments: Arguments) throws(UsageError) -> Redlock.Configuration.Quarantine {
-        guard let word = arguments.value("quarantine") else { return .on }
-        guard let quarantine = Redlock.Configuration.Quarantine(rawValue: word) else {
+        guard let word = arguments.value("quarantine") else { return .automatic }
+        guard word != "off" else { return .off }
+        guard let length = try? arguments.time("quarantine", Redlock.Configuration.quarantineLimits) else {
             throw UsageError(
-                "\(arguments.source(of: "quarantine")) is '\(word.excerpt())'; it must be on or off. --max-ttl sets its length"
+                "\(arguments.source(of: "quarantine")) is '\(word.excerpt())'; it must be off, or a time from 1s to 25h"
             )
         }
-        return quarantine
+        return .fixed(length)
     }
 
     /// The TTL of a new lock.
-    ///
-    /// - Parameter hint: The end of the message if the TTL is out of its range.
-    static func ttl(
-        _ arguments: Arguments, _ configuration: Redlock.Configuration, hint: String = ""
-    ) throws(UsageError) -> Duration {
-        let ttl = try arguments.time("ttl") ?? .seconds(10)
-        guard configuration.ttlLimits.contains(ttl) else {
-            throw UsageError(
-                "--ttl is \(ttl.argument); it must be from \(configuration.ttlLimits.lowerBound.argument) to "
-                    + "\(configuration.ttlLimits.upperBound.argument), which --max-ttl can raise\(hint)")
-        }
-        return ttl
+    static func ttl(_ arguments: Arguments) throws(UsageError) -> Duration {
+        try arguments.time("ttl", Redlock.Configuration.ttlLimits) ?? Redlock.defaultTTL
     }
 
-    /// How long to wait for a lock.
-    static func wait(_ arguments: Arguments) throws(UsageError) -> Duration {
+    /// How long to wait for a lock. The default outlasts a dead holder with this TTL or the default one.
+    static func wait(_ arguments: Arguments, ttl: Duration) throws(UsageError) -> Duration {
         guard !arguments.has("nonblock") || !arguments.has("wait") else {
             throw UsageError("give either --nonblock or --wait: --nonblock is the same as --wait 0s")
         }
         if arguments.value("wait") == "forever" { return forever }
-        return arguments.has("nonblock") ? .zero : try arguments.time("wait") ?? .seconds(30)
+        return arguments.has("nonblock")
+            ? .zero : try arguments.time("wait") ?? max(ttl, Redlock.defaultTTL) + .seconds(5)
     }
 }

@@ -51,10 +51,7 @@ extension Diagnosis {
         guard let finding = findings.first(where: { $0.costsVote && $0.nodes.contains(node) }) else {
             return Finding.Code.sameServer.label
         }
-        guard finding.code == .inQuarantine,
-            let left = reports.first(where: { $0.node == node })?.server?.quarantineLeft
-        else { return finding.code.label }
-        return "waits \(left.secondsText)"
+        return finding.code.label
     }
 }
 

@@ -27,14 +27,13 @@ struct DoctorArguments: Sendable {
 
     init(_ arguments: Arguments) throws(UsageError) {
         _ = try arguments.words(atMost: 0)
-        let defaults = Redlock.Configuration()
+        var clients = Redlock.Configuration()
+        clients.quarantine = try ClientOptions.quarantine(arguments)
         var expected = Expectations()
-        expected.maximumTTL = Nanoseconds(
-            try arguments.time("max-ttl", defaults.ttlLimits.lowerBound...Redlock.Configuration.maximumTTLLimit)
-                ?? defaults.ttlLimits.upperBound)
         expected.nodeTimeout = Nanoseconds(
-            try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) ?? defaults.nodeTimeout)
-        expected.quarantines = try ClientOptions.quarantine(arguments) == .on
+            try arguments.time("node-timeout", Redlock.Configuration.nodeTimeoutLimits) ?? clients.nodeTimeout)
+        expected.quarantines = clients.quarantine != .off
+        expected.quarantineTimes = clients.quarantineTimes
         expected.timeout = Nanoseconds(try arguments.time("timeout", Self.timeoutLimits) ?? .seconds(3))
         let prefix = arguments.bytes("key-prefix")
         expected.knowsPrefix = prefix != nil

@@ -79,7 +79,7 @@ struct EventLog: Sendable {
         case .atRisk:
             Console.complain("redlock: the lock is at risk: \(event.reason)\(event.failures)")
         case .recovered: Console.complain("redlock: the lock is at risk no longer")
-        case .sameServer, .nodeEvicts, .maximumTTLDiffers:
+        case .sameServer, .nodeEvicts, .nodeUnverified:
             // The set-up has a mistake, and is less safe than it seems.
             if let node = event.node { Console.complain("redlock: \(node): \(Self.words(event.reason))") }
         case .noProgress: Console.complain("redlock: \(event.reason)")
@@ -90,7 +90,7 @@ struct EventLog: Sendable {
     /// Converts a text of the library to the command's terms: settings become options.
     static func words(_ text: String) -> String {
         let settings = [
-            "Configuration.maximumHold": "--max-hold", "Configuration.maximumTTL": "--max-ttl",
+            "Configuration.maximumHold": "--max-hold",
             "Configuration.watchesClocks": "see `redlock doctor`", "Configuration.quarantine": "--quarantine",
         ]
         return settings.reduce(text) { text, setting in
@@ -161,10 +161,8 @@ extension EventLog {
     func hint(for code: RedlockError.Code) -> String {
         switch code {
         case .heldByAnother: "`--wait TIME` waits longer; `-v` shows each attempt"
-        case .unavailable:
-            wait.withLock { $0.notice.advice(at: .now) }
-                ?? "`redlock doctor` reports problems of the nodes, and what to change"
-        case .expired: "the nodes answer too slowly for this lock: use a longer --ttl or closer nodes"
+        case .unavailable: "`redlock doctor` reports problems of the nodes, and what to change"
+        case .expired: "the nodes answer too slowly for this lock: use a longer --ttl and --quarantine, or closer nodes"
         case .invalidArgument: "`redlock help run` has the details"
         default: ""
         }

@@ -25,14 +25,17 @@ enum InitCommand {
         let (addresses, keySpaces) = (try RecordEditor.addresses(arguments), try NodeOptions.keySpaces(arguments))
         let isDry = arguments.has("dry-run")
         let isComplete = await Task.detached {
-            let hasTables = addresses.count { makeTable(at: $0, isDry: isDry) } == addresses.count
-            return hasTables && (isDry || declareEmpty(addresses, keySpaces))
+            var declared: [NodeAddress] = []
+            let hasTables = addresses.count { makeTable(at: $0, isDry: isDry, declared: &declared) } == addresses.count
+            return hasTables && (isDry || declareEmpty(addresses.filter { !declared.contains($0) }, keySpaces))
         }.value
         return isComplete ? 0 : ExitCode.unavailable
     }
 
     /// Returns false if the node needs a table, and has none.
-    private static func makeTable(at address: NodeAddress, isDry: Bool) -> Bool {
+    ///
+    /// - Parameter declared: Gets the address if its table is new.
+    private static func makeTable(at address: NodeAddress, isDry: Bool, declared: inout [NodeAddress]) -> Bool {
         #if PostgreSQL || MySQL
         if let statements = SQLTable.statements(for: address) {
             guard !isDry else {
@@ -43,7 +46,10 @@ enum InitCommand {
                 let outcome = try SQLTable.make(at: address)
                 // A replica that has the table without a record would take it for a new one after its promotion.
                 let node = try RecordEditor(address, keys: KeySpace(), for: .locks)
-                if node.facts.record == nil { try node.declareEmpty() }
+                if node.facts.record == nil {
+                    try node.declareEmpty()
+                    declared.append(address)
+                }
                 return outcome
             }
             guard let outcome else { return false }
@@ -57,20 +63,24 @@ enum InitCommand {
         return true
     }
 
-    /// Gives each Redis node a record without a quarantine. An empty node beside a used one has lost its
-    /// locks, so every node must answer, and none may be in use.
+    /// Gives each Redis node a record without a quarantine. A node without a record beside one that has a record may have lost
+    /// its locks, so every node must answer, and none may have one.
     private static func declareEmpty(_ addresses: [NodeAddress], _ keySpaces: [KeySpace]) -> Bool {
         guard addresses.contains(where: { $0.store == .redis }) else { return true }
         let nodes = addresses.compactMap { address in
             address.reportingFailure {
-                let editors = try RecordEditor.all(of: address, keySpaces, for: .locks)
-                guard editors.allSatisfy({ $0.facts.record == nil || $0.record?.maximumTTL == .zero }) else {
-                    throw RecordEditor.Failure(description: "it is in use; a quarantine ends by itself")
-                }
-                return (address: address, editors: editors)
+                (address: address, editors: try RecordEditor.all(of: address, keySpaces, for: .locks))
             }
         }
-        guard nodes.count == addresses.count else {
+        let isComplete = nodes.count == addresses.count
+        let redisEditors = nodes.filter { $0.address.store == .redis }.flatMap(\.editors)
+        if isComplete, redisEditors.allSatisfy({ $0.facts.ownRecord?.cause == .declaredEmpty }) {
+            Console.say("the nodes are prepared already")
+            return true
+        }
+        let used = nodes.filter { $0.editors.contains { $0.facts.record != nil } }
+        for node in used { Console.complain("redlock: \(node.address): it is in use; a quarantine ends by itself") }
+        guard isComplete, used.isEmpty else {
             Console.complain("redlock: no node was declared empty")
             return false
         }

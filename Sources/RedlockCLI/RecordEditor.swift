@@ -62,11 +62,9 @@ final class RecordEditor {
         return [first] + (try keySpaces.dropFirst().map { try RecordEditor(address, keys: $0, for: purpose) })
     }
 
-    /// The record, whichever incarnation it is for.
-    var record: NodeRecord? { facts.record.flatMap { NodeRecord($0) } }
-
-    /// Stores a record, unless a client has changed the old one meanwhile.
-    func replace(by record: NodeRecord) throws {
+    /// Stores a record without a quarantine, unless a client has changed the old one meanwhile.
+    func declareEmpty() throws {
+        let record = NodeRecord(incarnation: facts.incarnation, id: .random(in: 0 ... .max), cause: .declaredEmpty)
         link.send([Command(record: record.description, insteadOf: facts.record)])
         switch try Self.next(of: link) {
         case .answers([.granted]): return
@@ -75,11 +73,6 @@ final class RecordEditor {
         default: break
         }
         throw Failure(description: "a client has just changed its record; try again")
-    }
-
-    /// Stores a record without a quarantine.
-    func declareEmpty() throws {
-        try replace(by: NodeRecord(incarnation: facts.incarnation, id: .random(in: 0 ... .max)))
     }
 
     private static func next(of link: BlockingLink) throws -> LinkEvent {

@@ -15,7 +15,7 @@ package enum RedlockCommand {
 
     private static let admin = Program(
         "redlock admin", summary: "has the rare operations on the nodes", version: version,
-        [SetMaximumTTLCommand.subcommand, CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
+        [CarryOverCommand.subcommand, ForgetCountersCommand.subcommand])
 
     /// The inherited state of the process. It must be used before anything else.
     static let start = ProcessStart()

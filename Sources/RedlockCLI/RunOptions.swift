@@ -35,9 +35,10 @@ struct RunOptions: Sendable {
 
     static let options: [Option] =
         [
-            Option("ttl", .text("TIME"), "how long the lock lasts if this machine dies (10s)"),
-            Option("wait", short: "w", .text("TIME"), "how long to wait, or `forever` (30s)").also("timeout"),
-            Option("nonblock", short: "n", "do not wait").also("nb"),
+            Option("ttl", .text("TIME"), "how long a dead holder blocks (30s)").orVariable("REDLOCK_TTL"),
+            Option("wait", short: "w", .text("TIME"), "wait for a holder, or `forever` (ttl + 5s, min 35s)").also(
+                "timeout"),
+            Option("nonblock", short: "n", "do not wait for a holder").also("nb"),
             Option("conflict-exit-code", short: "E", .text("CODE"), "exit code if the lock is held, 0 to 255 (75)"),
             Option("exclusive", short: "x", "run beside no other command (the default)"),
             Option("shared", short: "s", "run beside other --shared commands, and no others"),
@@ -72,13 +73,12 @@ struct RunOptions: Sendable {
 
     init(_ arguments: Arguments) throws(UsageError) {
         configuration = try ClientOptions.configuration(arguments)
-        ttl = try ClientOptions.ttl(
-            arguments, configuration, hint: "; the lock is extended while the command runs, so a short one is enough")
+        ttl = try ClientOptions.ttl(arguments)
         isForever = arguments.has("forever")
         minimumHold = try arguments.time("at-least", Self.holdLimits)
         sharing = try Self.sharing(arguments)
         try Self.checkTogether(arguments)
-        wait = try isForever ? ClientOptions.forever : ClientOptions.wait(arguments)
+        wait = try isForever ? ClientOptions.forever : ClientOptions.wait(arguments, ttl: ttl)
         conflictExitCode = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
         configuration.maximumHold = try arguments.time("max-hold", Self.holdLimits)

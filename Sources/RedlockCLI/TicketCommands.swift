@@ -13,7 +13,7 @@ enum TicketCommands {
             Nobody extends the lock. If the script dies, it lasts for the rest of its ttl;
             if a step takes longer than the ttl, another client gets it. Prefer `run`.
             exit: as `redlock run`; 74 if the ticket cannot be written. example:
-              ticket=$(redlock acquire --ttl 15s deploy) && ./deploy &&
+              ticket=$(redlock acquire --ttl 30m deploy) && ./deploy &&
                 redlock release "$ticket"
             """,
         run: { try await acquire($0) })
@@ -53,8 +53,8 @@ enum TicketCommands {
         }
         var configuration = try ClientOptions.configuration(arguments)
         configuration.fencing = arguments.has("fencing")
-        let ttl = try ClientOptions.ttl(arguments, configuration)
-        let wait = try ClientOptions.wait(arguments)
+        let ttl = try ClientOptions.ttl(arguments)
+        let wait = try ClientOptions.wait(arguments, ttl: ttl)
         let conflict = Int32(
             try arguments.number("conflict-exit-code", 0...255, otherwise: Int(ExitCode.heldByAnother)))
         return try await using(arguments, configuration, conflict: conflict) { redlock, log in
@@ -95,10 +95,6 @@ enum TicketCommands {
         if let prefix = ticket.keyPrefix, prefix != configuration.keyPrefixBytes {
             Console.complain("redlock: the ticket was made with --key-prefix \(prefix.shellWord), so that is used")
             configuration.keyPrefixBytes = prefix
-        }
-        if ticket.ttl > configuration.ttlLimits.upperBound {
-            Console.complain(
-                "redlock: the ticket was made with a --max-ttl of \(ticket.ttl.argument) or more; use the same")
         }
         return try await using(arguments, configuration) { redlock, _ in
             if redlock.hasOtherNodes(than: ticket) {

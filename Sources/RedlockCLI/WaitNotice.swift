@@ -25,10 +25,6 @@ struct WaitNotice: Sendable {
     }
 
     let isEndless: Bool
-    /// The end of each node's last quarantine.
-    private var inQuarantine: [String: ContinuousClock.Instant] = [:]
-    /// What a node does not show. It may be why each process has to wait.
-    private var hidden = ""
     private var refusal: Redlock.Event?
     private var noQuorumSince: ContinuousClock.Instant?
     private var printed: (cause: Cause, at: ContinuousClock.Instant)?
@@ -40,8 +36,6 @@ struct WaitNotice: Sendable {
     /// Notes an event, and returns the text to print because of it, if any.
     mutating func line(after event: Redlock.Event, at now: ContinuousClock.Instant) -> String? {
         switch event.kind {
-        case .nodeQuarantined: inQuarantine[event.node ?? ""] = now + (event.remaining ?? .zero)
-        case .nodeUnverified: hidden = " (\(event.node ?? ""): \(event.reason); see `redlock doctor`)"
         case .acquired: (refusal, noQuorumSince, printed) = (nil, nil, nil)
         case .refused: refusal = event
         case .retry:
@@ -59,21 +53,6 @@ struct WaitNotice: Sendable {
     ///   send a mail about it.
     mutating func reminder(isWatched: Bool, at now: ContinuousClock.Instant) -> String? {
         printed == nil && (cause != .holder || isWatched || isEndless) ? text(at: now) : nil
-    }
-
-    /// What to do about a refusal because of the quarantine; nil if that is not the cause.
-    func advice(at now: ContinuousClock.Instant) -> String? {
-        guard let (text, seconds) = quarantine(at: now) else { return nil }
-        return isEndless ? text : "\(text). Use --wait \(seconds + 5)s or longer"
-    }
-
-    /// Why and for how long the nodes grant nothing; nil if the quarantine is not the cause.
-    private func quarantine(at now: ContinuousClock.Instant) -> (text: String, seconds: Int)? {
-        guard cause == .quarantine, let end = quarantinedVotes.compactMap({ inQuarantine[$0.node] }).max() else {
-            return nil
-        }
-        let seconds = max(Int(((end - now) / .seconds(1)).rounded(.up)), 1)
-        return ("nodes may have lost locks, so they grant new ones in \(seconds) s\(hidden)", seconds)
     }
 
     private var quarantinedVotes: [NodeVote] { refusal?.votes.filter { $0.kind == .quarantined } ?? [] }
@@ -97,6 +76,7 @@ struct WaitNotice: Sendable {
     private mutating func text(at now: ContinuousClock.Instant) -> String {
         printed = (cause, now)
         guard let refusal else { return "no quorum of nodes has answered" }
-        return (quarantine(at: now)?.text ?? refusal.reason) + refusal.failures
+        return (cause == .quarantine ? "earlier holders get time to restore their locks" : refusal.reason)
+            + refusal.failures
     }
 }

@@ -26,12 +26,20 @@ private struct NoChance: RandomNumberGenerator {
 final class Policy: Sendable {
     let parameters: Parameters
     let quorum: Quorum
+    let times: QuarantineTimes
+    /// For how long votes count after a ``Confirmation``: 2.5 s by default.
     let confirmationLifetime: Nanoseconds
+    /// The time between two regular probes of a server: 1 s by default.
+    let probeInterval: Nanoseconds
+    let longestAttempt: Nanoseconds
 
     init(_ parameters: Parameters) {
         self.parameters = parameters
         quorum = Quorum(nodes: parameters.nodes, lists: parameters.lists)
-        confirmationLifetime = Rules.confirmationLifetime(maximumTTL: parameters.maximumTTL)
+        times = parameters.quarantineTimes
+        confirmationLifetime = times.reaction * 5 / 6
+        probeInterval = times.reaction / 3
+        longestAttempt = Rules.longestAttempt(parameters)
     }
 
     func retryDelay(random: UInt64) -> Nanoseconds {

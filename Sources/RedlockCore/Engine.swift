@@ -181,6 +181,7 @@ extension Engine {
         shutdown = .draining
         batch.isShuttingDown = true
         requests.shutDown(&nodes, &batch)
+        nodes.hurryProbes(at: batch.context)
         for node in nodes.all { nodes.stopListening(node, &batch) }
     }
 
@@ -238,13 +239,20 @@ extension Engine {
         }
     }
 
-    /// Why a node casts no votes; nil if it does.
-    package func quarantine(of node: Int, at now: Instant) -> Quarantine? { nodes.quarantine(of: node, at: now) }
+    /// Why a node grants no new lock; nil if it does.
+    package func quarantine(of node: Int, for workload: Workload = .request, at now: Instant) -> Quarantine? {
+        nodes.quarantine(of: node, for: workload, at: now, policy)
+    }
 
     package func health(at now: Instant) -> Health {
-        let voting = nodes.all.filter { nodes.isUsable($0, at: now) }
+        // Requests sit out a short quarantine, so it is no outage.
+        let soon = policy.parameters.quarantines ? now + policy.times.reaction : now
+        let granting = nodes.granting(.request, by: soon, at: Context(now: now, policy: policy))
+        let voting = granting.filter(nodes.isResponsive)
+        let quorum = nodes.grantQuorum(at: soon, policy)
         return Health(
-            voting: voting, hasQuorum: policy.quorum.isMet(by: voting), spare: policy.quorum.spare(among: voting),
+            voting: voting, hasQuorum: quorum.isMet(by: voting),
+            spare: policy.quorum.spare(among: voting.subtracting(quorum.recovering)),
             leases: requests.locks.heldCount, waiting: requests.locks.used.count { requests.locks[$0].isUndecided },
             owedReleases: nodes.all.reduce(0) { $0 + nodes.owedReleases(of: $1) }, commands: nodes.commands)
     }

@@ -1,6 +1,6 @@
 /// What an engine knows about its nodes and its locks, without asking anybody.
 package struct Health: Hashable, Sendable {
-    /// Nodes whose votes count now: connected, not hanging, not quarantined.
+    /// Nodes whose votes count now, or after a short quarantine: they are connected, and do not hang.
     package var voting: NodeSet
     /// Whether these nodes make a quorum.
     package var hasQuorum: Bool

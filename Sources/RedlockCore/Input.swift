@@ -136,8 +136,6 @@ package enum Report: Sendable {
     case unverified(node: Int, String)
     /// The node evicts keys by this policy when its memory is full. Once for each node.
     case evicts(node: Int, policy: String)
-    /// The node's record has a larger maximum TTL than this client. Once for each node.
-    case largerMaximumTTL(node: Int, Nanoseconds)
     /// ``Limits/owedReleasesPerNode`` was reached, so a key is left to its TTL.
     case releaseDropped(node: Int)
     /// A request was refused, or a lease was lost, while it waited for capacity at the nodes. Once, until nothing waits.

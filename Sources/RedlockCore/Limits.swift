@@ -51,7 +51,7 @@ package enum Limits {
     /// How long an attempt may wait for capacity at the nodes although its request has less time to wait, in node timeouts.
     package static let timeoutsInBacklog: Int64 = 4
 
-    /// Instants in a third of the TTL over which first extensions are spread. Leases that share an instant share a write.
+    /// Instants in a renewal interval over which first extensions are spread. Leases that share an instant share a write.
     package static let extensionInstants: Int64 = 64
 
     /// How long after its batch a command may be written before its node gets that time back.
@@ -83,25 +83,33 @@ package enum Limits {
     /// How long subscription connections are kept after the last subscription.
     package static let listenerLinger = Nanoseconds.seconds(30)
 
-    /// The longest uptime that counts: 30 days, which is longer than any quarantine at any drift.
-    package static let longestUptime = Nanoseconds.seconds(30 * 86_400)
+    package static let longestTTL = Nanoseconds.seconds(86_400)
 
-    /// The upper limit of a maximum TTL.
-    package static let maximumTTL = Nanoseconds.seconds(86_400)
+    /// The longest time between two renewals. A holder survives an outage of its TTL, less this time and the loss margin.
+    static let renewalInterval = Nanoseconds.seconds(5)
 
-    /// The shortest time between two probes of a server, and the same before a renewal.
-    package static let probeInterval = Nanoseconds.seconds(1)
+    /// The shortest time between a probe and the one before a renewal.
     static let probeIntervalOfRenewals = Nanoseconds.milliseconds(100)
 
-    /// For how long a ``Confirmation`` holds, at least and at most.
-    static let confirmationLifetime = Nanoseconds.seconds(1)...Nanoseconds.seconds(5)
+    /// How often a reclaim is tried within the short quarantine.
+    static let reclaimTries: Int64 = 15
+
+    /// The time between two dials of a ``Confirmation`` that has evidence.
+    static let dialIntervalWithEvidence = Nanoseconds.seconds(16)
+
+    /// For how long a replica that has left may be about to replace its primary. Redis waits as long for it (`repl-backlog-ttl`).
+    static let missingReplicaMemory = Nanoseconds.seconds(3_600)
+
+    /// The ``RecentReleases`` of one node: their number, and the time between the first and the last. Older keys are left to their TTL.
+    static let recentReleases = 16_384
+    static let recentReleaseAge = Nanoseconds.seconds(10)
 
     /// How many elements a reused array keeps room for after a large batch.
     @usableFromInline package static let keptElements = 1_024
     /// The same in bytes, for the commands that one turn of the driver has gathered to send.
     package static let keptBytes = 65_536
 
-    /// Servers that are remembered for one node's address within the maximum TTL. Beyond this the oldest is forgotten:
+    /// Servers that are remembered for one node's address within the recovery time. Beyond this the oldest is forgotten:
     /// a server that is started so often does not come back under its old run ID.
     package static let recentServers = 8
 
@@ -126,7 +134,7 @@ package enum Limits {
     package static let firstIdleDelay = Nanoseconds.milliseconds(1)
     package static let longestIdleDelay = Nanoseconds.milliseconds(10)
 
-    /// The pause before a node is dialled again, doubled from the first to the last.
+    /// The time from one dial of a node to the next, doubled from the first to the last.
     package static let firstReconnectDelay = Nanoseconds.milliseconds(10)
     package static let lastReconnectDelay = Nanoseconds.seconds(1)
 

@@ -29,8 +29,10 @@ package struct Parameters: Sendable {
     package var quarantines = false
     /// The nodes whose votes need a recent ``Confirmation``.
     package var confirmed = NodeSet()
-    /// The maximum TTL that this client expects of any client of these nodes.
-    package var maximumTTL = Nanoseconds.seconds(60)
+    /// Its recovery time also applies with the quarantine off: to clocks that jump, lost keys and aliases.
+    package var quarantineTimes = QuarantineTimes.standard
+    /// For how long after a node has stopped answering requests wait for it; see ``Interruption``.
+    package var reconnectWait = Nanoseconds.zero
     /// Whether to watch the nodes' wall clocks.
     package var watchesClocks = false
     /// Whether to append ``Directive/report(_:)`` from the start.

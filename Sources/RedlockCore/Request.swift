@@ -2,10 +2,11 @@
 package struct AcquireRequest: Hashable, Sendable {
     package var key: [UInt8]
     package var ttl: Nanoseconds
-    /// The last attempt begins at this instant. Only split votes, or a wait for capacity, lead to later ones.
+    /// The last attempt begins at this instant, which an ``Interruption`` moves. Only split votes, or a wait for capacity, lead to later ones.
     package var deadline: Instant
     package var mode: Mode
-    /// Whether the lease is renewed, every third of its TTL, until it is released.
+    package var workload: Workload
+    /// Whether the lease is renewed until it is released.
     package var autoRenew: Bool
     /// Whether its holder listens for a request to step down.
     package var stepsDown = false
@@ -24,8 +25,9 @@ package struct AcquireRequest: Hashable, Sendable {
     package init(
         key: [UInt8], ttl: Nanoseconds, deadline: Instant, maximumAttempts: Int? = nil, autoRenew: Bool = false,
         maximumHold: Nanoseconds? = nil, minimumHold: Nanoseconds? = nil, mode: Mode = .exclusive,
-        wallClock: WallClockReading? = nil
+        workload: Workload = .request, wallClock: WallClockReading? = nil
     ) {
+        self.workload = workload
         self.key = key
         self.mode = mode
         self.ttl = ttl
@@ -104,7 +106,7 @@ package struct Refusal: Hashable, Sendable {
         case unavailable
         /// Too many nodes refuse the user, the password or the commands.
         case denied
-        /// Validity was over before a quorum had granted, or by the time that it had.
+        /// No quorum had granted when the validity was over, or when the attempt had lasted as long as a quarantine.
         case expired
         case cancelled
         case shutDown
@@ -187,6 +189,9 @@ package struct Loss: Hashable, Sendable {
         /// A node lost the key before its time, and without that node no quorum has the key. Another client may
         /// have the lock.
         case keyGone
+        /// A node lost its data, the key could not be set again during its quarantine, and without that node no quorum has the key.
+        /// Another client may have the lock.
+        case notReclaimed
         /// The client's wall clock gained more on its boot clock than was left of the validity, and no quorum has
         /// confirmed the lease since.
         case clockGained

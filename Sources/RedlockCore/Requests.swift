@@ -23,7 +23,8 @@ extension Requests {
         let index = locks.begin(lock, request, at: batch.now)
         guard !batch.isShuttingDown else { return locks[index].abandon(.shutDown, &nodes, &batch) }
         let key = ResourceKey(bytes: request.key, isList: request.mode == .several)
-        waiting.join(index, key, deadline: request.deadline, at: batch.context)
+        locks[index].updateInterruption(nodes, at: batch.context)
+        waiting.join(index, key, deadline: locks[index].request.deadline, at: batch.context)
         takeTurns(&nodes, &batch)
     }
 
@@ -176,13 +177,9 @@ extension Requests {
                 ? locks[index].count(vote, of: node, &nodes, &batch)
                 : locks[index].countFenced(vote, of: node, for: purpose, &counters, &nodes, &batch)
             follow(outcome, index, &nodes, &batch)
+        case .extend(_, let round) where locks[index].needsReclaim(on: node, nodes):
+            locks[index].countAfterDataLoss(vote, on: answer?.0.verb, of: node, round: round, &nodes, &batch)
         case .extend(_, let round):
-            // A reservation for a waiter looks like another holder, and gives way to a reclaim.
-            if vote.lacksKey, case .extend(let milliseconds) = answer?.0.verb,
-                locks[index].mayReclaim(on: node, nodes, at: batch.context)
-            {
-                return locks[index].reclaim(on: node, milliseconds: milliseconds, round: round, &nodes, &batch)
-            }
             batch.report(.vote(lock, node: node, vote))
             locks[index].countRenewal(vote, of: node, round: round, &nodes, &batch)
         case .repair(_, let round): locks[index].countRepair(vote, of: node, round: round, &batch)
@@ -199,8 +196,10 @@ extension Requests {
                 follow(locks[index].distrust(node, quarantine, &nodes, &batch), index, &nodes, &batch)
             }
         case .lostData:
-            guard nodes.isRecovering(node, at: batch.now) else { return }
-            for index in locks.used { locks[index].renew(for: node, at: batch.context) }
+            for index in locks.used {
+                follow(locks[index].handleDataLoss(on: node, &nodes, &batch), index, &nodes, &batch)
+            }
+        case .availabilityChanged: updateInterruptions(nodes, at: batch.context)
         case .listening: waiting.subscribeAll(on: node, &nodes, &batch)
         case .deaf: waiting.forgetSubscriptions(on: node)
         case .subscription(let id?, isConfirmed: false): waiting.forgetSubscriptions(on: node, of: id)
@@ -214,6 +213,22 @@ extension Requests {
                 case .turn, .free: notify(head, by: node, &nodes, &batch)
                 case .stepDown(let ownerID): locks[head].askToStepDown(ownerID, &batch)
                 }
+            }
+        }
+    }
+
+    private mutating func updateInterruptions(_ nodes: borrowing Nodes, at context: borrowing Context) {
+        for index in locks.used where locks[index].isUndecided {
+            let before = locks[index].request.deadline
+            locks[index].updateInterruption(nodes, at: context)
+            let deadline = locks[index].request.deadline
+            switch locks[index].state {
+            case .queued(isOverdue: true) where deadline > before:
+                locks[index].become(.queued(isOverdue: false))
+                waiting.resumeWait(of: index)
+            case .waiting(let until) where deadline < before && !backlog.hasAttempt(index):
+                locks[index].become(.waiting(until: min(until, deadline)))
+            default: break
             }
         }
     }
@@ -299,7 +314,9 @@ extension Requests {
             return
         }
         switch locks[index].state {
-        case .queued: waiting.endWait(of: index)
+        case .queued:
+            if locks[index].interruption.hasOccurred { waiting.forgetOutage(aheadOf: index) }
+            waiting.endWait(of: index)
         case .waiting where backlog.hasAttempt(index): failWithoutCapacity(index, &nodes, &batch)
         case .waiting: tryNow(index, &nodes, &batch)
         default: follow(locks[index].timer(&nodes, &batch), index, &nodes, &batch)

@@ -16,7 +16,7 @@ package enum Vote: Hashable, Sendable {
     case failed(Failure)
 
     /// Whether the node has our key.
-    var isOurs: Bool {
+    package var isOurs: Bool {
         switch self {
         case .granted, .fencingTokenTooLow: true
         case .pending, .heldByAnother, .missing, .notAsked, .failed: false
@@ -25,6 +25,8 @@ package enum Vote: Hashable, Sendable {
 
     /// Whether the node says that it does not have our key.
     var lacksKey: Bool { self == .missing || self == .heldByAnother }
+
+    package var isQuarantined: Bool { if case .failed(.quarantined) = self { true } else { false } }
 
     /// Why a node's vote does not count.
     package enum Failure: Error, Hashable, Sendable {

@@ -53,8 +53,8 @@ package final class BlockingLink: @unchecked Sendable {
         loop.perform {
             self.links.disconnect(0, discardUnsent: true)
             self.links.stopListening(0)
-            self.loop.stop()
             self.links.close()
+            self.loop.stop()
         }
     }
 }

@@ -268,6 +268,7 @@ extension StoredKeys {
         if command.operation == .ask(.clock) { return (.clock(microseconds: reading / 1_000), .nothing) }
         if case .replaceRecord(let text, let expected) = command.operation {
             guard record == expected else { return (.refused(), .nothing) }
+            if let memoryError { return (.error(memoryError), .nothing) }
             record = text
             return (.granted, .nothing)
         }

@@ -4,11 +4,14 @@ internal import RedlockCore
 struct AnswerReader {
     /// What one reply answers.
     struct Expectation {
-        let operation: Command.Operation
+        /// Nil for the read of the ``RecordCheck``.
+        let operation: Command.Operation?
         /// More than one for a ``BatchScript``.
         let count: Int32
 
-        init(_ operation: Command.Operation, count: Int = 1) {
+        var isVerb: Bool { if case .verb = operation { true } else { false } }
+
+        init(_ operation: Command.Operation?, count: Int = 1) {
             self.operation = operation
             self.count = Int32(count)
         }
@@ -23,6 +26,20 @@ struct AnswerReader {
     private var answersBeforeSkip = -1
     /// Whether no ``BatchScript`` has failed. A proxy may refuse a script whose keys are on several of its servers.
     private(set) var takesBatches = true
+    var recordCheck: RecordCheck?
+
+    /// Expects a read of the record, if a command for a lock has none behind it yet. Returns whether to send it.
+    mutating func expectRecordIfNeeded() -> Bool {
+        guard expected.last(where: { $0.isVerb || $0.operation == nil })?.isVerb == true else { return false }
+        expected.append(Expectation(nil))
+        return true
+    }
+
+    /// Adds an answer to the oldest command.
+    private mutating func add(_ answer: Answer, to answers: inout [Answer]) {
+        guard recordCheck != nil else { return answers.append(answer) }
+        recordCheck?.add(answer, needsCheck: expected[oldest].isVerb, to: &answers)
+    }
 
     /// Drops the reply that follows those of all expected commands. False if an earlier one is still to be dropped.
     mutating func skipNextExpected() -> Bool {
@@ -60,21 +77,25 @@ struct AnswerReader {
         case .verb(let verb) where expected[oldest].count > 1:
             readBatch(reply, of: verb, count: Int(expected[oldest].count), into: &answers)
         case .verb(let verb):
-            answers.append(Answer(reply, to: verb))
-        case .note: answers.append(reply == .ok ? .granted : .failed(NodeError(reply)))
+            add(Answer(reply, to: verb), to: &answers)
+        case nil: try recordCheck?.compare(reply, passingTo: &answers)
+        case .note: add(reply == .ok ? .granted : .failed(NodeError(reply)), to: &answers)
         case .requestHandOver:
-            if case .integer(0...) = reply {
-                answers.append(.granted)
-            } else {
-                answers.append(.failed(NodeError(reply)))
-            }
+            let answer: Answer = if case .integer(0...) = reply { .granted } else { .failed(NodeError(reply)) }
+            add(answer, to: &answers)
         case .replaceRecord:
-            answers.append(
-                reply == .integer(1) ? .granted : reply == .integer(0) ? .refused() : .failed(NodeError(reply)))
+            add(
+                reply == .integer(1) ? .granted : reply == .integer(0) ? .refused() : .failed(NodeError(reply)),
+                to: &answers)
         case .ask(let question):
             gathered.append(reply)
             guard gathered.count == question.replies else { return }
-            answers.append(Answer(gathered, to: question))
+            let answer = Answer(gathered, to: question)
+            // The engine itself notices a change that a probe shows, before it counts the answers that follow.
+            if case .identity = answer {
+                try recordCheck?.compare(gathered[NodeFactsReader.recordReply], passingTo: &answers)
+            }
+            add(answer, to: &answers)
             gathered = []
         }
         oldest += 1
@@ -86,11 +107,13 @@ struct AnswerReader {
     private mutating func readBatch(_ reply: Reply, of verb: Verb, count: Int, into answers: inout [Answer]) {
         guard case .list(let results) = reply, results.count == count else {
             takesBatches = false
-            return answers += repeatElement(.failed(.unknownScript, NodeError(reply).text), count: count)
+            for _ in 0..<count { add(.failed(.unknownScript, NodeError(reply).text), to: &answers) }
+            return
         }
         for result in results {
-            answers.append(
-                result == .integer(2) ? .failed(.unknownScript, "the lock has waiters") : Answer(result, to: verb))
+            add(
+                result == .integer(2) ? .failed(.unknownScript, "the lock has waiters") : Answer(result, to: verb),
+                to: &answers)
         }
     }
 }

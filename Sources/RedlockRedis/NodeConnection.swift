@@ -27,6 +27,8 @@ final class NodeConnection {
     private let handler: (LinkEvent) -> Void
     private let onFailedBatch: () -> Void
     private var answerReader = AnswerReader()
+    /// The command that ends a write for the ``RecordCheck``; nil without that check.
+    private let recordRead: [UInt8]?
     /// Whether it is for subscriptions.
     private let isListener: Bool
     private var confirmedChannels = 0
@@ -37,6 +39,7 @@ final class NodeConnection {
 
     init(
         to address: NodeAddress, keys: KeySpace, by connectors: Connectors, identity: ClientIdentity,
+        checksRecord: Bool = false,
         addressOfMember: ((NodeAddress.Endpoint) -> NodeAddress)? = nil, isListener: Bool = false,
         onFailedBatch: @escaping () -> Void = {},
         handler: @escaping (LinkEvent) -> Void
@@ -44,6 +47,7 @@ final class NodeConnection {
         (self.address, self.keys, self.identity, self.isListener) = (address, keys, identity, isListener)
         (self.onFailedBatch, self.handler) = (onFailedBatch, handler)
         formatter = CommandFormatter(label: identity.label, keys: keys)
+        recordRead = checksRecord ? formatter.format(["GET"].words + [keys.record]) : nil
         socket = RedisSocket(to: address, by: connectors)
         if keys.isOnCluster, let addressOfMember {
             redirects = Redirects(from: socket, at: address.endpoint, by: connectors, addressOfMember: addressOfMember)
@@ -103,7 +107,10 @@ final class NodeConnection {
         flush()
     }
 
-    func flush() { socket.flush() }
+    func flush() {
+        if let recordRead, answerReader.expectRecordIfNeeded() { write(recordRead) }
+        socket.flush()
+    }
 
     private func write(_ command: [UInt8], mayFollow: Bool = true) {
         redirects?.expectReply(to: command, mayFollow: mayFollow)
@@ -138,6 +145,9 @@ extension NodeConnection {
         do throws(NodeFactsReader.NotReady) {
             let handshake = try NodeFactsReader.handshake(opening.facts)
             self.opening = nil
+            if recordRead != nil {
+                answerReader.recordCheck = RecordCheck(record: opening.facts[NodeFactsReader.recordReply])
+            }
             handler(.connected(handshake))
         } catch {
             socket.end(error.reason, .notReady)
@@ -196,7 +206,8 @@ extension NodeConnection {
         if !answers.isEmpty { handler(.answers(answers)) }
         answers.empty()
         swap(&answers, &spare)
-        if let failure { socket.end("protocol error: \(failure)", .turnedAway) }
+        guard let failure else { return }
+        socket.end(failure == .recordChanged ? failure.description : "protocol error: \(failure)", .turnedAway)
     }
 
     private func ended(_ reason: String, _ kind: Outage) {

@@ -13,10 +13,12 @@ package enum NodeFactsReader {
 
     /// The commands of a handshake: those of a probe, and those whose answers matter only when a server is first met.
     package static func handshake(recordKey: [UInt8]) -> [[[UInt8]]] {
-        probe(recordKey: recordKey) + ["memory", "stats", "commandstats"].map { ["INFO", $0].words }
+        probe(recordKey: recordKey) + [["INFO", "memory"].words]
     }
 
     package static let probeReplies = 4
+    /// The position of the record among the replies.
+    static let recordReply = 3
 
     /// The server cannot serve yet. Ask it again later.
     package struct NotReady: Error, Hashable {
@@ -46,10 +48,11 @@ package enum NodeFactsReader {
                 throw NotReady(cause: cause, reason: "\(command): \(text)")
             }
             facts.hidden = facts.hidden ?? "\(command): \(text)"
+            if command == "INFO", text.hasPrefix("NOPERM") { facts.missingPermission = "+info" }
         }
         if let wall = Answer([replies[2]], to: .clock).wallClock {
-            if case .text(let text) = replies[3] { (facts.clock, facts.record) = (wall, text) }
-            if case .null = replies[3] { facts.clock = wall }
+            if case .text(let text) = replies[recordReply] { (facts.clock, facts.record) = (wall, text) }
+            if case .null = replies[recordReply] { facts.clock = wall }
         }
         readIdentity(info, into: &facts)
         if let policy = info["maxmemory_policy"], policy != "noeviction", info["maxmemory"] ?? "0" != "0" {
@@ -103,24 +106,21 @@ extension NodeFactsReader {
             $0.hasPrefix("\(process)/") ? $0 : nil
         }
         facts.incarnation = former.map { "\(process)/\($0)" } ?? recorded ?? process
-        let isNeverPromoted = former == nil ? info["master_replid2"] != nil : wasNeverReplica(info)
-        // The start does not explain a missing record if keys were deleted since.
-        let isFlushed =
-            facts.clock != nil && ["flushall", "flushdb", "swapdb"].contains { info["cmdstat_\($0)"] != nil }
-        // Nor does it on a member of a cluster if the slot may have come here since: with another server's record, or without one.
-        let isMoved =
-            info.mode == "cluster"
-            && (facts.record == nil ? info["cmdstat_cluster|setslot"] != nil : facts.ownRecord == nil)
-        if isNeverPromoted, !isFlushed, !isMoved, let seconds = info["uptime_in_seconds"].flatMap({ UInt32($0) }) {
-            facts.uptime = .seconds(Int64(seconds))
-        }
+        facts.followingReplicas = followingReplicas(info)
     }
 
-    /// Since 7.0, a primary that starts from a snapshot has a second replication ID too. Unlike a promoted replica, it has neither
-    /// received data from a primary nor been told to stop following one, by statistics that nobody has reset.
-    private static func wasNeverReplica(_ info: InfoText) -> Bool {
-        info["total_net_repl_input_bytes"] == "0" && info["cmdstat_info"] != nil
-            && ["replicaof", "slaveof", "config|resetstat"].allSatisfy { info["cmdstat_\($0)"] == nil }
+    /// A promotion lowers `connected_slaves` at once, and leaves the backlog. A replica that is cut off stays `online`, but its lag
+    /// passes 1 s. Managed services that hide their replicas show no replication ID either.
+    private static func followingReplicas(_ info: InfoText) -> Int? {
+        guard info["master_replid"] != nil, let count = info["connected_slaves"].flatMap({ UInt8($0) }) else {
+            return nil
+        }
+        guard count > 0 else { return info["repl_backlog_active"] == "0" ? 0 : nil }
+        let allFollow = (0..<count).allSatisfy { index in
+            let fields = info["slave\(index)"]?.split(separator: ",") ?? []
+            return fields.contains("state=online") && fields.contains { ["lag=0", "lag=1"].contains($0) }
+        }
+        return allFollow ? Int(count) : nil
     }
 
     /// An ID that fits into a record: 1 to 128 visible ASCII characters. Those of Redis have 40.

@@ -37,12 +37,12 @@ final class RedisLink {
         switch address.topology {
         case .sentinel(let name, _):
             let onSwitch = purpose == .locks ? switched : nil
-            find(by: SentinelLookup(of: name, at: address, by: known.connectors, onSwitch: onSwitch), keys)
+            find(by: SentinelLookup(of: name, at: address, known: known, onSwitch: onSwitch), keys)
         case .single where !known.isCluster:
             open(at: address, keys)
         case .single, .cluster:
             let keys = keys.onCluster
-            find(by: ClusterLookup(of: keys, at: address, known), keys)
+            find(by: ClusterLookup(of: keys, at: address, known: known), keys)
         }
     }
 
@@ -100,6 +100,13 @@ final class RedisLink {
             known.isCluster = true
             close(discardUnsent: false)
             return open(handler)
+        }
+        if let servers, let required = servers.requiredReplicas, case .success(let facts) = handshake.primary,
+            facts.followingReplicas ?? 0 < required
+        {
+            let reason =
+                "the Sentinel \(servers.informant) reaches fewer than half of the Sentinels, and its primary has lost a replica"
+            return fail(LinkFailure("\(reason); if the others are gone for good, run SENTINEL RESET", .notReady))
         }
         guard connection.keys.isOnCluster, known.partitionCheck != .passed else {
             return handler(.connected(handshake))

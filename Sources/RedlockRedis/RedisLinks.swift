@@ -22,17 +22,21 @@ package final class RedisLinks: NodeLinks {
     private let identity: ClientIdentity
     private let keys: KeySpace
     private let purpose: Purpose
+    private let checksRecord: Bool
     private var outbox: Outbox
     /// The nodes that do not share the bytes of the outbox, because their keys have a hash tag.
     private var clusters = NodeSet()
     /// The nodes with bytes that were written past the outbox.
     private var unflushed = NodeSet()
 
-    /// - Parameter knownServers: One for each node. Several sets of links may share them.
+    /// - Parameters:
+    ///   - knownServers: One for each node. Several sets of links may share them.
+    ///   - checksRecord: Whether answers pass a ``RecordCheck``.
     package init(
         to addresses: [NodeAddress], _ knownServers: [KnownServers], identity: ClientIdentity = .anonymous,
-        keys: KeySpace = KeySpace(), for purpose: Purpose = .locks
+        keys: KeySpace = KeySpace(), for purpose: Purpose = .locks, checksRecord: Bool = false
     ) {
+        self.checksRecord = checksRecord
         (self.identity, self.keys, self.purpose) = (identity, keys, purpose)
         outbox = Outbox(label: identity.label, keys: keys)
         nodes = zip(addresses, knownServers).map { Node(address: $0, known: $1) }
@@ -56,6 +60,7 @@ package final class RedisLinks: NodeLinks {
             if keys.isOnCluster { clusters.insert(node) }
             return NodeConnection(
                 to: signingIn(server, as: node), keys: keys, by: known.connectors, identity: identity,
+                checksRecord: checksRecord,
                 addressOfMember: { [self] endpoint in
                     nodes[node].address.server(
                         endpoint, hostName: known.members.first { $0.endpoint == endpoint }?.hostName)
@@ -97,7 +102,11 @@ package final class RedisLinks: NodeLinks {
     }
 
     package func close() {
-        for node in nodes.indices { (nodes[node].link, nodes[node].listener) = (nil, nil) }
+        for node in nodes.indices {
+            nodes[node].link = nil
+            nodes[node].listener = nil
+            nodes[node].known.close()
+        }
     }
 
     // MARK: Sending

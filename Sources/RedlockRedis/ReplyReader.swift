@@ -33,7 +33,7 @@ protocol ReplySource {
         case anything
     }
 
-    package struct ProtocolError: Error, CustomStringConvertible {
+    package struct ProtocolError: Error, Equatable, CustomStringConvertible {
         package var description: String
     }
 

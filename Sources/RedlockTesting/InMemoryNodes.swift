@@ -33,8 +33,6 @@ public final class InMemoryNodes: Sendable {
         var clockLead: Int64 = 0
         /// Counts the starts of the server.
         var run = 1
-        /// Nanoseconds of the time source.
-        var startedAt: Int64
         var subscribers: [[UInt8]: [WeakLinks]] = [:]
     }
 
@@ -78,8 +76,7 @@ public final class InMemoryNodes: Sendable {
         let time = clock.map { TimeSource.manual($0.time) } ?? .machine
         self.time = time
         self.keepsKeys = keepsKeys
-        let longAgo = time.nanoseconds - 30 * 86_400_000_000_000
-        state = Locked(State(nodes: (0..<count).map { _ in Node(startedAt: longAgo) }))
+        state = Locked(State(nodes: (0..<count).map { _ in Node() }))
     }
 }
 
@@ -392,7 +389,6 @@ extension InMemoryNodes.Node {
     mutating func begin(_ now: InMemoryNodes.Moment, keepsKeys: Bool) {
         run += 1
         (isRunning, hangs) = (true, false)
-        startedAt = now.time
         stored.forgetScripts()
         subscribers = [:]
         if !keepsKeys { forgetAll() }
@@ -406,13 +402,11 @@ extension InMemoryNodes.Node {
 
     func handshake(_ now: InMemoryNodes.Moment, _ index: Int, keepsKeys: Bool) -> Handshake {
         let (name, clock) = ("memory-\(index + 1)", Nanoseconds(now.wall + clockLead))
-        guard !keepsKeys else {
-            return .server(NodeFacts(name: name, durableAs: name, clock: clock, record: stored.record))
-        }
-        return .server(
-            NodeFacts(
-                name: name, incarnation: "\(name).\(run)", uptime: Nanoseconds(now.time - startedAt), clock: clock,
-                record: stored.record))
+        var facts = NodeFacts(
+            name: name, incarnation: keepsKeys ? name : "\(name).\(run)", clock: clock, record: stored.record)
+        // A node that has never been restarted has lost nothing, so a test need not wait for it.
+        facts.isDurable = keepsKeys || run == 1
+        return .server(facts)
     }
 
     /// Executes a command, and returns its answer.

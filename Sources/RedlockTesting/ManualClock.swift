@@ -2,14 +2,14 @@ package import RedlockIO
 
 /// A clock that a test moves by hand, for ``InMemoryNodes`` and every `Redlock` on them.
 ///
-/// A test of a lock that is lost after 10 s takes a moment:
+/// A test of a lock that is lost after 30 s takes a moment:
 ///
 /// ```swift
 /// let clock = ManualClock()
 /// let nodes = InMemoryNodes(5, clock: clock)
 /// let redlock = try Redlock(nodes: nodes)
 /// let lease = try await redlock.acquire("invoice:42", autoRenew: false)
-/// await clock.advance(by: .seconds(9))
+/// await clock.advance(by: .seconds(29))
 /// print(lease.isValid)  // false: the loss was reported a tenth of the TTL ahead
 /// ```
 ///

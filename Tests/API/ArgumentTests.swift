@@ -147,27 +147,18 @@ func absentNodes(_ count: Int) -> [String] {
 
     @Test(
         "A TTL outside its limits is refused",
-        arguments: [Duration.zero, .milliseconds(-5), .milliseconds(9), .milliseconds(300_001), .seconds(Int64.max)])
+        arguments: [Duration.zero, .milliseconds(-5), .milliseconds(9), .seconds(86_401), .seconds(Int64.max)])
     func invalidTTL(ttl: Duration) async throws {
         let error = try await refusal(ttl: ttl)
         #expect(error.code == .invalidArgument)
         #expect(error.resource == "resource")
         #expect(error.message.contains("the ttl is \(ttl)"))
-        #expect(error.message.contains("from \(Duration.milliseconds(10)) to \(Duration.seconds(15))"))
+        #expect(error.message.contains("from 10 ms to 24 hours"))
     }
 
-    @Test("A TTL at its limits is accepted", arguments: [Duration.milliseconds(10), .seconds(15)])
+    @Test("A TTL at its limits is accepted", arguments: [Duration.milliseconds(10), .seconds(86_400)])
     func extremeTTL(ttl: Duration) async throws {
         #expect(isInOrder(try await refusal(ttl: ttl)))
-    }
-
-    @Test("The configured limits of the TTL apply")
-    func ttlLimits() async throws {
-        let limits = Duration.seconds(2) ... .seconds(3)
-        #expect(try await refusal(ttl: .seconds(1)) { $0.ttlLimits = limits }.code == .invalidArgument)
-        #expect(isInOrder(try await refusal(ttl: .seconds(2)) { $0.ttlLimits = limits }))
-        #expect(isInOrder(try await refusal(ttl: .seconds(3)) { $0.ttlLimits = limits }))
-        #expect(try await refusal(ttl: .seconds(4)) { $0.ttlLimits = limits }.code == .invalidArgument)
     }
 
     @Test("An empty resource name is an error")

@@ -72,7 +72,7 @@ struct BlockingTests {
     @Test("cancellation handlers delay neither other losses nor extensions", arguments: [false, true])
     func handlers(isJoined: Bool) async throws {
         let count = 8
-        let redlock = try Redlock(nodes: nodes, configuration: .minute)
+        let redlock = try Redlock(nodes: nodes)
         let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
         var holders: [Task<Void, any Error>] = []
         for number in 0..<count {
@@ -96,7 +96,7 @@ struct BlockingTests {
 
     @Test("a cancellation handler around a wait for another lock delays no extension")
     func handlerAroundWait() async throws {
-        let redlock = try Redlock(nodes: nodes, configuration: .minute)
+        let redlock = try Redlock(nodes: nodes)
         let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
         nodes.occupy("busy", for: .seconds(60))
         let holder = Task {
@@ -125,7 +125,7 @@ struct BlockingTests {
     func handlerAroundCall(isRelease: Bool) async throws {
         // No command times out on this clock.
         let nodes = InMemoryNodes(3, clock: ManualClock())
-        let redlock = try Redlock(nodes: nodes, configuration: .minute)
+        let redlock = try Redlock(nodes: nodes)
         let healthy = try await redlock.acquire("healthy", ttl: .seconds(60), autoRenew: false)
         let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
         for node in nodes { node.hang() }
@@ -153,7 +153,7 @@ struct BlockingTests {
     /// It takes a TTL of real time, because a manual clock waits for the coordinator.
     @Test("while an observer blocks, a lease ends with its validity, and only the coordinator reports a loss")
     func observer() async throws {
-        let redlock = try Redlock(nodes: nodes, configuration: .minute)
+        let redlock = try Redlock(nodes: nodes)
         let first = try await redlock.acquire("first", ttl: .seconds(60), autoRenew: false)
         let lease = try await redlock.acquire("r", ttl: .seconds(2), waitingUpTo: .seconds(30), autoRenew: true)
         let waiter = Task.immediate { await lease.waitForLoss() }

@@ -31,19 +31,13 @@ import Testing
             Case("driftFactor") { $0.driftFactor = 0.501 },
             Case("driftFactor") { $0.driftFactor = .nan },
             Case("driftFactor") { $0.driftFactor = .infinity },
-            Case("ttlLimits.lowerBound") { $0.ttlLimits = .milliseconds(2) ... .seconds(1) },
-            Case("ttlLimits.lowerBound") { $0.ttlLimits = .seconds(-1) ... .seconds(1) },
-            Case("maximumTTL") { $0.ttlLimits = .seconds(1) ... .seconds(86_401) },
+            Case("quarantine") { $0.quarantine = .fixed(.milliseconds(999)) },
+            Case("quarantine") { $0.quarantine = .fixed(.seconds(90_001)) },
             Case("lossMargin") { $0.lossMargin = .nanoseconds(-1) },
             Case("lossMargin") { $0.lossMargin = .seconds(86_401) },
             Case("maximumHold") { $0.maximumHold = .milliseconds(9) },
             Case("maximumHold") { $0.maximumHold = .zero },
             Case("keyPrefix has 1024 bytes") { $0.keyPrefix = String(repeating: "x", count: 1_024) },
-            // The drift must not use up the whole of the shortest TTL.
-            Case("the clock drift") {
-                $0.ttlLimits = .milliseconds(3) ... .seconds(1)
-                $0.driftFactor = 0.5
-            },
         ])
     func invalidValues(value: Case) throws {
         var configuration = Redlock.Configuration()
@@ -65,7 +59,7 @@ import Testing
                 $0.retryDelay = .milliseconds(1)
                 $0.retryJitter = .zero
                 $0.driftFactor = 0
-                $0.ttlLimits = .milliseconds(3) ... .milliseconds(3)
+                $0.quarantine = .fixed(.seconds(1))
                 $0.lossMargin = .zero
                 $0.maximumHold = .milliseconds(10)
             },
@@ -75,7 +69,7 @@ import Testing
                 $0.retryDelay = .seconds(60)
                 $0.retryJitter = .seconds(60)
                 $0.driftFactor = 0.5
-                $0.ttlLimits = .seconds(86_400) ... .seconds(86_400)
+                $0.quarantine = .fixed(.seconds(90_000))
                 $0.lossMargin = .seconds(86_400)
                 $0.maximumHold = .seconds(Int64.max)
                 $0.keyPrefix = String(repeating: "x", count: 1_023)
@@ -116,7 +110,7 @@ import Testing
     func defaults() throws {
         let parameters = try Redlock.Configuration().parameters(nodes: 3)
         #expect(parameters.nodeTimeout == .milliseconds(500))
-        #expect(parameters.silenceTimeout == .seconds(5) && parameters.maximumTTL == .seconds(15))
+        #expect(parameters.silenceTimeout == .seconds(5) && parameters.reconnectWait == .seconds(2))
         #expect(parameters.driftPartsPerMillion == 10_000)
         #expect(parameters.lossMargin == nil)
     }

@@ -10,7 +10,7 @@ struct ConvenienceTests {
 
     @Test("The attempts of leases that were given up count against the limit")
     func attemptsOfOneWait() async throws {
-        var configuration = Redlock.Configuration.minute
+        var configuration = Redlock.Configuration()
         configuration.maximumAttempts = 2
         let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: configuration)
         var wait = redlock.wait(upTo: .seconds(3_000))
@@ -57,7 +57,7 @@ struct ConvenienceTests {
         }
     }
 
-    @Test("the TTL of every lock is 10 s")
+    @Test("the TTL of every lock is 30 s")
     func defaultTTL() async throws {
         try await Redlock.withClient(nodes: nodes) { redlock in
             var times: [Duration?] = []
@@ -76,7 +76,7 @@ struct ConvenienceTests {
                 note(lease)
                 await lease.release()
             }
-            #expect(times == Array(repeating: .seconds(10), count: 7))
+            #expect(times == Array(repeating: .seconds(30), count: 7))
         }
     }
 

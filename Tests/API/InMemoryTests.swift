@@ -45,8 +45,8 @@ struct InMemoryTests {
     @Test("a second instance is refused, waits for the release, and gets the lock")
     func contends() async throws {
         let nodes = InMemoryNodes(3)
-        let one = try Redlock(nodes: nodes, configuration: .minute)
-        let two = try Redlock(nodes: nodes, configuration: .minute)
+        let one = try Redlock(nodes: nodes)
+        let two = try Redlock(nodes: nodes)
         let lease = try await one.acquire("job", ttl: .seconds(60), autoRenew: true)
         #expect(try await two.tryLock("job", ttl: .seconds(10), autoRenew: false) == nil)
         async let second = two.acquire("job", ttl: .seconds(10), waitingUpTo: .seconds(60), autoRenew: false)
@@ -123,25 +123,6 @@ struct InMemoryTests {
         let end = Task.immediate { await lease.release() }
         while nodes.hasKey("a") { await clock.advance(by: .milliseconds(10)) }
         #expect(await end.value)
-        await redlock.shutdown()
-    }
-
-    @Test("nodes that lose their keys over a restart grant nothing for a quarantine, and the holder reclaims")
-    func forgetful() async throws {
-        let (clock, nodes, redlock) = try make(3, keepsKeys: false)
-        let lease = try await redlock.acquire("a", ttl: .seconds(10), autoRenew: false)
-        for node in nodes { node.restart() }
-        await clock.advance(by: .seconds(1))
-        #expect(nodes.hasKey("a"))
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("b", ttl: .seconds(10), autoRenew: false)
-        }
-        #expect(error?.code == .unavailable)
-        #expect(error?.votes.allSatisfy { $0.kind == .quarantined } == true)
-        await clock.advance(by: .seconds(61))
-        let next = try await redlock.acquire("b", ttl: .seconds(10), autoRenew: false)
-        await next.release()
-        await lease.release()
         await redlock.shutdown()
     }
 

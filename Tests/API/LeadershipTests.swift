@@ -64,7 +64,7 @@ struct LeadershipTests {
     func noLeader() async throws {
         let nodes = InMemoryNodes(3)
         let (one, two) = (
-            try Redlock(nodes: nodes, configuration: .minute), try Redlock(nodes: nodes, configuration: .minute)
+            try Redlock(nodes: nodes), try Redlock(nodes: nodes, configuration: Redlock.Configuration())
         )
         let lease = try await one.acquire("r", ttl: .seconds(60), autoRenew: false)
         for process in [one, two] {

@@ -18,7 +18,7 @@ struct LossSignalTests {
             await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("job") { _ in
                     nodes.takeAway("job")
-                    await clock.advance(by: .seconds(4))
+                    await clock.advance(by: .seconds(6))
                     #expect(Task.isCancelled)
                 }
             }

@@ -22,7 +22,7 @@ struct ObserverTests {
         let clock = ManualClock()
         let nodes = InMemoryNodes(3, clock: clock)
         let journal = Journal()
-        var configuration = Redlock.Configuration.minute
+        var configuration = Redlock.Configuration()
         configuration.observe(journal.note)
         let redlock = try Redlock(nodes: nodes, configuration: configuration)
         let first = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
@@ -62,7 +62,7 @@ struct ObserverTests {
     @Test("health counts votes, leases and callers that wait, without a command")
     func health() async throws {
         let nodes = InMemoryNodes(5)
-        let redlock = try Redlock(nodes: nodes, configuration: .minute)
+        let redlock = try Redlock(nodes: nodes)
         let lease = try await redlock.acquire("r", ttl: .seconds(60), autoRenew: false)
         let waiting = Task.immediate {
             try await redlock.acquire("r", ttl: .seconds(60), waitingUpTo: .seconds(600), autoRenew: false)
@@ -85,7 +85,7 @@ struct ObserverTests {
     func healthAfterEarlierCalls() async throws {
         let redlock = Locked<Redlock?>(nil)
         let calls = Locked<(Task<Lease, any Error>, Task<Int, Never>)?>(nil)
-        var configuration = Redlock.Configuration.minute
+        var configuration = Redlock.Configuration()
         // Calls from an observer are handled together, when the observer has returned.
         configuration.observe { event in
             guard event.kind == .acquired, let redlock = redlock.withLock({ $0 }) else { return }

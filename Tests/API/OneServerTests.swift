@@ -22,17 +22,23 @@ struct OneServerTests {
         #expect(lease.loss?.code == .lost)
     }
 
-    @Test("after a restart without its keys, the holder keeps its lock, and new locks wait for 20 s")
+    @Test("after a restart without its keys, the holder keeps its lock, requests wait for 3 s, and jobs for 36 s")
     func restart() async throws {
         let nodes = InMemoryNodes(1, clock: clock, keepsKeys: false)
         let lease = try await Redlock(nodes: nodes).acquire("r", ttl: .seconds(10), autoRenew: true)
-        nodes[0].restart()
         let other = try Redlock(nodes: nodes)
-        await clock.advance(by: .seconds(19))
-        let error = await #expect(throws: RedlockError.self) { try await other.withLock("s") { _ in } }
-        #expect(error?.votes.map(\.kind) == [.quarantined])
-        await clock.advance(by: .seconds(3))
-        #expect(lease.isValid)
         try await other.withLock("s") { _ in }
+        nodes[0].restart()
+        await clock.advance(by: .seconds(1))
+        let request = Task.immediate { try await other.withLock("s") { _ in } }
+        let job = Task.immediate { try await other.once("job", run: ScheduledRun("1")) { _ in true } }
+        await clock.advance(by: .seconds(1))
+        #expect(await other.health.waiting == 2)
+        await clock.advance(by: .seconds(2))
+        try await request.value
+        await clock.advance(by: .seconds(31))
+        #expect(await other.health.waiting == 1)
+        await clock.advance(by: .seconds(2))
+        #expect(try await job.value == true && lease.isValid)
     }
 }

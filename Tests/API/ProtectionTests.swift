@@ -18,7 +18,7 @@ struct ProtectionTests {
         let events = redlock.events()
         #expect(try await redlock.tryLock("r") != nil)
         #expect(await events.first { $0.kind == .dropped }?.resource == "r")
-        await clock.advance(by: .seconds(9))
+        await clock.advance(by: .seconds(29))
         #expect(nodes.isHeld("r"))
         await clock.advance(by: .seconds(2))
         #expect(!nodes.hasKey("r"))
@@ -50,7 +50,7 @@ struct ProtectionTests {
     func lost() async throws {
         let lease = try await redlock.acquire("r")
         nodes.takeAway("r")
-        await clock.advance(by: .seconds(4))
+        await clock.advance(by: .seconds(6))
         #expect(await lease.waitForLoss()?.code == .lost)
         #expect(lease.remaining == .zero && !lease.isValid)
         #expect(await !lease.release())
@@ -62,7 +62,7 @@ struct ProtectionTests {
         for node in nodes { node.stop() }
         await clock.advance(by: .seconds(6))
         #expect(lease.isAtRisk)
-        await clock.advance(by: .seconds(4))
+        await clock.advance(by: .seconds(24))
         #expect(lease.loss != nil && !lease.isAtRisk)
     }
 
@@ -96,12 +96,12 @@ struct ProtectionTests {
         #expect(await lease.release() == isByDefault)
     }
 
-    @Test("an extension cannot outlast the maximum TTL, on which the quarantine relies")
+    @Test("an extension cannot be longer than 24 hours")
     func longExtension() async throws {
         let lease = try await redlock.acquire("r", autoRenew: false)
-        let error = await #expect(throws: RedlockError.self) { try await lease.extend(ttl: .milliseconds(15_001)) }
+        let error = await #expect(throws: RedlockError.self) { try await lease.extend(ttl: .seconds(86_401)) }
         #expect(error?.code == .invalidArgument)
-        try await lease.extend(ttl: .seconds(15))
+        try await lease.extend(ttl: .seconds(86_400))
         #expect(lease.remaining > .seconds(14))
         await lease.release()
     }

@@ -132,7 +132,7 @@ struct ServiceTests {
                 for node in nodes.prefix(2) { node.refuse(with: "OOM") }
                 Task {
                     await nodes.wait { $0.keys(of: "job@1")[2]?.remaining ?? .zero > .seconds(60) }
-                    await clock.advance(by: .seconds(11))
+                    await clock.advance(by: .seconds(31))
                 }
                 return
             }

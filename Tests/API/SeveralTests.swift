@@ -56,7 +56,7 @@ struct SeveralTests {
     @Test("are granted when the last of them is released, by this process or another")
     func waits() async throws {
         let nodes = InMemoryNodes(3)
-        var configuration = Redlock.Configuration.minute
+        var configuration = Redlock.Configuration()
         // So long that only a release can wake the waiter.
         configuration.fallbackDelay = .seconds(3_000)
         configuration.retryDelay = .seconds(60)

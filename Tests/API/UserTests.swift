@@ -26,7 +26,7 @@ struct UnitTests {
     @Test("a first try, as README.md has it")
     func firstTry() async throws {
         try await Redlock.withClient(nodes: InMemoryNodes(5)) { redlock in
-            try await redlock.withLock("invoice:42") { print($0) }  // lease of 'invoice:42', valid for 9897 ms
+            try await redlock.withLock("invoice:42") { print($0) }  // lease of 'invoice:42', valid for 29697 ms
         }
     }
 
@@ -78,7 +78,7 @@ struct UnitTests {
         }
         await nodes.wait { $0.isHeld("invoice:42") }
         for node in nodes.prefix(3) { node.stop() }
-        await clock.advance(by: .seconds(10))
+        await clock.advance(by: .seconds(30))
         let error = await #expect(throws: RedlockError.self) { try await payment.value }
         #expect(error?.code == .lost)
         #expect(await payments.paid.isEmpty)
@@ -92,7 +92,7 @@ struct UnitTests {
         let redlock = try Redlock(nodes: nodes)
         let lease = try await redlock.acquire("job", ttl: .seconds(10), autoRenew: true)
         nodes.takeAway("job")
-        await clock.advance(by: .seconds(4))
+        await clock.advance(by: .seconds(6))
         #expect(lease.loss?.code == .lost)
         await lease.release()
         await redlock.shutdown()
@@ -104,11 +104,12 @@ struct UnitTests {
         let nodes = InMemoryNodes(5, clock: clock)
         let payments = Payments(redlock: try Redlock(nodes: nodes))
         for node in nodes.prefix(3) { node.stop() }
+        // In the first 2 s, a call would wait for the nodes to come back.
+        await clock.advance(by: .seconds(3))
         let error = await #expect(throws: RedlockError.self) { try await payments.pay("42") }
         #expect(error?.code == .unavailable)
         for node in nodes { node.start() }
-        // A node that was restarted may have lost locks: it grants after a quarantine, 20 s by default.
-        await clock.advance(by: .seconds(21))
+        await clock.advance(by: .seconds(2))
         #expect(try await payments.pay("42"))
         await payments.redlock.shutdown()
     }

@@ -18,7 +18,7 @@ private final class Scene: Sendable {
         let (nodes, positions) = (InMemoryNodes(3, clock: clock), positions)
         self.nodes = nodes
         processes = try (0..<count).map { number in
-            var configuration = Redlock.Configuration.minute
+            var configuration = Redlock.Configuration()
             configure(&configuration, number)
             configuration.observe { event in
                 if event.kind == .queued { positions.withLock { $0[number] = event.position } }
@@ -167,7 +167,7 @@ struct WaitQueueTests {
 
     @Test("A worker that asks again gets the permit that it has released")
     func samePermit() async throws {
-        let redlock = try Redlock(nodes: InMemoryNodes(3), configuration: .minute)
+        let redlock = try Redlock(nodes: InMemoryNodes(3))
         var leases: [Lease] = []
         for _ in 0..<3 {
             leases.append(try await redlock.acquire("r", .permit(of: 64), ttl: .seconds(60), autoRenew: false))

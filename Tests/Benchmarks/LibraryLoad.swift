@@ -60,7 +60,6 @@ extension Redlock.Configuration {
     /// measured and not the disk. With a quarantine, they would be quarantined from voting for a minute.
     static var measuring: Redlock.Configuration {
         var configuration = Redlock.Configuration()
-        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
         configuration.quarantine = .off
         return configuration
     }

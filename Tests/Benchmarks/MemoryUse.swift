@@ -14,7 +14,6 @@ struct MemoryUse: Sendable {
 
     func run() async throws -> MemoryFigures {
         var configuration = Redlock.Configuration.measuring
-        configuration.ttlLimits = .milliseconds(10)...Self.ttl
         // No caller must retry during the measurement.
         configuration.retryDelay = .seconds(60)
         configuration.retryJitter = .seconds(60)

@@ -116,17 +116,25 @@ struct DiagnosisTests {
         #expect(Self.diagnose(3) { $1.server["run_id"] = "same" }.verdict == .noQuorum)
     }
 
-    @Test("The votes of a replica and of a quarantined node do not count")
+    @Test("The votes of a replica and of a node that denies INFO do not count")
     func noVotes() {
         let diagnosis = Self.diagnose(5) { index, answers in
             if index == 0 { answers.replication["role"] = "slave" }
             if index == 1 {
-                answers.persistence["aof_enabled"] = "0"
-                answers.server["uptime_in_seconds"] = "0"
+                answers.refusals["+info"] = "NOPERM"
             }
         }
         #expect(diagnosis.voting == 3 && diagnosis.toleratesMore == 0)
         #expect(!diagnosis.votes("node0") && !diagnosis.votes("node1") && diagnosis.votes("node2"))
+    }
+
+    @Test("A node that has lost its data votes only while all others do", arguments: [false, true])
+    func recovering(isOneAway: Bool) {
+        let diagnosis = Self.diagnose(3) { index, answers in
+            if index == 0, isOneAway { answers.replication["role"] = "slave" }
+            if index == 1 { answers.record = "ID 1 first-use 1699999990000" }
+        }
+        #expect(diagnosis.verdict == (isOneAway ? .noQuorum : .fine))
     }
 
     @Test("A host whose failure takes the quorum away gets a note")

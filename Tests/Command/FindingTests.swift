@@ -53,10 +53,9 @@ struct FindingTests {
             $0.refusals["+info"] = "no upstream host"
         },
         Case(.unidentified, .warning, "(INFO: ERR this proxy knows no INFO)") {
-            ($0.refusals["+info"], $0.record) = ("ERR this proxy knows no INFO", "unknown 1 0 15000")
+            ($0.refusals["+info"], $0.record) = ("ERR this proxy knows no INFO", "unknown 1 empty 0")
         },
-        Case(.unidentified, .warning, "run_id") { ($0.server["run_id"], $0.record) = (nil, "unknown 1 0 15000") },
-        Case(.maximumTTLDiffers, .warning, "60 s, not 15 s") { $0.record = "04c8f3 1 0 60000" },
+        Case(.unidentified, .warning, "run_id") { ($0.server["run_id"], $0.record) = (nil, "unknown 1 empty 0") },
         Case(.evicts, .warning, "allkeys-lru, at 100 MB") {
             $0.memory["maxmemory_policy"] = "allkeys-lru"; $0.memory["maxmemory"] = "104857600"
         },
@@ -188,14 +187,12 @@ struct FindingTests {
         #expect(trip == .init(median: .milliseconds(5), longest: .milliseconds(9)))
     }
 
-    @Test("A server that has just started is in quarantine, by the rule that clients follow")
+    @Test("The quarantine of a new server is a note, because requests sit it out")
     func quarantine() throws {
-        var young = healthy { $0.server["uptime_in_seconds"] = "12" }
+        let young = healthy { $0.record = nil }
         let finding = try #require(young.findings().first)
-        #expect(young.codes == [.inQuarantine] && finding.costsVote)
-        #expect(finding.risk.contains("another 10 s") && finding.change.contains("`redlock init`"), "\(finding.risk)")
-        young.record = "04c8f3 1 0 0"
-        #expect(young.codes == [])
+        #expect(young.codes == [.inQuarantine] && !finding.costsVote)
+        #expect(finding.risk.contains("up to 3 s"), "\(finding.risk)")
     }
 
     @Test(
@@ -215,10 +212,10 @@ struct FindingTests {
     @Test("A promoted server waits for its first client, and then for its record")
     func promoted() {
         var promoted = healthy { $0.replication["master_replid2"] = "a0" }
-        #expect(promoted.findings().first?.risk.contains("21 s after the first client") == true)
-        promoted.record = "04c8f3/a0 1 1700000005000 15000"
-        #expect(promoted.findings().first?.risk.contains("another 5 s") == true)
-        promoted.record = "04c8f3/a0 1 1600000000000 15000"
+        #expect(promoted.findings().first?.risk.contains("36 s after the first client") == true)
+        promoted.record = "04c8f3/a0 1 lost-data 1699999969000"
+        #expect(promoted.findings().first?.risk.contains("up to 5 s") == true)
+        promoted.record = "04c8f3/a0 1 lost-data 1600000000000"
         #expect(promoted.codes == [])
     }
 

@@ -103,7 +103,7 @@ import Testing
     @Test("a completion record without time left is not carried over")
     func expiredCompletionRecord() {
         let key = KeyReport(value: .done(OwnerID(number: 1), label: ""))
-        #expect(CarryOver([1], [key], lists: [], maximumTTL: .seconds(1)) == .nothing)
+        #expect(CarryOver([1], [key], lists: [], recovery: .seconds(1)) == .nothing)
     }
 
     @Test("a key without an expiry lasts for ever")

@@ -27,7 +27,8 @@ struct Answers {
     /// The reply to a client without a password, if the URL has one.
     var stranger: Reply? = .error("NOAUTH Authentication required.")
     var hasPassword = true
-    var record: String?
+    /// `ID` stands for the run ID.
+    var record: String? = "ID 1 empty 0"
     /// The answers to GET and PTTL of the key of the named resource.
     var lock: [Reply] = []
     /// Nil for a connection without TLS.
@@ -51,11 +52,13 @@ struct Answers {
         func info(_ fields: [String: String]) -> Reply { reply(Self.text(fields), needs: "+info") }
         let time = reply(.list([.text(String(Self.wall / 1_000_000)), .text("0")]), needs: "+time")
         let record =
-            persistence["loading"] == "1" ? .error("LOADING Redis is loading") : record.map(Reply.text) ?? .null
+            persistence["loading"] == "1"
+            ? .error("LOADING Redis is loading")
+            : record.map { Reply.text($0.replacing("ID", with: server["run_id"] ?? "unknown")) } ?? .null
         var answers = NodeAnswers(
             answeredAt: Instant(nanoseconds: 1_000_001_000_000),
-            facts: [info(server), info(replication), time, record, info(memory), info(stats), info([:])],
-            info: [info(cpu), info(persistence), .list(settings)],
+            facts: [info(server), info(replication), time, record, info(memory)],
+            info: [info(cpu), info(stats), info(persistence), .list(settings)],
             permissions: Permission.all.map { refusals[$0.rule].map { .error($0) } ?? .integer(0) },
             clock: roundTrips.enumerated().map { index, trip in
                 let sentAt = Self.wall + Int64(index) * 1_000_000
@@ -86,7 +89,7 @@ struct Answers {
 
     func report(_ expected: Expectations = Expectations()) -> ServerReport {
         var parameters = Parameters(nodes: 5)
-        (parameters.quarantines, parameters.maximumTTL) = (expected.quarantines, expected.maximumTTL)
+        parameters.quarantines = expected.quarantines
         return ServerReport(made, parameters)
     }
 

@@ -4,20 +4,20 @@ import Testing
 
 /// Nodes that are different names of one server.
 @Suite("Aliases") struct AliasTests {
-    private static let maximumTTL = Nanoseconds.seconds(60)
+    private static let recovery = Nanoseconds.seconds(60)
 
     /// Nodes 0 and 1 are one server, node 2 is another.
     private static func play(nodes: Int = 3, aliases: Bool = true, script: (Script) throws -> Void) rethrows {
         try RedlockCoreTests.play(nodes: nodes, connected: false) {
-            $0.maximumTTL = maximumTTL
+            $0.quarantineTimes.recovery = recovery
         } script: { stage in
             if aliases { for node in 0..<nodes { stage.connected(node, server(node < 2 ? "a" : "\(node)")) } }
             try script(stage)
         }
     }
 
-    private static func server(_ runID: String, up uptime: Nanoseconds = .seconds(5_000)) -> Handshake {
-        .server(NodeFacts(runID, up: uptime))
+    private static func server(_ runID: String) -> Handshake {
+        .server(NodeFacts(runID))
     }
 
     private static func pairs(_ script: Script) -> [[Int]] {
@@ -139,7 +139,7 @@ import Testing
     @Test("after a restart the first name keeps the vote, whichever name is connected first")
     func restart() {
         Self.play { script in
-            let again = Self.server("a2", up: .seconds(1))
+            let again = Self.server("a2")
             script.disconnect(0)
             Self.reconnect(script, 1, again)
             script.acquire()
@@ -154,11 +154,11 @@ import Testing
         }
     }
 
-    @Test("the vote moves to a second name after the first has been away for the maximum TTL")
+    @Test("the vote moves to a second name after the first has been away for the recovery time")
     func firstAway() {
         Self.play { script in
             script.disconnect(0, "no such host")
-            script.advance(by: Self.maximumTTL - Nanoseconds(1))
+            script.advance(by: Self.recovery - Nanoseconds(1))
             script.acquire("early")
             #expect(script.sent(1).isEmpty)
             script.advance(by: Nanoseconds(1))
@@ -173,11 +173,11 @@ import Testing
         }
     }
 
-    @Test("a first name that comes back within the maximum TTL keeps the vote after that time")
+    @Test("a first name that comes back within the recovery time keeps the vote after that time")
     func firstBack() {
         Self.play { script in
             Self.reconnect(script, 0, Self.server("a"))
-            script.advance(by: Self.maximumTTL * 2)
+            script.advance(by: Self.recovery * 2)
             script.acquire()
             #expect(script.asked == [1, 0, 1])
             #expect(Self.pairs(script) == [[1, 0]])
@@ -189,7 +189,7 @@ import Testing
         Self.play(nodes: 5, aliases: false) { script in
             for node in 0..<5 { script.connected(node, Self.server(node < 3 ? "a" : "\(node)")) }
             script.disconnect(0, "no such host")
-            script.advance(by: Self.maximumTTL)
+            script.advance(by: Self.recovery)
             script.acquire()
             #expect(script.sent(1).count == 1)
             #expect(script.sent(2).isEmpty)
@@ -197,13 +197,13 @@ import Testing
         }
     }
 
-    @Test("a second name that now leads to another server votes after the maximum TTL")
+    @Test("a second name that now leads to another server votes after the recovery time")
     func ownServer() {
         Self.play { script in
-            Self.reconnect(script, 1, Self.server("b", up: .seconds(9_000)))
+            Self.reconnect(script, 1, Self.server("b"))
             script.acquire()
             #expect(script.sent(1).isEmpty)
-            script.advance(by: Self.maximumTTL)
+            script.advance(by: Self.recovery)
             script.acquire("later")
             #expect(script.sent(1).count == 1)
         }
@@ -214,29 +214,29 @@ import Testing
         var names = ServerNames()
         var other = ServerNames()
         let now = Instant(nanoseconds: 1_000_000_000)
-        for number in 0...Limits.recentServers { names.met("\(number)", at: now, remembering: Self.maximumTTL) }
-        other.met("0", at: now, remembering: Self.maximumTTL)
+        for number in 0...Limits.recentServers { names.met("\(number)", at: now, remembering: Self.recovery) }
+        other.met("0", at: now, remembering: Self.recovery)
         #expect(names.shared(with: other, at: now) == nil)
-        other.met("1", at: now, remembering: Self.maximumTTL)
-        #expect(names.shared(with: other, at: now) == now + Self.maximumTTL)
-        #expect(names.shared(with: other, at: now + Self.maximumTTL) == nil)
+        other.met("1", at: now, remembering: Self.recovery)
+        #expect(names.shared(with: other, at: now) == now + Self.recovery)
+        #expect(names.shared(with: other, at: now + Self.recovery) == nil)
     }
 
     @Test("two nodes that shared several servers are names of one until the last of these is forgotten")
     func severalShared() {
         var names = ServerNames()
         let start = Instant(nanoseconds: 0)
-        names.met("a", at: start, remembering: Self.maximumTTL)
-        names.met("b", at: start + .seconds(1), remembering: Self.maximumTTL)
-        names.left(at: start + .seconds(2), remembering: Self.maximumTTL)
-        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.maximumTTL)
+        names.met("a", at: start, remembering: Self.recovery)
+        names.met("b", at: start + .seconds(1), remembering: Self.recovery)
+        names.left(at: start + .seconds(2), remembering: Self.recovery)
+        #expect(names.shared(with: names, at: start + .seconds(3)) == start + .seconds(2) + Self.recovery)
     }
 
     @Test("nodes that do not identify their server keep their votes")
     func unknown() {
         Self.play(aliases: false) { script in
             for node in 0..<3 { script.connected(node, .server(NodeFacts())) }
-            script.advance(by: Self.maximumTTL)
+            script.advance(by: Self.recovery)
             script.acquire()
             for node in 0..<3 { #expect(script.sent(node).count == 1) }
         }
@@ -249,7 +249,7 @@ import Testing
             Self.reconnect(script, 0, Self.server("b"))
             script.advance(by: .seconds(10))
             Self.reconnect(script, 1, Self.server("c"))
-            script.advance(by: Self.maximumTTL - .seconds(1))
+            script.advance(by: Self.recovery - .seconds(1))
             #expect(!script.engine.nodes.isUsable(2, at: script.now))
             script.advance(by: .seconds(2))
             #expect(script.engine.nodes.isUsable(2, at: script.now))
@@ -267,13 +267,13 @@ import Testing
         }
     }
 
-    @Test("A name that leads to another server now keeps the vote of the first for the maximum TTL")
-    func remembersForMaximumTTL() {
+    @Test("A name that leads to another server now keeps the vote of the first for the recovery time")
+    func remembersForRecovery() {
         let parameters = Parameters(nodes: 2)
         var batch = Batch(context: Context(now: Instant(nanoseconds: 0), policy: Policy(parameters)))
         var sessions = [NodeSession(), NodeSession()]
         for (node, name) in [(0, "a"), (1, "a"), (0, "b")] { sessions.identify(node, as: name, &batch) }
-        #expect(sessions[1].alias == Alias(first: 0, until: batch.now + Self.maximumTTL))
+        #expect(sessions[1].alias == Alias(first: 0, until: batch.now + .seconds(36)))
     }
 
     @Test("Names that have swapped their servers are aliases until both servers are forgotten")
@@ -281,8 +281,8 @@ import Testing
         let start = Instant(nanoseconds: 0)
         func names(_ first: String, _ second: String, after seconds: Int64) -> ServerNames {
             var names = ServerNames()
-            names.met(first, at: start, remembering: Self.maximumTTL)
-            names.met(second, at: start + .seconds(seconds), remembering: Self.maximumTTL)
+            names.met(first, at: start, remembering: Self.recovery)
+            names.met(second, at: start + .seconds(seconds), remembering: Self.recovery)
             return names
         }
         let (one, other) = (names("a", "b", after: 10), names("b", "a", after: 5))

@@ -227,7 +227,7 @@ struct ClockWatchTests {
             script.advance(by: .seconds(1))
             Self.settle(script)
             // 52 ms, minus the 10 ms that a clock may gain in one second, minus the grain of 2 ms, at 1 %: 4 s. Add the
-            // drift of the maximum TTL, 602 ms.
+            // drift of the recovery time, 602 ms.
             let quarantine = try #require(script.engine.quarantine(of: 0, at: script.now))
             #expect(quarantine.until - script.now > .milliseconds(4_500))
             #expect(quarantine.until - script.now < .milliseconds(4_602))
@@ -392,7 +392,7 @@ struct ClockWatchTests {
                 until = max(until, now + jump.lasting)
             }
         }
-        #expect(until == Instant(nanoseconds: 70_000_000_000))
+        #expect(until == Instant(nanoseconds: 46_000_000_000))
     }
 
     @Test("Small clock jumps add up")
@@ -405,24 +405,24 @@ struct ClockWatchTests {
         }
         #expect(sample(0, .zero) == nil)
         let first = try #require(sample(1, .milliseconds(62)))
-        #expect((5_400...5_602).contains(first.lasting.count / 1_000_000))
+        #expect((5_160...5_362).contains(first.lasting.count / 1_000_000))
         let second = try #require(sample(2, .milliseconds(112)))
-        #expect((9_300...9_602).contains(second.lasting.count / 1_000_000))
+        #expect((9_060...9_362).contains(second.lasting.count / 1_000_000))
     }
 
     @Test(
-        "The quarantine after a jump is never longer than the maximum TTL",
+        "The quarantine after a jump is never longer than the recovery time",
         arguments: [0, 1, 10_000, 500_000] as [Int64])
     func quarantineLength(partsPerMillion: Int64) {
         for gain in [Nanoseconds.milliseconds(3), .seconds(1), .seconds(86_400), Nanoseconds(Int64.max / 4)] {
             let length = Rules.clockQuarantine(
-                gainedAtLeast: gain, atMost: gain, partsPerMillion: partsPerMillion, maximumTTL: .seconds(86_400))
+                gainedAtLeast: gain, atMost: gain, partsPerMillion: partsPerMillion, recovery: .seconds(86_400))
             #expect(length! > .zero && length! <= .seconds(86_400))
         }
         #expect(
             Rules.clockQuarantine(
                 gainedAtLeast: .milliseconds(2), atMost: .seconds(1), partsPerMillion: partsPerMillion,
-                maximumTTL: .seconds(60)) == nil)
+                recovery: .seconds(60)) == nil)
     }
 
     @Test("A second jump during the quarantine prolongs it, and is not reported again")
@@ -434,7 +434,7 @@ struct ClockWatchTests {
                 script.setClock(0, by: .seconds(5))
                 script.advance(by: .seconds(1))
                 Self.settle(script)
-                return try #require(script.engine.nodes.quarantine(of: 0, at: script.now)).until
+                return try #require(script.engine.quarantine(of: 0, at: script.now)).until
             }
             #expect(ends[1] > ends[0])
             #expect(script.reports.count { if case .quarantined = $0 { true } else { false } } == 1)
@@ -466,7 +466,8 @@ struct ClockWatchTests {
         #expect(Rules.clockGain(partsPerMillion: drift) == gain)
     }
 
-    @Test("A jump is forgotten after the maximum TTL, and the same sample can show the next", arguments: [false, true])
+    @Test(
+        "A jump is forgotten after the recovery time, and the same sample can show the next", arguments: [false, true])
     func oldJump(jumpsAgain: Bool) {
         var watch = ClockWatch()
         let policy = Policy(Parameters(nodes: 1))
@@ -476,8 +477,8 @@ struct ClockWatchTests {
             return watch.detectJump(wall: wall, sentAt: now, at: Context(now: now, policy: policy)) != nil
         }
         #expect(!isJump(at: 0, ahead: 0))
-        #expect([1, 60].allSatisfy { isJump(at: $0, ahead: 3_600) })
-        #expect(isJump(at: 61, ahead: jumpsAgain ? 7_200 : 3_600) == jumpsAgain)
+        #expect([1, 36].allSatisfy { isJump(at: $0, ahead: 3_600) })
+        #expect(isJump(at: 37, ahead: jumpsAgain ? 7_200 : 3_600) == jumpsAgain)
     }
 
     @Test("A slow answer is no sign of a jump, and a jump quarantines the node from when it is seen")

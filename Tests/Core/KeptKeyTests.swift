@@ -218,14 +218,14 @@ import Testing
             ("121.2", "complete"), ("1....", "nothing"),
             ("ff-..", "nothing"), ("--...", "unknown"),
         ] {
-            let found = CarryOver([1], keys(letters), lists: [NodeSet(first: 4), NodeSet(4)], maximumTTL: .seconds(60))
+            let found = CarryOver([1], keys(letters), lists: [NodeSet(first: 4), NodeSet(4)], recovery: .seconds(60))
             #expect("\(found)".hasPrefix(state), "\(letters)")
         }
         #expect(LockReport(keys("11..")).state == .held)
         let endless = KeyReport(value: keys("l")[0]?.value, remaining: .forever)
-        #expect(CarryOver([1], [endless], lists: [], maximumTTL: .seconds(60)) == .nothing)
+        #expect(CarryOver([1], [endless], lists: [], recovery: .seconds(60)) == .nothing)
         let lease = KeyReport(value: endless.value, remaining: .seconds(60))
-        #expect(CarryOver([1], [lease], lists: [], maximumTTL: .seconds(60)) == .nothing)
+        #expect(CarryOver([1], [lease], lists: [], recovery: .seconds(60)) == .nothing)
     }
 
     @Test("A reservation on one node does not reserve a lock")

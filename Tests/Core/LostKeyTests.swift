@@ -147,7 +147,7 @@ struct LostKeyTests {
         }
     }
 
-    @Test("If another node still has the key, the node that lost it is quarantined for the maximum TTL")
+    @Test("If another node still has the key, the node that lost it is quarantined for the recovery time")
     func inQuarantine() throws {
         try Self.play { script in
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
@@ -294,7 +294,7 @@ struct LostKeyTests {
             let lock = Self.hold(script, [0, 1, 2, 3, 4])
             script.disconnect(0)
             script.advance(by: .milliseconds(50))
-            let facts = NodeFacts("another", up: .seconds(5_000))
+            let facts = NodeFacts("another", mayHaveLostData: true)
             script.connected(0, .server(facts))
             Self.strobe(script, 0)
             script.extend(lock)
@@ -428,7 +428,7 @@ struct LostKeyTests {
             script.reply(0, .tooLow(9_000))
             script.disconnect(0)
             while script.connection(0) == nil { script.advance(to: script.nextDeadline) }
-            script.connected(0, .server(NodeFacts("new", up: .zero)))
+            script.connected(0, .server(NodeFacts("new", mayHaveLostData: true)))
             script.reply(1, .tooLow(9_000))
             Self.reply(script, 0, .missing)
             #expect(script.inQuarantine == [])
@@ -443,7 +443,7 @@ struct LostKeyTests {
             Self.serve(script, tenths: 1)
             script.disconnect(0)
             script.advance(by: .milliseconds(50))
-            script.connected(0, .server(NodeFacts("another", up: .zero)))
+            script.connected(0, .server(NodeFacts("another", mayHaveLostData: true)))
             Self.strobe(script, 0)
             script.extend(lock)
             Self.serve(script, tenths: 1)

@@ -30,8 +30,6 @@ import Testing
             script.advance(by: .milliseconds(700) - Nanoseconds(1))
             #expect(script.connection(0) == first)
             script.advance(by: Nanoseconds(1))
-            #expect(script.connection(0) == nil)
-            script.advance(by: .milliseconds(10))
             #expect(script.dials(0) == 2)
             #expect(script.connection(0) != first)
         }
@@ -346,7 +344,7 @@ import Testing
 
     private func fail(_ script: Script, _ reason: String, kind: Outage = .unreachable) {
         script.disconnect(0, reason, kind: kind)
-        script.advance(by: .seconds(1))
+        script.advance(to: script.nextDeadline)
     }
 
     @Test("A node that stays away is reported once")

@@ -103,7 +103,7 @@ import Testing
             for node in 0..<2 { script.disconnect(node) }
             while loss(script) == nil { script.advance(to: script.nextDeadline) }
             #expect(loss(script)?.pause == nil)
-            #expect(loss(script)?.votes.contains { if case .failed(.unreachable) = $0 { true } else { false } } == true)
+            #expect(loss(script)?.votes.contains { if case .failed = $0 { true } else { false } } == true)
         }
     }
 

@@ -5,87 +5,135 @@ import Testing
 
 /// When a node that may have lost locks grants again, and how its record lets clients agree on that.
 struct QuarantineTests {
-    /// The maximum TTL of 15 s, 5 s for a confirmation, and the drift of both.
-    static let length = Nanoseconds.milliseconds(20_202)
+    /// The quarantine of a request.
+    static let length = Nanoseconds.seconds(3)
 
     /// Plays a script to a client that has not been identified yet.
     static func play(nodes: Int = 1, _ change: (inout Parameters) -> Void = { _ in }, script: (Script) throws -> Void)
         rethrows
     {
         try RedlockCoreTests.play(nodes: nodes, connected: false) {
-            ($0.quarantines, $0.maximumTTL) = (true, .seconds(15))
+            $0.quarantines = true
+            $0.quarantineTimes = .standard
             change(&$0)
         } script: {
             try script($0)
         }
     }
 
-    /// How long a new process has to wait, this long after `server` was last seen by another. Updates the server's record.
+    /// For how many seconds a new process has to wait, if it starts at this second. Updates the server's record.
     private func wait(
-        at server: inout Script.Server, after time: Nanoseconds = .zero, maximumTTL: Nanoseconds = .seconds(15)
-    )
-        -> Nanoseconds
-    {
+        at server: inout Script.Server, second: Int64 = 0, for workload: Workload = .request,
+        times: QuarantineTimes = .standard
+    ) -> Int64 {
         var left = Nanoseconds.zero
-        Self.play({ $0.maximumTTL = maximumTTL }) { script in
-            script.pause(for: time)
+        Self.play({ $0.quarantineTimes = times }) { script in
+            script.pause(for: .seconds(second))
             script[server: 0] = server
             script.run()
-            (left, server) = (script.quarantineLeft, script[server: 0])
+            left = script.quarantineLeft(for: workload)
+            server = script[server: 0]
         }
-        return left
+        return left.secondsRoundedUp
     }
 
-    private static let start = Instant(nanoseconds: 1_000_000_000)
+    // MARK: How long it lasts
 
-    // MARK: From when it counts
-
-    @Test("A server that has run for longer than a quarantine grants at once, and gets a record")
-    func oldServer() throws {
-        var server = Script.Server(name: "a")
-        #expect(wait(at: &server) == .zero)
-        let record = try #require(server.record.flatMap { NodeRecord($0) })
-        #expect(
-            record.incarnation == "a" && record.grantsFrom < .seconds(1_700_000_000)
-                && record.maximumTTL == .seconds(15))
+    @Test(
+        "Its length depends on who asks and on what the server shows, and later processes share it",
+        arguments: [
+            (Script.Server(name: "new"), 3, 3), (Script.Server(name: nil), 3, 3),
+            (Script.Server(name: "restarted", record: "a 1 empty 0"), 3, 36),
+            (Script.Server(name: "a", isPromoted: true, record: "a 1 empty 0"), 3, 36),
+            (Script.Server(name: "a", record: "restored"), 36, 36),
+            (Script.Server(name: "a", record: "a 1 empty 0"), 0, 0),
+        ] as [(Script.Server, Int64, Int64)])
+    func lengths(server: Script.Server, request: Int64, job: Int64) {
+        var server = server
+        for second: Int64 in [0, 2, 35, 36] {
+            #expect(wait(at: &server, second: second) == max(request - second, 0))
+            #expect(wait(at: &server, second: second, for: .job) == max(job - second, 0))
+        }
     }
 
-    @Test("It counts from the start of a server, on the safe side of whole seconds and of the drift")
-    func startedServer() {
-        var server = Script.Server(name: "a", startedAt: Self.start - .seconds(11))
-        #expect(wait(at: &server) == Self.length - .milliseconds(9_898))
+    @Test("A fixed quarantine applies to new servers too, and does not lengthen that of another client")
+    func fixed() {
+        var server = Script.Server(name: "new")
+        #expect(wait(at: &server, times: QuarantineTimes(all: .seconds(1_800))) == 1_800)
+        #expect(wait(at: &server, second: 1, for: .job) == 2)
+    }
+
+    @Test("A record from the future, as after a clock that was set back, costs one quarantine")
+    func futureRecord() {
+        var server = Script.Server(name: "a", record: "a 1 first-use 9000000000000")
+        #expect([0, 3].map { wait(at: &server, second: $0) } == [3, 0])
     }
 
     @Test(
-        "It counts from the first client that notices, and later processes share it",
-        arguments: [
-            Script.Server(name: "promoted", startedAt: nil),
-            Script.Server(name: "promoted", startedAt: nil, record: "a 1 0 15000"),
-            Script.Server(name: nil), Script.Server(name: "a", record: "restored"),
-        ])
-    func firstClient(server: Script.Server) {
-        var server = server
-        let waits = [0, 8, 21].map { wait(at: &server, after: .seconds($0)) }
-        #expect(waits == [Self.length, Self.length - .seconds(8), .zero])
+        "A job whose client knew the server waits for 36 s, also if a new process has taken it for new",
+        arguments: [false, true])
+    func knownServer(isRecorded: Bool) {
+        Self.play { script in
+            script.run(for: .seconds(1))
+            script.replace(0, by: Script.Server(name: "b", record: isRecorded ? "b 2 first-use 1700000002000" : nil))
+            let job = script.acquire(workload: .job)
+            script.run(for: .seconds(35))
+            #expect(script.isGranted() && !script.wasGranted(job))
+            script.run(for: .seconds(1))
+            #expect(script.wasGranted(job))
+        }
     }
 
-    @Test("A new server that was declared empty grants at once")
-    func declaredEmpty() {
-        var server = Script.Server(name: "a", startedAt: Self.start, record: "a 1 0 0")
-        #expect(wait(at: &server) == .zero)
-        #expect(server.record == "a 1 0 15000")
+    @Test("For 36 s, the grant of a node that has lost data counts only if all nodes grant")
+    func unanimous() {
+        Self.play(nodes: 3) { script in
+            script.run()
+            script.replace(0)
+            script.replace(1)
+            script.run(for: .seconds(3))
+            #expect(script.isGranted())
+            script[server: 2].isReplica = true
+            script.run(for: .seconds(20))
+            let lock = script.acquire()
+            script.run()
+            #expect(script.refusal(of: lock)?.votes.map(\.isQuarantined) == [true, true, false])
+            #expect(!script.engine.health(at: script.now).hasQuorum)
+            script.run(for: .seconds(13))
+            #expect(script.isGranted())
+        }
     }
 
-    @Test("A record that ends too late, as after a clock that was set back, costs one quarantine")
-    func distantEnd() {
-        var server = Script.Server(name: "a", record: "a 1 9000000000000 15000")
-        #expect([0, 21].map { wait(at: &server, after: .seconds($0)) } == [Self.length, .zero])
+    @Test("No attempt outlasts the quarantine", arguments: [(2_967, true), (2_968, false)] as [(Int64, Bool)])
+    func slowAttempt(milliseconds: Int64, isGranted: Bool) {
+        Self.play { script in
+            script.run()
+            let lock = script.acquire()
+            script.pause(for: .milliseconds(milliseconds))
+            script.serve(0)
+            #expect(script.wasGranted(lock) == isGranted)
+        }
+    }
+
+    @Test("A grant is taken back if its node loses its data before the attempt is won")
+    func lostGrant() {
+        Self.play(nodes: 3) { script in
+            script.run()
+            let lock = script.acquire()
+            script.serve(0)
+            script.disconnect(0)
+            script[server: 0] = Script.Server(name: "next")
+            script.advance(by: .milliseconds(10))
+            script.connected(0)
+            script.serve(1)
+            script.serve(2)
+            #expect(script.machine(of: lock).hold.keys(on: 0) == nil)
+        }
     }
 
     @Test("The node grants at the end of the quarantine, and not before; both are reported")
     func end() {
         Self.play { script in
-            script[server: 0].startedAt = script.now
+            script[server: 0].record = nil
             script.run(for: Self.length - Nanoseconds(1))
             #expect(!script.isGranted() && !script.operations(0).contains(.verb(.acquire(milliseconds: 10_000))))
             script.run(for: Nanoseconds(1))
@@ -121,27 +169,22 @@ struct QuarantineTests {
                 script.advance(by: Self.length)
                 script.disconnect(0)
             }
-            #expect(script.unverified == ["INFO: NOPERM"])
+            #expect(script.unverified == ["restarts and failovers may go unnoticed (INFO: NOPERM)"])
         }
     }
 
-    @Test(
-        "An uptime or a record is not believed if the client has used another server since",
-        arguments: [Script.Server(name: "b"), Script.Server(name: "b", record: "b 1 0 15000")])
-    func otherServer(server: Script.Server) {
+    @Test("An old record is not believed if the client has used another server since")
+    func otherServer() {
         Self.play { script in
             script.run(for: .seconds(30))
-            script.replace(0, by: server)
+            script.replace(0, by: Script.Server(name: "b", record: "b 1 empty 0"))
             #expect(script.quarantineLeft == Self.length)
-            let end = script.now + Self.length
-            var shared = script[server: 0]
-            #expect(wait(at: &shared, after: script.now - Self.start) >= end - script.now, "new processes learn of it")
         }
     }
 
     @Test(
         "A change on an open connection is noticed before the vote that follows it",
-        arguments: [{ $0.record = nil }, { $0.startedAt = nil }] as [@Sendable (inout Script.Server) -> Void])
+        arguments: [{ $0.record = nil }, { $0.isPromoted = true }] as [@Sendable (inout Script.Server) -> Void])
     func openConnection(change: @Sendable (inout Script.Server) -> Void) {
         Self.play { script in
             script.run(for: .seconds(1))
@@ -154,30 +197,32 @@ struct QuarantineTests {
     @Test("Of two clients that write a record at once, the loser takes that of the winner")
     func race() {
         Self.play { script in
-            script[server: 0].startedAt = nil
+            script[server: 0].isPromoted = true
             script.connected(0)
-            let theirs = "node-0/promoted 7 1700000022000 15000"
-            script[server: 0] = Script.Server(name: "node-0", startedAt: nil, record: theirs)
+            let theirs = "node-0/promoted 7 restored 1700000001000"
+            script[server: 0].record = theirs
             script.serve(0)
-            #expect(script[server: 0].record == theirs)
+            #expect(script[server: 0].record == theirs && script.quarantineLeft == .seconds(36))
         }
     }
 
     @Test("A client keeps its own quarantine if the node refuses the record, and says so")
     func recordDenied() {
         Self.play { script in
-            script[server: 0].startedAt = nil
+            script[server: 0].isPromoted = true
             script.connected(0)
             script.reply(0, .failed(.denied, "NOPERM"))
             script.serve(0)
-            #expect(script.quarantineLeft == Self.length && script.unverified == ["its record: NOPERM"])
+            #expect(
+                script.quarantineLeft == Self.length
+                    && script.unverified == ["cannot store the key redlock:node (NOPERM)"])
         }
     }
 
     @Test("A server is probed before a command, at most once a second, and every second while a lease is held")
     func probeRate() {
         Self.play { script in
-            script[server: 0] = Script.Server(name: "a", record: "a 1 0 15000")
+            script[server: 0] = Script.Server(name: "a", record: "a 1 empty 0")
             func probes() -> Int { script.operations(0).count { $0 == .ask(.identity) } }
             script.run(for: .seconds(30))
             #expect(probes() == 0)
@@ -217,22 +262,12 @@ struct QuarantineTests {
 
     // MARK: Settings
 
-    @Test("The largest maximum TTL of all clients sets the length, also after a failover")
-    func largestMaximumTTL() {
-        var server = Script.Server(name: "a")
-        for ttl: Int64 in [2, 15, 2] { _ = wait(at: &server, maximumTTL: .seconds(ttl)) }
-        (server.name, server.startedAt) = ("b", nil)
-        #expect(wait(at: &server, maximumTTL: .seconds(2)) == Self.length)
-    }
-
-    @Test("A larger maximum TTL and an eviction policy are reported once each")
+    @Test("An eviction policy is reported once")
     func warnings() {
         Self.play { script in
-            script[server: 0] = Script.Server(name: "a", record: "a 1 0 60000", evictionPolicy: "volatile-lru")
+            script[server: 0].evictionPolicy = "volatile-lru"
             script.acquire()
             script.run(for: .seconds(5))
-            #expect(
-                script.reports.count { if case .largerMaximumTTL(0, .seconds(60)) = $0 { true } else { false } } == 1)
             #expect(script.reports.count { if case .evicts(0, "volatile-lru") = $0 { true } else { false } } == 1)
         }
     }
@@ -240,7 +275,7 @@ struct QuarantineTests {
     @Test("With the quarantine off, a node is sent nothing but locks, and grants at once")
     func off() {
         Self.play({ $0.quarantines = false }) { script in
-            script[server: 0].startedAt = script.now
+            script[server: 0].record = nil
             script.run(for: .seconds(5))
             #expect(script.isGranted() && script.sent(0).count == 2)
         }
@@ -248,7 +283,7 @@ struct QuarantineTests {
 
     @Test(
         "A record is read only if it is whole",
-        arguments: ["", "a 1 0", "a x 0 0", "a 1 0 0 0", "a 1 0 99999999999999"])
+        arguments: ["", "a 1 empty", "a x empty 0", "a 1 empty 0 0", "a 1 other 0", "a 1 empty soon"])
     func badRecord(text: String) { #expect(NodeRecord(text) == nil) }
 }
 
@@ -260,16 +295,21 @@ extension Script {
     var unverified: [String] { reports.compactMap { if case .unverified(_, let why) = $0 { why } else { nil } } }
 
     /// How long node 0 stays in quarantine.
-    var quarantineLeft: Nanoseconds { engine.quarantine(of: 0, at: now).map { $0.until - now } ?? .zero }
+    var quarantineLeft: Nanoseconds { quarantineLeft(for: .request) }
+
+    func quarantineLeft(for workload: Workload) -> Nanoseconds {
+        engine.quarantine(of: 0, for: workload, at: now).map { $0.until - now } ?? .zero
+    }
+
+    func wasGranted(_ lock: LockID) -> Bool { told.contains { if case .granted(lock, _) = $0 { true } else { false } } }
 
     /// Whether a lock of another name is granted now. It is released again.
     func isGranted() -> Bool {
         let lock = acquire("another")
         run()
-        guard told.contains(where: { if case .granted(lock, _) = $0 { true } else { false } }) else { return false }
-        release(lock)
+        if wasGranted(lock) { release(lock) } else { cancel(lock) }
         run()
-        return true
+        return wasGranted(lock)
     }
 
     /// Ends the node's connection, and lets the next one reach a server without keys; by default one that has just started.
@@ -277,7 +317,7 @@ extension Script {
         disconnect(node)
         expireKeys(on: node)
         while connection(node) == nil { advance(to: nextDeadline) }
-        self[server: node] = server ?? Server(name: "\(node).\(dials(node))", startedAt: now)
+        self[server: node] = server ?? Server(name: "\(node).\(dials(node))")
         run()
     }
 }

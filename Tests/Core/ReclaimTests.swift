@@ -6,9 +6,12 @@ import Testing
 /// How a holder keeps its lock on nodes that have lost data, and how it leaves a deposed primary.
 struct ReclaimTests {
     /// Plays a script to the holder of a lease of 10 s that renews itself.
-    private func play(nodes: Int = 1, script: (Script, LockID) throws -> Void) rethrows {
+    private func play(
+        nodes: Int = 1, replicas: Int? = nil, for workload: Workload = .request, script: (Script, LockID) throws -> Void
+    ) rethrows {
         try QuarantineTests.play(nodes: nodes, { $0.confirmed = NodeSet(first: nodes) }) { stage in
-            let lock = stage.acquire(autoRenew: true)
+            stage[server: 0].followingReplicas = replicas
+            let lock = stage.acquire(autoRenew: true, workload: workload)
             stage.run(for: .seconds(1))
             try script(stage, lock)
         }
@@ -24,7 +27,7 @@ struct ReclaimTests {
                     script.replace(node)
                     #expect(script.hasKey(node))
                 }
-                script.run(for: .seconds(12))
+                script.run(for: .seconds(2))
                 #expect(!script.isGranted(), "new locks wait")
             }
             #expect(!script.hasLoss)
@@ -56,16 +59,18 @@ struct ReclaimTests {
         }
     }
 
-    @Test("A node that never confirmed the key gets none in its quarantine")
+    @Test("A node that never confirmed the key gets none in its quarantine, and is repaired after it")
     func neverHadIt() {
         QuarantineTests.play(nodes: 3) { script in
             script.run()
-            script.acquire(autoRenew: true)
+            script.acquire(ttl: .seconds(3_600), autoRenew: true)
             script.refuse(2)
             script.run()
             script.replace(2)
-            script.run(for: .seconds(15))
-            #expect(!script.hasKey(2) && !script.hasLoss)
+            script.run(for: .milliseconds(2_999))
+            #expect(!script.hasKey(2))
+            script.run(for: .seconds(3))
+            #expect(script.hasKey(2) && !script.hasLoss)
         }
     }
 
@@ -91,14 +96,146 @@ struct ReclaimTests {
         }
     }
 
+    @Test(
+        "A holder that comes after a request like its own can have been granted is told of a loss",
+        arguments: [(Workload.request, "lost-data", true), (.job, "first-use", true), (.job, "lost-data", false)])
+    func late(workload: Workload, cause: String, isLost: Bool) {
+        play(for: workload) { script, _ in
+            script.pause(for: .seconds(3))
+            script.replace(0, by: Script.Server(name: "b", record: "b 2 \(cause) 1700000002000"))
+            #expect(script.hasLoss == isLost && script.hasKey(0) == !isLost)
+        }
+    }
+
+    @Test("A late holder keeps its lock only with a quorum of other nodes", arguments: [false, true])
+    func lateOnOneNode(hasQuorum: Bool) {
+        play(nodes: 3) { script, _ in
+            script[server: 2].isReplica = !hasQuorum
+            if !hasQuorum { script.replace(2, by: Script.Server(name: "c", record: "c 2 empty 0")) }
+            script.replace(0, by: Script.Server(name: "b", record: "b 2 empty 0"))
+            #expect(script.hasLoss == !hasQuorum)
+            script.run(for: .seconds(5))
+            #expect(script.hasKey(0) == hasQuorum)
+        }
+    }
+
+    @Test("A reclaim does not count if its answer comes after the quarantine")
+    func lateAnswer() {
+        play { script, _ in
+            script.expireKeys(on: 0)
+            script[server: 0].record = nil
+            script.advance(by: .seconds(1))
+            while let command = script.unanswered(0).first, !command.setsKey {
+                script.reply(0, script.execute(command, on: 0))
+            }
+            script.pause(for: .seconds(3))
+            script.serve(0)
+            #expect(script.hasLoss)
+        }
+    }
+
+    @Test("The key of the previous holder may be in the way until the short quarantine ends", arguments: [false, true])
+    func previousKey(isReleased: Bool) {
+        play(for: .job) { script, _ in
+            script.expireKeys(on: 0)
+            let acquire = Verb.acquire(milliseconds: isReleased ? 2_500 : 30_000)
+            _ = script.execute(Command(.verb(acquire), key: Array("resource".utf8), ownerID: OwnerID(number: 7)), on: 0)
+            script[server: 0] = Script.Server(name: "replica")
+            script.disconnect(0)
+            script.run(for: .milliseconds(2_800))
+            #expect(script.hasKey(0) && !script.hasLoss)
+            script.run(for: .milliseconds(500))
+            #expect(script.hasLoss == !isReleased)
+        }
+    }
+
+    @Test("A replica may have another clock than its primary")
+    func otherClock() {
+        QuarantineTests.play({ $0.watchesClocks = true }) { script in
+            script.acquire(autoRenew: true)
+            script.run(for: .seconds(2))
+            script.setClock(0, by: .seconds(5))
+            script.replace(0)
+            script.run(for: .seconds(20))
+            #expect(!script.hasLoss)
+        }
+    }
+
+    @Test("A holder with the default TTL survives an outage of 20 s that begins just before a renewal")
+    func outage() {
+        QuarantineTests.play { script in
+            script.acquire(ttl: .seconds(30), autoRenew: true)
+            script.run(for: .milliseconds(9_999))
+            script[server: 0].isReplica = true
+            script.disconnect(0)
+            script.run(for: .seconds(20))
+            script.expireKeys(on: 0)
+            script[server: 0] = Script.Server(name: "replica")
+            script.run(for: .seconds(10))
+            #expect(script.hasKey(0) && !script.hasLoss)
+        }
+    }
+
     // MARK: Confirmation
 
-    @Test("A holder dials at half of a confirmation's lifetime; an idle client does not dial")
+    /// Lets time pass while the open connection works, and new ones are refused. Returns the number of dials.
+    private func refuseDials(_ script: Script, for time: Nanoseconds) -> Int {
+        let end = script.now + time
+        var dials = 0
+        while script.now < end {
+            script.advance(to: min(script.nextDeadline, end))
+            script.serve(0)
+            guard script.isConfirming(0) else { continue }
+            script.refuseConfirmation(0)
+            dials += 1
+        }
+        return dials
+    }
+
+    @Test("While all replicas follow, dials are rare, and their failure costs nothing", arguments: [0, 2])
+    func evidence(replicas: Int) {
+        play(replicas: replicas) { script, lock in
+            #expect(refuseDials(script, for: .seconds(60)) == 3 && !script.hasLoss)
+            script.release(lock)
+            script.run(for: .seconds(60))
+            let next = script.acquire()
+            script.serve(0)
+            #expect(!script.wasGranted(next), "after an idle time, the dial comes first")
+            script.refuseConfirmation(0)
+            script.run(for: .milliseconds(1))
+            #expect(script.wasGranted(next) && script.dials(0) == 1)
+        }
+    }
+
+    @Test("A replica that has left is missed for an hour, although another one still follows")
+    func missingReplica() {
+        play(replicas: 2) { script, _ in
+            script[server: 0].followingReplicas = 1
+            script.run(for: Limits.missingReplicaMemory - .seconds(10))
+            #expect(refuseDials(script, for: .milliseconds(1_500)) > 0)
+            script.run(for: .seconds(10))
+            #expect(refuseDials(script, for: .seconds(10)) == 0)
+        }
+    }
+
+    @Test("A holder dials when its server hangs, and at once again when a dial times out")
+    func hangs() {
+        play(replicas: 1) { script, _ in
+            script.advance(by: .milliseconds(1_100))
+            #expect(script.isConfirming(0))
+            for _ in 1...200 {
+                script.advance(by: .milliseconds(73))
+                #expect(script.connection(0) != nil || script.dials(0) == 1)
+            }
+        }
+    }
+
+    @Test("Without evidence, a holder dials at half of the short quarantine; an idle client does not dial")
     func interval() {
         play { script, lock in
             let start = script.now - .seconds(1)
-            script.run(for: .milliseconds(1_499))
-            script.advance(to: start + .milliseconds(2_500))
+            script.run(for: .milliseconds(499))
+            script.advance(to: start + .milliseconds(1_500))
             #expect(script.isConfirming(0))
             script.release(lock)
             script.run()
@@ -130,10 +267,11 @@ struct ReclaimTests {
             }
             let old = script[server: 0].record
             script.expireKeys(on: 0)
-            script[server: 0] = Script.Server(name: "replica", startedAt: nil, record: old)
+            script[server: 0] = Script.Server(name: "replica", isPromoted: true, record: old)
             script.answerConfirmation(0)
             #expect(
-                script.operations(0).last == .replaceRecord("deposed", insteadOf: old) && script.connection(0) == nil)
+                script.operations(0).last == .replaceRecord(NodeRecord.deposed.description, insteadOf: old)
+                    && script.connection(0) == nil)
             script.run(for: .seconds(1))
             #expect(script.hasKey(0) && script.dials(0) == 2 && !script.hasLoss)
         }

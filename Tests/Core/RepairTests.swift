@@ -95,7 +95,7 @@ import Testing
             }
             let repairs = repairs(script, 4)
             #expect((5...Limits.repairsPerRound).contains(repairs.count))
-            for (one, next) in zip(repairs, repairs.dropFirst()) { #expect(one - next >= 2_500) }
+            for (one, next) in zip(repairs, repairs.dropFirst()) { #expect(one - next >= 750) }
         }
     }
 

@@ -94,7 +94,7 @@ import Testing
             case .down: script.disconnect(2, "refused")
             case .hanging: script.connected(2)
             case .quarantined:
-                let facts = NodeFacts("new", up: .seconds(1))
+                let facts = NodeFacts("new", mayHaveLostData: true)
                 script.connected(2, .server(facts))
             case .overloaded:
                 script.connected(2)

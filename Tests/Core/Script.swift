@@ -11,6 +11,7 @@ func play(
 ) rethrows {
     var parameters = Parameters(nodes: nodes)
     parameters.reports = true
+    parameters.quarantineTimes.recovery = .seconds(60)
     change(&parameters)
     let stage = Script(parameters, seed: seed, at: location)
     stage.start()
@@ -68,11 +69,11 @@ final class Script {
     struct Server {
         /// Nil if it does not say who it is.
         var name: String?
-        /// Nil for a promoted replica.
-        var startedAt: Instant? = Instant(nanoseconds: 0) - .seconds(86_400)
+        var isPromoted = false
         var record: String?
         var isReplica = false
         var evictionPolicy: String?
+        var followingReplicas: Int?
     }
 
     private struct Account {
@@ -124,7 +125,7 @@ final class Script {
     init(_ parameters: Parameters, seed: UInt64, at location: SourceLocation) {
         engine = Engine(parameters)
         generator = SplitMix64(seed: seed)
-        nodes = (0..<parameters.nodes).map { Node(server: Server(name: "node-\($0)")) }
+        nodes = (0..<parameters.nodes).map { Node(server: Server(name: "node-\($0)", record: "node-\($0) 1 empty 0")) }
         self.seed = seed
         self.location = location
     }
@@ -149,7 +150,7 @@ extension Script {
     func acquire(
         _ key: String = "resource", ttl: Nanoseconds = .seconds(10), wait: Nanoseconds = .zero, attempts: Int? = nil,
         autoRenew: Bool = false, maximumHold: Nanoseconds? = nil, names: [String] = [], wallClock: Int64? = nil,
-        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false
+        mode: Mode = .exclusive, minimumHold: Nanoseconds? = nil, stepsDown: Bool = false, workload: Workload = .request
     ) -> LockID {
         let lock = engine.newLock()!
         accounts[lock] = Account()
@@ -159,6 +160,7 @@ extension Script {
             minimumHold: minimumHold, mode: names.isEmpty ? mode : .several,
             wallClock: wallClock.map { WallClockReading(microseconds: $0, at: now) })
         request.stepsDown = stepsDown
+        request.workload = workload
         handle(.acquire(lock, request))
         return lock
     }
@@ -313,10 +315,11 @@ extension Script {
     func handshake(of node: Int) -> Handshake {
         let server = nodes[node].server
         var facts = NodeFacts(
-            name: server.name, incarnation: server.name.map { server.startedAt == nil ? $0 + "/promoted" : $0 },
-            uptime: server.name == nil ? nil : server.startedAt.map { now - $0 }, isReplica: server.isReplica,
+            name: server.name, incarnation: server.name.map { server.isPromoted ? $0 + "/promoted" : $0 },
+            isReplica: server.isReplica,
             clock: Nanoseconds(now.nanoseconds) + nodes[node].clockOffset, record: server.record)
         facts.evictionPolicy = server.evictionPolicy
+        facts.followingReplicas = server.followingReplicas
         return .server(facts)
     }
 
@@ -817,8 +820,9 @@ extension Grant {
 
 extension NodeFacts {
     /// A server that does not show its record.
-    init(_ name: String, up uptime: Nanoseconds = .seconds(86_400), isReplica: Bool = false) {
-        self.init(name: name, incarnation: name, uptime: uptime, isReplica: isReplica)
+    init(_ name: String, mayHaveLostData: Bool = false, isReplica: Bool = false) {
+        self.init(name: name, incarnation: name, isReplica: isReplica)
+        isDurable = !mayHaveLostData
     }
 }
 

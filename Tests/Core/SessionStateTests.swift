@@ -14,7 +14,7 @@ import Testing
         Context(now: instant(milliseconds), policy: Policy(parameters), generator: SplitMix64(seed: 1))
     }
 
-    private func server(up seconds: Int64 = 86_400) -> NodeFacts { NodeFacts("a", up: .seconds(seconds)) }
+    private func server() -> NodeFacts { NodeFacts("a") }
 
     private func entry(_ verb: Verb = .acquire(milliseconds: 1), at time: Int64 = 0) -> NodeSession.Entry {
         NodeSession.Entry(Command(.verb(verb), key: [1], ownerID: OwnerID(number: 1)), at: at(time))
@@ -96,11 +96,11 @@ import Testing
         #expect(quarantine?.since == instant(80))
     }
 
-    @Test("No jump quarantines a node for more than the maximum TTL")
+    @Test("No jump quarantines a node for more than the recovery time")
     func longestBar() {
         let gain = Nanoseconds.milliseconds(3) - Nanoseconds(1)
         let length = Rules.clockQuarantine(
-            gainedAtLeast: gain, atMost: gain, partsPerMillion: 10_000, maximumTTL: .milliseconds(100))
+            gainedAtLeast: gain, atMost: gain, partsPerMillion: 10_000, recovery: .milliseconds(100))
         #expect(length == .milliseconds(100))
     }
 
@@ -176,7 +176,7 @@ import Testing
     @Test("A jump counts anew if the clock was right in between, or has gained more than 2 ms since")
     mutating func secondJump() {
         let lengths = [[0, 100, 0, 100], [0, 100, 103], [0, 100, 102]].map { lasting(after: $0) }
-        #expect(lengths == [.seconds(60), .seconds(60), .seconds(59)])
+        #expect(lengths == [.seconds(36), .seconds(36), .seconds(35)])
     }
 
     @Test("A clock may gain its allowance also within a millisecond", arguments: [0, 1] as [Int64])

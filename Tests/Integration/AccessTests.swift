@@ -27,7 +27,7 @@ struct AccessTests {
     private func works(
         _ cluster: LocalCluster, _ urls: [String], fencing: Bool = false, wait: Duration = .seconds(10)
     ) async throws -> Bool {
-        let (redlock, events) = try Redlock.observed(urls) { ($0.quarantine, $0.fencing) = (.on, fencing) }
+        let (redlock, events) = try Redlock.observed(urls) { ($0.quarantine, $0.fencing) = (.automatic, fencing) }
         var didAll = true
         do {
             let lease = try await redlock.acquire("lock:r", ttl: .seconds(30), waitingUpTo: wait)
@@ -89,7 +89,7 @@ struct AccessTests {
         try await cluster.expect(
             """
             set -e; \(settings)
-            $R doctor $LOOK --node-timeout 1m --max-ttl 60s; $R list $LOOK | grep report@; $R status $LOOK report
+            $R doctor $LOOK --node-timeout 1m; $R list $LOOK | grep report@; $R status $LOOK report
             owner=$($R status $LOOK --json report | grep -o "owner_id.:.[0-9a-f]*" | head -n 1 | cut -c 12-)
             $R break $LOOK --owner $owner report@\(run)
             """, saying: "is held by", "deleted on 1 of 1")

@@ -40,8 +40,8 @@ struct ClusterTests {
         try await cluster.expect(
             """
             set -e; export REDLOCK_PARTITIONS=\(partitions)
-            $R init; $R admin set-max-ttl --max-ttl 60s
-            for i in $(seq 30); do $R run --max-ttl 60s --node-timeout 10s -n job$i -- true; done
+            $R init
+            for i in $(seq 30); do $R run --node-timeout 10s -n job$i -- true; done
             for kind in --shared '--permits 3' --fencing '--at-least 10ms'; do $RUN $kind 'a}b' -- true; done
             $RUN --fencing '{x}a' '{x}b' -- true
             $RUN --once 2030-01-01T03:00 daily -- true; $RUN --once 2030-01-01T03:00 daily -- false || test $? = 77
@@ -52,7 +52,7 @@ struct ClusterTests {
             $R status $LOOK --prefix held
             $R break $LOOK -y --owner ${ticket:9:8} held1; $R status $LOOK held1 || test $? = 1
             $R admin forget-counters --older-than 1h
-            $R doctor --timeout 60s --max-ttl 60s --resource held3 || test $? = 1
+            $R doctor --timeout 60s --resource held3 || test $? = 1
             """, saying: "held3", "3 numbers, 0 deleted", "a cluster of 3 shards", "keys begin with {redlock")
     }
 
@@ -128,7 +128,7 @@ struct ClusterTests {
             "\(primary.command("CLUSTER", "SLOTS") as Any)".contains("\(replica.port)")
         }
         let (redlock, events) = try Redlock.observed([primary.url]) {
-            ($0.quarantine, $0.connectTimeout) = (.on, .seconds(2))
+            ($0.quarantine, $0.connectTimeout) = (.endless, .seconds(2))
         }
         let lease = try await redlock.acquire("r", ttl: Self.hour, waitingUpTo: .seconds(60), autoRenew: false)
         if how == "killed" { primary.kill() } else if how == "hung" { primary.pause() }
@@ -153,7 +153,7 @@ struct ClusterTests {
         let dead = try cluster.owner(of: "{redlock}")
         dead.kill()
         let (redlock, _) = try Redlock.observed([try #require(cluster.primaries.first).url]) {
-            ($0.quarantine, $0.partitions) = (.on, 12)
+            ($0.quarantine, $0.partitions) = (.endless, 12)
         }
         var granted = 0
         for index in 0..<120 where (try? await redlock.withLock("job\(index)") { _ in }) != nil { granted += 1 }
@@ -190,15 +190,12 @@ struct ClusterTests {
     @Test("The first client after a slot has moved waits, however old the new owner is", arguments: [false, true])
     func firstAfterMove(losesKeys: Bool) async throws {
         let cluster = try await LocalShards.start(shards: 2)
-        try await eventually("the quarantine of the start is over on all members") {
-            cluster.servers.nodes.allSatisfy {
-                InfoText($0.text("INFO"))["uptime_in_seconds"].flatMap { Int($0) } ?? 0 > 4
-            }
+        try await eventually("the first quarantine is over") {
+            try await Redlock.firstAnswer(of: cluster.url, quarantine: .seconds(2)) == "granted"
         }
-        #expect(try await Redlock.firstAnswer(of: cluster.url, maximumTTL: .seconds(2)) == "granted")
         if losesKeys { try cluster.owner(of: "{redlock}").command("DEL", "{redlock}redlock:node") }
         try await onOwnThread { try cluster.beginToMove(slotOf: "{redlock}")() }
-        #expect(try await Redlock.firstAnswer(of: cluster.url, maximumTTL: .seconds(2)).hasPrefix("quarantined"))
+        #expect(try await Redlock.firstAnswer(of: cluster.url, quarantine: .seconds(2)).hasPrefix("quarantined"))
     }
 
     @Test("With partitions, names that are locked together need one hash tag, and the prefix must have none")

@@ -8,7 +8,7 @@ import Testing
 @Suite("redlock run and the end of its command")
 struct CommandEndingTests {
     private func words(_ cluster: LocalCluster, _ rest: [String]) -> [String] {
-        [Programs.redlock, "run", "--quarantine", "off", "--max-ttl", "60s", "--node-timeout", "10s"]
+        [Programs.redlock, "run", "--quarantine", "off", "--node-timeout", "10s"]
             + cluster.urls.flatMap { ["--node", $0] }
             + rest
     }

@@ -83,13 +83,13 @@ struct CopiedServerTests {
         let first = try await start(0, joining: "")
         let second = try await start(1, joining: "127.0.0.1:\(reserved[0].port)")
         try await eventually("the second member serves") {
-            try await Redlock.firstAnswer(of: second.url, maximumTTL: .seconds(1)) == "granted"
+            try await Redlock.firstAnswer(of: second.url, quarantine: .seconds(1)) == "granted"
         }
         let (both, events) = try Redlock.observed([first.url, second.url])
         await events.wait(for: .sameServer)
         await both.shutdown()
         first.occupy("resource", for: .seconds(600))
-        #expect(try await Redlock.firstAnswer(of: second.url, maximumTTL: .seconds(1)).hasPrefix("heldByAnother"))
+        #expect(try await Redlock.firstAnswer(of: second.url, quarantine: .seconds(1)).hasPrefix("heldByAnother"))
     }
     #endif
 }

@@ -96,9 +96,9 @@ struct DoctorTests {
     @Test("New nodes wait for their quarantine; without it they vote, with a warning if they keep nothing")
     func forgetful() async throws {
         let cluster = try await startCluster(nodes: 3, persistence: .none)
-        let waiting = try await report(cluster.urls, ["--quarantine", "on", "--max-ttl", "24h"])
-        #expect(waiting.exit_code == 69 && waiting.voting == 0)
-        #expect(waiting.nodes.allSatisfy { $0.reachable && !$0.votes && $0.quarantine_left_us! > 0 })
+        let waiting = try await report(cluster.urls, ["--quarantine", "1h"])
+        #expect(waiting.exit_code == 0 && waiting.voting == 3)
+        #expect(waiting.nodes.allSatisfy { $0.reachable && $0.quarantine_left_us! > 0 })
         let voting = try await report(cluster.urls, ["--quarantine", "off"])
         #expect(voting.exit_code == 1 && voting.voting == 3)
         #expect(voting.codes == ["notDurable", "notDurable", "notDurable"])
@@ -271,7 +271,7 @@ extension DoctorTests {
         #expect(node.command(["ACL", "SETUSER"] + Self.rules + ["-" + rule.dropFirst()]) == .status("OK"))
         // Even if this test waits long for its turn, the server started less than a day ago.
         let report = try await report(
-            ["redis://redlock:secret@127.0.0.1:\(node.port)"], ["--key-prefix", "lock:", "--max-ttl", "24h"])
+            ["redis://redlock:secret@127.0.0.1:\(node.port)"], ["--key-prefix", "lock:"])
         #expect(report.nodes[0].missing_permissions == [rule])
         let right = Permission.all.first { $0.rule == rule }!
         #expect(report.exit_code == (right.need == .vote ? 69 : 1))
@@ -320,7 +320,7 @@ extension DoctorTests {
             (["--node", "redis://a", "b"], "unexpected argument 'b'"),
             (["--node", "redis://a", "--node", "redis://a"], "twice"), (["--timeout", "0s"], "--timeout"),
             (["--node", "redis://a", "--interval", "1s"], "--interval is for --watch"),
-            (["--watch", "--interval", "1ms"], "--interval"), (["--max-ttl", "long"], "is not a time"),
+            (["--watch", "--interval", "1ms"], "--interval"), (["--quarantine", "long"], "off, or a time"),
         ])
     func usage(_ arguments: [String], _ words: String) async throws {
         let outcome = try await Programs.run(

@@ -152,13 +152,18 @@ struct EtcdTests {
         let held = try await rival.acquire("resource", ttl: Self.ttl)
         await #expect(throws: RedlockError.self) { try await redlock.acquire("resource", ttl: Self.ttl) }
         proxy.change(0) { ($0.port, $0.delay) = (new.port, 5_000_000) }
-        try await eventually("the client notices the other cluster") {
-            async let others: Void? = try? Self.overlapRequests(of: redlock)
-            let lease = try? await redlock.acquire("resource", ttl: Self.ttl)
-            #expect(lease == nil)
-            await others
-            return lease != nil || events.events.contains { $0.kind == .nodeQuarantined }
+        // The requests would sit out the quarantine, so they are cancelled once it has begun.
+        let requests = Task {
+            while !Task.isCancelled {
+                async let others: Void? = try? Self.overlapRequests(of: redlock)
+                #expect((try? await redlock.acquire("resource", ttl: Self.ttl)) == nil)
+                await others
+                try await Task.sleep(for: .milliseconds(20))
+            }
         }
+        await events.wait(for: .nodeQuarantined)
+        requests.cancel()
+        _ = await requests.result
         await held.release()
         for client in [redlock, rival] { await client.shutdown() }
     }

@@ -257,7 +257,7 @@ struct FencingTests {
             String(block.1).replacing("-h ", with: "-p ").replacing("BAD", with: String(cluster.nodes[1].port))
                 .replacing("redlock run", with: "\(Programs.redlock) run --quarantine off --key-prefix lock:")
                 .replacing("--node … invoice:42", with: "\(nodes) r").replacing("invoice:42", with: "lock:r")
-                .replacing("sleep 15", with: "true").replacing("MARK", with: String(token))
+                .replacing("sleep 30", with: "true").replacing("MARK", with: String(token))
         }
         try #require(blocks.count == 3)
         func shell(_ command: String) async throws -> [String] {

@@ -12,7 +12,7 @@ struct HungFileTests {
         let job = try Conversation([
             "env", "LD_PRELOAD=\(try await Programs.shim("hang"))", "HOME=\(folder.path)", Programs.redlock, "run",
             "-v",
-            "--quarantine", "on", "--max-ttl", "15s", "--node", url, "r", "--", "sh", "-c",
+            "--quarantine", "1h", "--node", url, "r", "--", "sh", "-c",
             "echo working; read line; true",
         ])
         await job.skip(to: "working")

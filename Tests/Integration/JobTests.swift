@@ -132,13 +132,13 @@ struct JobTests {
         try await cluster.expect("$RUN -n r -- true", exits: 75)
     }
 
-    @Test("carry-over gives new nodes the completion records and the minimum holds, and no leases")
+    @Test("carry-over gives new nodes the completion records and the minimum holds, and no short leases")
     func carryOver() async throws {
         let (old, new) = (try await startCluster(nodes: 1), try await startCluster(nodes: 1))
         try await old.expect(
-            "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'{b\\xff}:fencing' -- true; $ACQUIRE --ttl 60s c")
+            "$RUN --once 2026-12-01 a -- true; $RUN --at-least 1h $'{b\\xff}:fencing' -- true; $ACQUIRE c")
         old.onAll("SET", "d", String(repeating: "x", count: 300_000))
-        let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R admin carry-over $LOOK --max-ttl 60s"
+        let carry = "REDLOCK_NODES='\(old.urls[0])|\(new.urls[0])' $R admin carry-over $LOOK"
         TestNodes(new)[0].refuse(.outOfMemory)
         try await old.expect(carry, exits: 69, saying: "2 could not be copied")
         TestNodes(new)[0].accept()
@@ -192,8 +192,7 @@ struct JobTests {
     @Test("A wait says why there is no quorum, also without a terminal")
     func notices() async throws {
         let cluster = try await startCluster(nodes: 1)
-        let run = "exec $R run --node-timeout 10s --max-ttl 1h"
-        try await cluster.expect("\(run) -n r -- true", exits: 69, saying: "grant new ones in 3", "s or longer")
+        let run = "exec $R run --node-timeout 10s"
         cluster.onAll("CONFIG", "SET", "requirepass", "right")
         let wrong = cluster.urls[0].replacing("//", with: "//:wrong@")
         for (url, reason) in [

@@ -67,7 +67,7 @@ struct OperatorHabitTests {
     func graceOfShortHold() async throws {
         let cluster = try await startCluster(nodes: 1)
         let lines = try await cluster.expect(
-            "$RUN --max-ttl 1h --ttl 1h --max-hold 4s r -- sh -c 'trap \"\" TERM; sleep 30; echo outlived'", exits: 76)
+            "$RUN --ttl 1h --max-hold 4s r -- sh -c 'trap \"\" TERM; sleep 30; echo outlived'", exits: 76)
         #expect(!lines.contains("outlived"))
     }
 

@@ -153,12 +153,12 @@ struct OperatorTests {
     @Test("release deletes by owner ID, also on nodes in quarantine, with other settings, and twice")
     func release() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let ticket = try await cluster.expect("$ACQUIRE --key-prefix p: --max-ttl 1h --ttl 1h r")[0]
+        let ticket = try await cluster.expect("$ACQUIRE --key-prefix p: --ttl 1h r")[0]
         let (release, one) = ("$R release --node-timeout 10s \(ticket)", "--node \(cluster.urls[0])")
         try await cluster.expect("$R extend \(one) \(ticket)", exits: 64, saying: "needs a quorum of 2")
         try await cluster.expect("\(release) \(one)", exits: 69, saying: "another list of nodes")
         #expect(cluster.values(of: "p:r")[0] == nil)
-        try await cluster.expect(release, saying: "--key-prefix 'p:'", "--max-ttl")
+        try await cluster.expect(release, saying: "--key-prefix 'p:'")
         #expect(!cluster.hasKey("p:r"))
         try await cluster.expect(release, saying: "was over already")
         try await cluster.expect(
@@ -173,7 +173,7 @@ struct OperatorTests {
     @Test("extend does not call a lease over that a node which is away may still guard")
     func extend() async throws {
         let cluster = try await startCluster(nodes: 3)
-        let extend = "$R extend --quarantine off --max-ttl 60s --node-timeout 10s redlock1.\(token).60000.-.72"
+        let extend = "$R extend --quarantine off --node-timeout 10s redlock1.\(token).60000.-.72"
         cluster.nodes[0].kill()
         try await cluster.expect(extend, exits: 76)
         cluster.nodes[1].command("SET", "r", token, "PX", "60000")

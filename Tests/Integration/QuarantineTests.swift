@@ -7,17 +7,12 @@ import Testing
 @Suite("New requests on nodes that may have lost locks")
 struct QuarantineTests {
     @Test(
-        "A node that has just started has no vote, and the error says why and names the setting",
+        "A node that has just started has no vote, and an event says why",
         arguments: [Store.redis, .memory])
     func justStarted(on store: Store) async throws {
         let nodes = try await startNodes(1, on: store, keepsKeys: false)
-        let (redlock, _) = try nodes.observed { $0.quarantine = .on }
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.acquire("resource", ttl: .seconds(10))
-        }
-        #expect(error?.votes.first?.kind == .quarantined)
-        #expect(error?.description.contains("it was started") == true)
-        #expect(error?.description.contains("Configuration.quarantine") == true)
+        let (redlock, _) = try nodes.observed { $0.quarantine = .endless }
+        #expect(await redlock.answer().contains("it is new, or has restarted without its data"))
         await redlock.shutdown()
     }
 
@@ -25,17 +20,17 @@ struct QuarantineTests {
     @Test(
         "After each kind of loss, one process waits for the quarantine, and later ones do not",
         arguments: [
-            [], [["REPLICAOF", "127.0.0.1", "1"], ["REPLICAOF", "NO", "ONE"]], [["SET", "redlock:node", "restored"]],
+            [], [["REPLICAOF", "127.0.0.1", "1"], ["REPLICAOF", "NO", "ONE"]],
         ])
     func shared(commands: [[String]]) async throws {
         let cluster = try await startCluster(nodes: 1)
         for command in commands { cluster.nodes[0].command(command) }
-        let (redlock, events) = try Redlock.guarded(cluster.urls, maximumTTL: .seconds(3))
+        let (redlock, events) = try Redlock.guarded(cluster.urls, quarantine: .seconds(3))
         await (try redlock.acquire("resource", ttl: .seconds(3), waitingUpTo: .seconds(60), autoRenew: false)).release()
         #expect(commands.isEmpty || events.events.contains { $0.kind == .nodeQuarantineEnded })
         await redlock.shutdown()
         try await eventually("the record's end has come") {
-            try await Redlock.firstAnswer(of: cluster.urls[0], maximumTTL: .seconds(3)) == "granted"
+            try await Redlock.firstAnswer(of: cluster.urls[0], quarantine: .seconds(3)) == "granted"
         }
     }
 
@@ -47,7 +42,7 @@ struct QuarantineTests {
         primary.command("SAVE")
         #expect(try await Redlock.firstAnswer(of: primary.url) == "granted")
         try await RedisNode(server: primary).restart()
-        #expect(try await Redlock.firstAnswer(of: primary.url).contains("it was started"))
+        #expect(try await Redlock.firstAnswer(of: primary.url).contains("it may have lost locks"))
     }
 
     @Test(
@@ -56,7 +51,7 @@ struct QuarantineTests {
     func flushed(command: [String]) async throws {
         let cluster = try await startDeclaredCluster(nodes: 1)
         cluster.nodes[0].command(command)
-        #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).contains("in a failover, a restart or a restore"))
+        #expect(try await Redlock.firstAnswer(of: cluster.urls[0]).hasPrefix("quarantined"))
     }
 
     @Test(
@@ -102,14 +97,20 @@ struct QuarantineTests {
     /// Slow: it waits for a quarantine.
     @Test("A server that does not say who it is votes after one quarantine, and the doctor says what is hidden")
     func unidentified() async throws {
-        let cluster = try await startCluster(
-            nodes: 1, options: ["--user", "bob", "on", ">secret1", "~*", "&*", "+@all", "-info"])
-        let url = "redis://bob:secret1@127.0.0.1:\(cluster.nodes[0].port)"
-        #expect(try await Redlock.firstAnswer(of: url, maximumTTL: .seconds(3)).contains("does not say who it is"))
-        try await eventually("new processes get the lock") {
-            try await Redlock.firstAnswer(of: url, maximumTTL: .seconds(3)) == "granted"
-        }
-        try await cluster.expect("$R doctor $LOOK --node \(url)", exits: 1, saying: "INFO: NOPERM")
+        let cluster = try await startCluster(nodes: 1, options: ["--rename-command", "INFO", ""])
+        try await cluster.expect("$R run -n r -- true", saying: "restarts and failovers may go unnoticed")
+        try await cluster.expect("$R doctor $LOOK", exits: 1, saying: "unknown command")
+    }
+
+    @Test("A user who may not run INFO is refused, unless the quarantine is off, and the advice helps")
+    func withoutInfo() async throws {
+        let cluster = try await startDeclaredCluster(nodes: 1)
+        cluster.onAll("ACL", "SETUSER", "bob", "on", ">secret1", "~*", "&*", "+@all", "-@dangerous")
+        let run = "$R run -n --node-timeout 10s --node redis://bob:secret1@127.0.0.1:\(cluster.nodes[0].port)"
+        try await cluster.expect("\(run) r -- true", exits: 69, saying: "add +info to its ACL")
+        try await cluster.expect("\(run) --quarantine off r -- true")
+        cluster.onAll("ACL", "SETUSER", "bob", "+info")
+        try await cluster.expect("\(run) r -- true")
     }
 
     // MARK: Settings
@@ -127,23 +128,9 @@ struct QuarantineTests {
     @Test("The command says at once why it waits, and for how long; `--quarantine off` does not wait")
     func notice() async throws {
         let cluster = try await startCluster(nodes: 1)
-        try await cluster.start("exec $R run --max-ttl 1h r -- true").skip(to: "so they grant new ones in 3")
+        try await cluster.start("exec $R run --quarantine 1h r -- true").skip(to: "for another 3600 s")
         try await cluster.expect("REDLOCK_QUARANTINE=off $R run -n --node-timeout 10s r -- true")
-        try await cluster.expect("$R run --quarantine maybe r -- true", exits: 64, saying: "on", "off")
-    }
-
-    @Test("A client with a smaller maximum TTL uses that of the record and says so, until `set-max-ttl` has lowered it")
-    func maximumTTL() async throws {
-        let cluster = try await startDeclaredCluster(nodes: 1)
-        let run = "$R run --node-timeout 10s -n"
-        try await cluster.expect("\(run) --max-ttl 1h r -- true && \(run) r -- true", saying: "set-max-ttl")
-        #expect(try await cluster.expect("$R admin set-max-ttl >/dev/null && \(run) r -- true") == [])
-        try await cluster.expect("\(run) --max-ttl 1h r -- true")
-        try await RedisNode(server: cluster.nodes[0]).restart()
-        let (redlock, events) = try Redlock.guarded(cluster.urls, maximumTTL: .seconds(1))
-        await events.wait { $0.kind == .nodeQuarantined && $0.remaining ?? .zero > .seconds(3_000) }
-        await events.wait(for: .maximumTTLDiffers)
-        await redlock.shutdown()
+        try await cluster.expect("$R run --quarantine maybe r -- true", exits: 64, saying: "off, or a time")
     }
 
     @Test("A server that evicts keys is announced before the job starts, and by one event")
@@ -163,10 +150,11 @@ struct QuarantineTests {
 
     @Test("A wait names the record, if the user may not read it")
     func recordDenied() async throws {
-        let cluster = try await startCluster(nodes: 1, options: ["--user", "bob", "on", ">secret1", "~r", "+@all"])
+        let cluster = try await startCluster(
+            nodes: 1, options: ["--user", "bob", "on", ">secret1", "~r", "~r{r}*", "+@all"])
         let node = "--node redis://bob:secret1@127.0.0.1:\(cluster.nodes[0].port)"
         try await cluster.expect(
-            "$R run -n --max-ttl 1h --node-timeout 10s \(node) r -- true", exits: 69, saying: "the record: NOPERM")
+            "$R run -n --node-timeout 10s \(node) r -- true", saying: "the record: NOPERM")
     }
 
     @Test("No lock can have the name of the record")
@@ -186,7 +174,7 @@ struct QuarantineTests {
         await redlock.shutdown()
     }
 
-    @Test("A lock is one SET; clocks and records are read at intervals, however many locks are taken")
+    @Test("A lock is one SET; clocks are read at intervals, however many locks are taken")
     func traffic() async throws {
         let cluster = try await startDeclaredCluster(nodes: 1)
         let (redlock, _) = try Redlock.guarded(cluster.urls)

@@ -12,7 +12,7 @@ struct ReclaimTests {
     @Test("A holder keeps its lock and its fencing token when all nodes come back empty, twice", arguments: [1, 3])
     func restarts(nodes: Int) async throws {
         let cluster = try await startDeclaredCluster(nodes: nodes, persistence: .none)
-        let (redlock, _) = try Redlock.observed(cluster.urls) { ($0.quarantine, $0.fencing) = (.on, true) }
+        let (redlock, _) = try Redlock.observed(cluster.urls) { ($0.quarantine, $0.fencing) = (.endless, true) }
         let lease = try await redlock.acquire("resource", ttl: Self.ttl)
         try await eventually("all nodes have the key") { !cluster.values(of: "resource").contains(nil) }
         let (token, values) = (lease.fencingTokenIfAny, cluster.values(of: "resource"))
@@ -35,7 +35,7 @@ struct ReclaimTests {
     func kinds(lock: String) async throws {
         let cluster = try await startDeclaredCluster(nodes: 1, persistence: .none)
         let job = try cluster.start(
-            "exec $R run --node-timeout 10s --ttl 1h --max-ttl 1h \(lock) -- sh -c 'echo started; exec sleep 600'")
+            "exec $R run --node-timeout 10s --ttl 1h \(lock) -- sh -c 'echo started; exec sleep 600'")
         await job.skip(to: "started")
         @Sendable func locks() -> Set<BlockingClient.Answer> {
             guard case .array(let keys)? = cluster.nodes[0].command("KEYS", "*") else { return [] }
@@ -90,7 +90,7 @@ struct ReclaimTests {
             _ = try BlockingClient(port: parking.port).command(["CONFIG", "SET", "port", "\(spare.port)"])
             try await eventually("the key is at the address") { cluster.values(of: "resource")[0] != nil }
             #expect(try await Redlock.firstAnswer(of: address.url).hasPrefix("quarantined"))
-            #expect(cluster.values(of: "redlock:node")[1] == "deposed")
+            #expect(cluster.values(of: "redlock:node")[1]?.hasPrefix("deposed") == true)
         }
         try await lease.extend()
         await lease.release()

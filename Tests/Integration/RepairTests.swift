@@ -30,9 +30,9 @@ struct RepairTests {
 
         try await fourth.start()
         await nodes.passTime(until: events) { $0.kind == .repaired && $0.node == fourth.name }
-        // The first repair starts a fortieth of the TTL after the grant, or later.
+        // The first repair starts 375 ms after the last round, or later.
         let left = fourth.lifetime(of: "resource")
-        #expect(left <= .milliseconds(58_500))
+        #expect(left <= .milliseconds(59_625))
         #expect(left >= lease.remaining)
         #expect(nodes.values(of: "resource")[3] == nodes.values(of: "resource")[0])
         await nodes.passTime(until: events) { $0.kind == .recovered }

@@ -1,4 +1,5 @@
 import Redlock
+import RedlockRedis
 import RedlockServers
 import RedlockTestSupport
 import Testing
@@ -92,6 +93,65 @@ struct SentinelTests {
         #expect(set.servers.hasKey("r") && !stranger.hasKey("r"))
         spoil(1)
         try await set.expect("$R run -n s -- true", exits: 69)
+    }
+
+    @Test("Confirmations ask the Sentinels on open connections")
+    func openConnections() async throws {
+        let set = try await LocalSentinels.start()
+        set.servers.nodes[1].kill()
+        @Sendable func connections(of node: LocalNode) -> Int {
+            InfoText(node.text("INFO"))["total_connections_received"].flatMap { Int($0) } ?? 0
+        }
+        // Without the others, only this test and the client connect to it.
+        let sentinel = set.sentinels.nodes[0]
+        for other in set.sentinels.nodes.dropFirst() { other.kill() }
+        let (redlock, events) = try Redlock.guarded(["redis+sentinel://127.0.0.1:\(sentinel.port)/main"])
+        try await redlock.withLock("r", ttl: .seconds(12)) { _ in
+            let before = connections(of: sentinel)
+            await events.wait(for: .extended)
+            #expect(connections(of: sentinel) == before + 1)
+        }
+        await redlock.shutdown()
+    }
+
+    @Test("A Sentinel that is cut off from the others is believed only while all replicas follow, or after a reset")
+    func cutOff() async throws {
+        let set = try await LocalSentinels.start(downAfter: 2_000)
+        try await onOwnThread { try set.waitUntilWatched() }
+        let sentinel = set.sentinels.nodes[0]
+        let url = "redis+sentinel://127.0.0.1:\(sentinel.port)/main"
+        for other in set.sentinels.nodes.dropFirst() { other.kill() }
+        try await eventually("it misses the others") {
+            "\(sentinel.command("SENTINEL", "CKQUORUM", "main") as Any)".contains("NOQUORUM")
+        }
+        try await eventually("it is believed") { try await Redlock.firstAnswer(of: url) == "granted" }
+        set.servers.nodes[1].kill()
+        try await set.expect("$R run -n --node \(url) r -- true", exits: 69, saying: "SENTINEL RESET")
+        sentinel.command("SENTINEL", "RESET", "main")
+        #expect(try await Redlock.firstAnswer(of: url) == "granted")
+    }
+
+    @Test("A lock that changes hands between the promotion and its announcement stays with its new holder")
+    func handOverInFailover() async throws {
+        let set = try await LocalSentinels.start()
+        try await onOwnThread { try set.waitUntilWatched() }
+        let replica = set.servers.nodes[1]
+        let (first, _) = try Redlock.guarded([set.url])
+        let (second, events) = try Redlock.guarded([set.url])
+        let earlier = try await first.acquire("r", ttl: Self.hour)
+        try await eventually("the replica has the key") { replica.command("EXISTS", "r") == .integer(1) }
+        replica.command("REPLICAOF", "NO", "ONE")
+        await earlier.release()
+        let lease = try await second.acquire("r", ttl: Self.hour)
+        async let exit: Void = first.shutdown()
+        set.sentinels.onAll("SENTINEL", "REMOVE", "main")
+        set.sentinels.onAll("SENTINEL", "MONITOR", "main", "127.0.0.1", "\(replica.port)", "2")
+        set.servers.nodes[0].kill()
+        await exit
+        await events.wait(for: .nodeQuarantined)
+        try await eventually("the new holder renews") { (try? await lease.extend()) != nil }
+        await lease.release()
+        await second.shutdown()
     }
 
     @Test("Sentinels have no password, that of the primary, or their own")

@@ -90,8 +90,7 @@ struct SQLFaultTests {
         primary.kill()
         try standby.promote()
         await events.wait(for: .nodeQuarantined)
-        let promoted = await #expect(throws: RedlockError.self) { try await redlock.acquire("resource", ttl: Self.ttl) }
-        #expect(promoted?.votes.first?.kind == .quarantined)
+        #expect(await redlock.answer().contains(replaced))
         await redlock.shutdown()
 
         // A new client sees a server that has been running for a while.

@@ -38,7 +38,7 @@ struct StoreIdentityTests {
         try server.declareRestored()
         await events.wait(for: .extended)
         #expect(server.value(of: "held") != nil && lease.isValid)
-        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(restored))
         await lease.release()
         await redlock.shutdown()
     }
@@ -49,8 +49,8 @@ struct StoreIdentityTests {
         let (redlock, events) = try Redlock.guarded([server.url])
         #expect(await redlock.answer() == "granted")
         try server.declareRestored()
-        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
-        try await eventually("the connected client looks") { await redlock.answer().contains(replaced) }
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(restored))
+        try await eventually("the connected client looks") { await redlock.answer().contains(restored) }
         #expect(events.events.contains { $0.kind == .nodeQuarantined })
         await redlock.shutdown()
     }
@@ -64,9 +64,9 @@ struct StoreIdentityTests {
                 .joined()
         }
         #expect(try await look("status", "resource").contains("is free"))
-        for _ in 1...2 { #expect(try await look("doctor", "--quarantine", "on").contains("after the first client")) }
-        #expect(try await Redlock.firstAnswer(of: server.url).contains(replaced))
-        #expect(try await !look("doctor", "--quarantine", "on").contains("after the first client"))
+        for _ in 1...2 { #expect(try await look("doctor", "--quarantine", "1h").contains("after the first client")) }
+        #expect(try await Redlock.firstAnswer(of: server.url).contains(restored))
+        #expect(try await !look("doctor", "--quarantine", "1h").contains("after the first client"))
     }
 }
 
@@ -119,16 +119,16 @@ struct SQLIdentityTests {
         arguments: [MySQLServer.Product.mariaDB, .mySQL].filter(\.isInstalled))
     func writableReplica(of product: MySQLServer.Product) async throws {
         let primary = try await MySQLServer.start(product, settings: ["--log-bin"])
-        #expect(try await Redlock.firstAnswer(of: primary.url, maximumTTL: .seconds(1)) == "granted")
+        #expect(try await Redlock.firstAnswer(of: primary.url, quarantine: .seconds(1)) == "granted")
         let replica = try await primary.standby()
         #expect(try await Redlock.firstAnswer(of: replica.url).contains("it is a replica"))
         let forgetting = [Programs.redlock, "admin", "forget-counters", "--older-than", "1h", "--node", replica.url]
         #expect(try await Programs.run(forgetting).lines.joined().contains("it is a replica"))
         primary.kill()
         try replica.administrate("SET GLOBAL read_only = 0")
-        #expect(try await Redlock.firstAnswer(of: replica.url, maximumTTL: .seconds(5)).contains(replaced))
+        #expect(try await Redlock.firstAnswer(of: replica.url, quarantine: .seconds(5)).contains(replaced))
         try await eventually("the quarantine ends") {
-            try await Redlock.firstAnswer(of: replica.url, maximumTTL: .seconds(1)) == "granted"
+            try await Redlock.firstAnswer(of: replica.url, quarantine: .seconds(1)) == "granted"
         }
     }
     #endif

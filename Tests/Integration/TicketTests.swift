@@ -53,7 +53,7 @@ struct TicketTests {
 
     private func run(_ cluster: LocalCluster, _ words: [String]) async throws -> Programs.Outcome {
         try await Programs.run(
-            [Programs.redlock, words[0], "--quarantine", "off", "--max-ttl", "60s", "--node-timeout", "30s"]
+            [Programs.redlock, words[0], "--quarantine", "off", "--node-timeout", "30s"]
                 + cluster.urls.flatMap { ["--node", $0] } + words.dropFirst())
     }
 
@@ -73,7 +73,7 @@ struct TicketTests {
         #expect(try await run(cluster, ["extend", ticket]).status == .exited(0))
         #expect(TestNodes(cluster).count { $0.lifetime(of: "r") > .seconds(50) } >= 2)
         let release = try Conversation(
-            [Programs.redlock, "release", "--quarantine", "off", "--max-ttl", "60s", "--node-timeout", "30s"]
+            [Programs.redlock, "release", "--quarantine", "off", "--node-timeout", "30s"]
                 + cluster.urls.flatMap { ["--node", $0] } + ["-"])
         release.write(ticket)
         #expect(await release.finish().status == .exited(0))

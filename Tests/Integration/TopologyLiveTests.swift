@@ -16,7 +16,7 @@ struct TopologyLiveTests {
         let counter = Locked((value: 0, increments: 0, holders: 0, overlaps: 0, token: Int64(0), lowerTokens: 0))
         let clients = try (0..<4).map { _ in
             var configuration = Redlock.Configuration()
-            configuration.maximumTTL = Self.ttl
+            configuration.quarantine = .fixed(Self.ttl + .seconds(5))
             return try Redlock(nodes: [set?.url ?? cluster!.url], configuration: configuration)
         }
         let workers = clients.map { redlock in

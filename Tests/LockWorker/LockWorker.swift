@@ -32,7 +32,6 @@ struct LockWorker {
         var configuration = Redlock.Configuration()
         // The servers of tests have just started.
         configuration.quarantine = .off
-        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
         // These meet no node that hangs, or wait longer than this for one. A busy machine must not look like a fault.
         if ["count", "hold", "body", "stop", "watch"].contains(arguments[0]) {
             configuration.nodeTimeout = .seconds(2)

@@ -27,9 +27,9 @@ struct CheckerTests {
         case .overlap: pair { $0.twoHolders(second: $1 ? 2_077 : 2_078) }
         case .quarantine:
             pair { story, isBroken in
-                story.meet(0, 0, run: "a", uptime: 86_400_000, record: "a 1 0 2000", at: 50)
-                story.meet(0, 0, run: "a", uptime: 86_400_000, at: 60)
-                story.hold(0, at: isBroken ? 2_000 : 2_100, until: 3_900)
+                story.meet(0, 0, run: "a", record: "a 1 empty 0", at: 50)
+                story.meet(0, 0, run: "a", at: 60)
+                story.hold(0, at: isBroken ? 4_000 : 4_700, until: 5_900)
             }
         case .retention, .recovery: preconditionFailure("its mutants show it")
         case .quorumMargin:
@@ -292,7 +292,7 @@ struct CheckerTests {
         #expect(story.findings().verdict == .violated)
     }
 
-    @Test("in a script, the maximum TTL that a step asks for makes a violated assumption last longer")
+    @Test("in a script, the longest TTL that a step asks for makes a violated assumption last longer")
     func violatedAssumptionOfLongLease() {
         var story = HistoryStory()
         story.schedule.options.scripted = true
@@ -413,8 +413,7 @@ struct CheckerTests {
 
     // MARK: What clients may know
 
-    /// Client 0 holds with nodes 0 and 1. Node 1 restarts without its keys. Client 1 meets the new run and asks it. The
-    /// new run reports too long an uptime, because its clock was set forward.
+    /// Client 0 holds with nodes 0 and 1. Node 1 restarts without its keys. Client 1 meets the new run and asks it.
     private func forgetful(knewServer: Bool) -> Findings {
         var story = HistoryStory()
         story.hold(0, at: 100, until: 2_078, on: [0, 1])
@@ -422,21 +421,19 @@ struct CheckerTests {
         if !knewServer {
             story.add(.clientEnded(1, "crashed"), at: 205)
             story.add(.clientBegan(1, clock: Clock(reading: 0), wall: Clock(reading: 0)), at: 206)
-            for node in [0, 2] { story.meet(1, node, run: "run \(node)", uptime: 86_400_000, at: 207) }
+            for node in [0, 2] { story.meet(1, node, run: "run \(node)", at: 207) }
         }
-        story.meet(1, 1, run: "run 1 again", uptime: 3_600_000, at: 300)
+        story.meet(1, 1, run: "run 1 again", at: 300)
         story.ask(1, at: 310)
         let attempt = story.attempt(1, at: 310, on: [1, 2])
         story.grant(1, attempt, at: 320, until: 2_280)
         return story.findings()
     }
 
-    @Test("a client that met the old server may not trust the uptime of the new one")
-    func forgetfulClient() {
-        #expect(forgetful(knewServer: true).verdict == .violated)
-        let other = forgetful(knewServer: false)
-        #expect(other.violations.first { $0.oracle == .overlap }?.violatedAssumption?.assumption == .uptime)
-        #expect(other.verdict == .inconclusive, "\(other.violations)")
+    @Test(
+        "a restart excuses no second holder, whether or not the client knew the old server", arguments: [false, true])
+    func forgetfulClient(knewServer: Bool) {
+        #expect(forgetful(knewServer: knewServer).verdict == .violated)
     }
 
     @Test("a node that forgot a lock and is quarantined by all clients lowers the margin only if a client asks it")
@@ -445,7 +442,7 @@ struct CheckerTests {
             var story = HistoryStory()
             story.hold(0, at: 100, until: 1_900, on: [0, 1])
             story.restart(1, at: 200, run: "run 1 again")
-            for client in 0..<2 { story.meet(client, 1, run: "run 1 again", uptime: 0, at: 250) }
+            for client in 0..<2 { story.meet(client, 1, run: "run 1 again", at: 250) }
             if isAsked {
                 story.ask(1, at: 300)
                 story.attempt(1, at: 300, on: [])

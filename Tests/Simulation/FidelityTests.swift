@@ -23,32 +23,31 @@ struct FidelityTests {
         for defect in Fault.HandshakeDefect.allCases { #expect(texts.contains(defect.rawValue), "\(defect)") }
     }
 
-    @Test("tolerated schedules evict nothing, stop no machine, and report no false uptime")
+    @Test("tolerated schedules evict nothing, and stop no machine")
     func toleratedContract() {
         let faults = Self.faults(.tolerated)
         #expect(!faults.contains { $0.kind == .clientStop || $0.kind == .nodeRestore })
         let policies = Set(faults.filter { $0.kind == .nodeMemory }.map(\.text))
         #expect(policies == [Fault.EvictionPolicy.noEviction.rawValue])
-        #expect(!faults.contains { $0.text == Fault.HandshakeDefect.longUptime.rawValue })
         #expect(faults.contains { $0.kind == .nodeHandshake })
     }
 
-    @Test("client settings are drawn, and only forgetful profiles draw a maximum TTL that is too short")
+    @Test("client settings are drawn, and only forgetful profiles draw a short quarantine")
     func settings() {
         var drawn = 0
-        var shortSighted = 0
+        var short = 0
         for seed in Self.seeds {
             let tolerated = Schedule(random: seed, .tolerated).options
             drawn += tolerated.clientSettings.isEmpty ? 0 : 1
-            #expect(tolerated.shortSighted.isEmpty, "seed \(seed)")
+            #expect(tolerated.quarantine <= 0, "seed \(seed)")
             for client in 0..<tolerated.clients {
                 #expect(tolerated.ttl(of: client) <= tolerated.ttl)
                 #expect(tolerated.drift(of: client) >= tolerated.driftPartsPerMillion)
             }
-            shortSighted += Schedule(random: seed, .amnesia).options.shortSighted.isEmpty ? 0 : 1
+            short += Schedule(random: seed, .amnesia).options.quarantine > 0 ? 1 : 0
         }
         #expect(drawn > 80)
-        #expect(shortSighted > 5)
+        #expect(short > 5)
     }
 
     @Test("maximum holds, maximum attempts, other extensions and bodies are drawn, and take effect")
@@ -66,7 +65,7 @@ struct FidelityTests {
     @Test("an explanation names the settings of a client and the limits of requests")
     func explanation() throws {
         let settings = try #require(Scenario.named("settings-short-quarantine")).schedule
-        #expect(Explanation.lines(settings).contains("Client 1 has a ttl of 200 ms, a maximum TTL of 200 ms."))
+        #expect(Explanation.lines(settings).contains("Client 1 has a quarantine of 1000 ms."))
         var schedule = try #require(Scenario.named("maximum-hold")).schedule
         schedule.options.otherExtensions = 300
         let lines = Explanation.lines(schedule)

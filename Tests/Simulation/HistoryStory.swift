@@ -15,11 +15,11 @@ struct HistoryStory {
         schedule.options.workersPerClient = workersPerClient
         for node in 0..<3 {
             add(.nodeClock(node, Clock(reading: 0), step: 0), at: 0)
-            add(.nodeServes(node, run: "run \(node)", startReading: -Self.time(86_400_000)), at: 0)
+            add(.nodeServes(node, run: "run \(node)"), at: 0)
         }
         for client in 0..<2 {
             add(.clientBegan(client, clock: Clock(reading: 0), wall: Clock(reading: 0)), at: 0)
-            for node in 0..<3 { meet(client, node, run: "run \(node)", uptime: 86_400_000, at: 0) }
+            for node in 0..<3 { meet(client, node, run: "run \(node)", at: 0) }
         }
     }
 
@@ -33,9 +33,9 @@ struct HistoryStory {
     private func connection(_ client: Int, _ node: Int) -> UInt32 { UInt32(client * 3 + node + 1) }
 
     mutating func meet(
-        _ client: Int, _ node: Int, run: String, uptime: Int64, record: String? = nil, at milliseconds: Int64
+        _ client: Int, _ node: Int, run: String, record: String? = nil, at milliseconds: Int64
     ) {
-        let facts = NodeFacts(name: run, incarnation: run, uptime: .milliseconds(uptime), clock: .zero, record: record)
+        let facts = NodeFacts(name: run, incarnation: run, clock: .zero, record: record)
         add(.met(client: client, node: node, .server(facts), connection: connection(client, node)), at: milliseconds)
     }
 
@@ -141,7 +141,7 @@ struct HistoryStory {
         keys[node] = nil
         add(.nodeForgot(node, asOf: Self.time(milliseconds)), at: end)
         add(.key(node: node, resource: 0, nil, .restart), at: end)
-        add(.nodeServes(node, run: run, startReading: Self.time(end)), at: end)
+        add(.nodeServes(node, run: run), at: end)
     }
 
     func findings(at end: Int64 = 10_000) -> Findings {

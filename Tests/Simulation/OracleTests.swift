@@ -129,10 +129,6 @@ struct MetamorphicTests {
         guard scenario.schedule.options.scripted, scenario.schedule.options.views.isEmpty,
             scenario.schedule.options.rollout == nil
         else { return }
-        // An idle client that sees a restart writes the record, which protects those that would have been misled.
-        if case .inconclusive(_, let assumption) = scenario.expected, [.uptime, .maximumTTL].contains(assumption) {
-            return
-        }
         var crowded = scenario.schedule
         crowded.options.clients += 1
         #expect(verdict(crowded).0 == verdict(scenario.schedule).0)

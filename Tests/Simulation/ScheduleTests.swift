@@ -82,12 +82,6 @@ struct ScheduleTests {
                 ),
                 "unknown defect of a handshake \"rude\"; there are: "
             ),
-            (
-                text(
-                    #"{"at_us": 1, "kind": "node-handshake", "nodes": [0], "for_us": 5, "amount_us": 1, "text": "no-uptime"}"#
-                ),
-                "must be 0 with the defect"
-            ),
             (text(#"{"at_us": 1, "kind": "node-restore", "nodes": [0], "amount_us": -1}"#), "amount_us"),
             (text(#"{"at_us": 1, "kind": "client-stop", "clients": [0], "for_us": 5}"#), "amount_us"),
             (
@@ -101,8 +95,8 @@ struct ScheduleTests {
             ),
             (
                 text().replacing(
-                    "\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"maximum_ttl_us\": 1000}]"),
-                "maximum_ttl_us"
+                    "\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"quarantine_us\": 1000}]"),
+                "quarantine_us"
             ),
             (
                 text().replacing("\"clients\": 2", with: "\"clients\": 2, \"client_settings\": [{\"colour\": 1}]"),
@@ -200,7 +194,7 @@ struct ScheduleTests {
     @Test("a report explains outcomes in plain words, not with names from the source")
     func words() throws {
         var seen: Set<String> = []
-        for name in ["extension-restores-minority", "extension-late", "clock-jump-forward", "split-vote"] {
+        for name in ["bare-majority-then-loss", "extension-late", "clock-jump-forward", "split-vote"] {
             let schedule = try #require(Scenario.named(name)).schedule
             var simulation = Simulation(schedule, tracing: true)
             let outcome = simulation.run()
@@ -236,7 +230,7 @@ struct ScheduleTests {
         #expect(Explanation.verdict(Outcome(), of: Schedule(seed: 1)).first?.contains("0 grants") == true)
     }
 
-    @Test("an operator corrects a bad number only if it has been the same for the maximum TTL")
+    @Test("an operator corrects a bad number only if it has been the same for a TTL")
     func correction() {
         let (options, bad) = (SimulationOptions(), Schedule.badNumbers[0])
         var fault = Fault(.nodeBadNumber, at: 0, nodes: [0]).with(amount: bad)

@@ -1,15 +1,14 @@
 /// The algorithm's assumptions about the run in which it runs.
 package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case memory = "a node keeps a lock until its expiry"
-    /// If a client knew another server before, it relies on its own clock. Otherwise it relies on what the new server
-    /// reports: its uptime, and its record.
-    case uptime = "a server that a client has not met before remembers for as long as it says"
+    /// A server that hides its identity can keep its record through a restart, and a clock that jumps makes the record look older.
+    case record = "a node's record shows when it lost its data"
     case clockSteps = "a node's wall clock does not jump forward"
     case clockRates = "clocks run at rates that differ by less than the drift allowed for"
     case promptWrites = "no pause between the holder's check and its write (or the resource checks a fencing token)"
     case numbers = "nodes keep their fencing counters, or no client's wall clock is behind those lost"
     case oneNodeList = "all clients use the same nodes"
-    case maximumTTL = "no client asks for a longer ttl than the longest that another reckons with"
+    case reclaim = "a holder restores its lost keys within the quarantine"
     case bootClocks = "a client's boot clock goes on while its machine is stopped"
 
     /// Whether a breach of the assumption can cause a failure of this oracle.
@@ -20,7 +19,7 @@ package enum Assumption: String, Hashable, Sendable, CaseIterable {
         case .staleWrite: self != .numbers
         case .fencingOrder, .outOfOrderWrite: self == .numbers || self == .oneNodeList
         // A holder that relied on a node that lost its data lacks its key too.
-        case .clockWatch: self == .memory || self == .uptime
+        case .clockWatch: self == .memory || self == .record
         case .limits, .quarantine, .fencingRange, .ownership, .repair, .ownerIDReuse, .resurrection, .answers,
             .durations,
             .orphanKey,

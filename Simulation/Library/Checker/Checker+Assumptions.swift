@@ -44,7 +44,7 @@ extension Checker {
             clients[client].unseenStop = (before.stoppedAt, length)
             clients[client].wallIsBehind += length
             if options.watchesClocks {
-                clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.maximumTTL.count
+                clients[client].doubtsNodesUntil = now + options.reconnectBound + 2 * before.rules.recovery.count
             }
         } else if clients[client].wallIsBehind > 0, wall.reading(at: now) > before.wall.reading(at: now) {
             breach(.bootClocks, "client \(client)")
@@ -64,7 +64,7 @@ extension Checker {
         if step > 0, hasKeys { breach(.clockSteps, "node \(node)") }
         // The end of a quarantine is recorded by this clock too.
         if step > 0, isRecovering(node), nodes[node].recordedAt > nodes[node].forgotAt {
-            breach(.uptime, "node \(node)")
+            breach(.record, "node \(node)")
         }
         if step < 0 {
             setBack -= step

@@ -155,7 +155,9 @@ extension Checker {
         // The first attempt of a process waits for its connections, by a clock that may have been stopped.
         var connecting = max((clients[client].beganOnClock - deadline).count + options.connectTimeout, 0)
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
-        if options.quarantineLength > 0, lastFaultAt >= 0 { connecting += 2 * options.connectTimeout }
+        if options.toleratesAmnesia, lastFaultAt >= 0 { connecting += 2 * options.connectTimeout }
+        // The wait stands still for one reconnect and one quarantine.
+        connecting += options.connectTimeout + (lastFaultAt >= 0 || !clockRatesAgree ? options.longestQuarantine : 0)
         // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause.
         // An earlier caller of the same process may be in such a pause already.
         let isQueued = callers.contains {

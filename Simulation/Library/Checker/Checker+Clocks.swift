@@ -49,7 +49,7 @@ extension Checker {
     }
 
     /// Checks that a client has quarantined a node for its clock or for a lost key. If a majority is quarantined, nobody gets a lock for
-    /// the maximum TTL.
+    /// the recovery time.
     mutating func checkSuspicion(of node: Int, by client: Int) {
         // Clocks that ran apart stay apart. The client sees it at its next prompt reading, however late that is.
         guard clients[client].stoppedAt == Clock.never,

@@ -27,7 +27,8 @@ extension Checker {
             case .numbers: return isNumberLost
             case .oneNodeList: return true
             case .promptWrites: return writes.delays[one] != nil
-            case .memory, .uptime, .clockSteps, .clockRates, .maximumTTL, .bootClocks:
+            case .reclaim: return holders.all[one].isExposed || holders.all[other].isExposed
+            case .memory, .record, .clockSteps, .clockRates, .bootClocks:
                 return [one, other].contains {
                     holders.all[$0].touchedBy == breach.assumption || !shortKeys(of: $0, by: breach, at: now).isEmpty
                 }
@@ -47,7 +48,7 @@ extension Checker {
     // MARK: Short keys
 
     /// Whether the history shows what becomes of each key of the lease.
-    private func showsKeys(of index: Int) -> Bool {
+    func showsKeys(of index: Int) -> Bool {
         evidence == .everything && holders.all[index].attempt >= 0 && isPlain(holders.all[index].resource)
     }
 
@@ -65,25 +66,33 @@ extension Checker {
         attempts[attempt].forgottenOn.remove(node)
     }
 
-    /// The nodes on which the key of a lease is short, if this breach can be the cause.
-    private func shortKeys(of index: Int, by breach: Breach, at moment: Int64) -> NodeSet {
-        guard isInForce(breach, since: now) else { return NodeSet() }
+    /// The nodes on which the key of a lease is short.
+    func shortKeys(of index: Int, at moment: Int64) -> NodeSet {
         let number = holders.all[index].attempt
         let attempt = attempts[Int(number)]
         let time = instant(moment, attempt.client)
-        let short = attempt.setOn.subtracting(attempt.releasedOn).filter {
+        return attempt.setOn.union(attempt.forgottenOn).subtracting(attempt.releasedOn).filter {
             time < promises[Int(number) * options.nodes + $0] && !nodes[$0].has(number, attempt.resource, at: moment)
         }
+    }
+
+    /// The same, if this breach can be the cause.
+    private func shortKeys(of index: Int, by breach: Breach, at moment: Int64) -> NodeSet {
+        guard isInForce(breach, since: now) else { return NodeSet() }
+        let attempt = attempts[Int(holders.all[index].attempt)]
+        let short = shortKeys(of: index, at: moment)
         return switch breach.assumption {
         // The quarantine has to cover a restart, whatever else goes wrong.
         case .memory, .clockSteps: short.subtracting(attempt.forgottenOn)
-        case .uptime, .maximumTTL, .clockRates, .bootClocks: short
+        case .reclaim: holders.all[index].isExposed ? short.intersection(attempt.forgottenOn) : NodeSet()
+        case .record, .clockRates, .bootClocks: short
         case .promptWrites, .numbers, .oneNodeList: NodeSet()
         }
     }
 
     /// Marks a lease that has a short key. Must be called before the key is set again, and at the end of the belief.
     mutating func markIfTouched(_ index: Int, at moment: Int64) {
+        markIfExposed(index, at: moment)
         guard !findings.breaches.isEmpty, holders.all[index].touchedBy == nil, showsKeys(of: index) else { return }
         let cause = findings.breaches.first { !shortKeys(of: index, by: $0, at: moment).isEmpty }
         holders.all[index].touchedBy = cause?.assumption
@@ -107,7 +116,7 @@ extension Checker {
 
     /// How long the effects of a broken assumption can last: one hold, three TTLs and a second.
     private var violatedAssumptionLength: Int64 {
-        options.hold + 3 * maximumTTL + SimulationOptions.milliseconds(1_000)
+        options.hold + 3 * longestTTL + SimulationOptions.milliseconds(1_000)
     }
 
     /// Whether the effects of a broken assumption can last until a moment, or were in force since then.
@@ -118,7 +127,7 @@ extension Checker {
         case .numbers: false
         case .clockRates where !clockRatesAgree: true
         case .bootClocks where clients.contains { $0.wall.isStopped }: true
-        case .memory, .uptime, .clockSteps, .clockRates, .promptWrites, .maximumTTL, .bootClocks:
+        case .memory, .record, .clockSteps, .clockRates, .promptWrites, .reclaim, .bootClocks:
             moment - breach.latest <= violatedAssumptionLength
         }
     }

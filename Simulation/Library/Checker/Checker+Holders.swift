@@ -36,6 +36,8 @@ struct Hold: Sendable {
     var isCounted = false
     /// The broken assumption that took one of its keys early; nil if none did.
     var touchedBy: Assumption?
+    /// See Checker+Exposure.swift.
+    var isExposed = false
 }
 
 /// All leases, and those in which a holder believes now.
@@ -78,6 +80,7 @@ extension Checker {
                 violate(
                     .ownerIDReuse, "client \(client) was granted two locks with the owner ID of attempt #\(attempt)")
             }
+            checkLength(ofGranted: Int(attempt))
             attempts[Int(attempt)].hold = index
             // A refusal just before was that of another caller.
             attempts[Int(attempt)].endedAt = -1
@@ -216,6 +219,7 @@ extension Checker {
         guard names == 0 || names & holders.all[other].names != 0 else { return }
         let resource = Format.letter(holders.all[index].resource)
         let end = seconds(holders.all[other].end)
+        for hold in [other, index] { markIfExposed(hold, at: now) }
         let violatedAssumption = violatedAssumption(for: .overlap, between: other, index)
         guard let voters = doubleVoters(other, index) else {
             return violate(
@@ -289,7 +293,9 @@ extension Checker {
     /// its lease during the whole look.
     mutating func recordLook(_ node: Int, _ since: Int64) {
         // A node that is quarantined gives nobody its vote.
-        let isInQuarantine = nodes[node].forgotAt <= now && now < nodes[node].forgotAt + options.quarantineLength
+        let isInQuarantine =
+            nodes[node].forgotAt <= now && now < nodes[node].forgotAt + options.recoveryLength
+            && options.toleratesAmnesia
         for resource in holders.believers.indices {
             for index in holders.believers[resource] {
                 let hold = holders.all[index]

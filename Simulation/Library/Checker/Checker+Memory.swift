@@ -6,7 +6,7 @@ import RedlockCore
 
 extension Checker {
     /// The time after a loss of data in which a lease may still rest on that data.
-    private var dangerAfterLoss: Int64 { options.ttl + options.confirmationLifetime }
+    private var dangerAfterLoss: Int64 { options.ttl + SimulationOptions.confirmationLifetime }
 
     func isRecovering(_ node: Int) -> Bool {
         options.toleratesAmnesia && now < nodes[node].forgotAt + dangerAfterLoss
@@ -23,11 +23,10 @@ extension Checker {
             links[link].executed = 0
             links[link].replied = 0
         }
-        guard options.quarantineLength > 0, case .success(let facts) = handshake.primary else { return }
+        guard options.toleratesAmnesia, case .success(let facts) = handshake.primary else { return }
         let record = facts.ownRecord
-        let isSettled =
-            record.map { $0.grantsFrom <= facts.clock ?? .zero }
-            ?? (facts.uptime?.count ?? 0 > 2 * options.longestQuarantine)
+        let age = record.map { (facts.clock ?? .zero) - $0.noticedAt } ?? .zero
+        let isSettled = age.count > options.longestQuarantine
         if !isSettled || links[link].recordID.map({ $0 != record?.id }) == true {
             links[link].mayWaitUntil = now + options.longestQuarantine
         }
@@ -40,30 +39,19 @@ extension Checker {
         if nodes[node].metAt <= nodes[node].faults.last, isQuiet(client, node, since: now - grace) {
             nodes[node].metAt = now
         }
-        checkEvidence(facts, client, node, isFirstSight: isFirstSight)
-    }
-
-    /// Records a breach if a node that has just lost data says what hides that from a new client.
-    private mutating func checkEvidence(_ facts: NodeFacts, _ client: Int, _ node: Int, isFirstSight: Bool) {
-        guard isRecovering(node) else { return }
-        let age = now - nodes[node].beganAt
-        let isTooOld = facts.uptime?.count ?? 0 > age + age / 10 + SimulationOptions.milliseconds(1_000)
-        if facts.ownRecord == nil ? isTooOld && isFirstSight : facts.incarnation == nil {
-            breach(.uptime, "node \(node)")
-        }
-        let recorded = facts.record.flatMap { NodeRecord($0) }?.maximumTTL.count ?? 0
-        if recorded < options.ttl, nodes[node].recordedAt < nodes[node].forgotAt, options.shortSighted.contains(client)
-        {
-            breach(.maximumTTL, "client \(client)")
-        }
+        // The record may be from before the loss.
+        if isRecovering(node), facts.ownRecord != nil, facts.incarnation == nil { breach(.record, "node \(node)") }
     }
 
     /// Whether a client could get the node's vote. After a loss of data, that is so when the danger is over, or when a client has
-    /// shown it by asking the node for a lock.
+    /// shown it by asking the node for a lock. After a short quarantine that shows nothing, because the grant may need all nodes.
     func mayVote(_ node: Int, at moment: Int64) -> Bool {
         guard !nodes[node].isReplica else { return false }
         guard options.toleratesAmnesia else { return true }
-        return nodes[node].askedAt > nodes[node].forgotAt || moment >= nodes[node].forgotAt + dangerAfterLoss
+        if moment >= nodes[node].forgotAt + dangerAfterLoss { return true }
+        // A client learns of a flush only from the answer.
+        let isNewProcess = nodes[node].beganAt >= nodes[node].forgotAt
+        return isNewProcess && nodes[node].askedAt > nodes[node].forgotAt && !options.hasShortQuarantine
     }
 
     /// A client that has seen a node's record vanish asks it for no new lock.
@@ -74,7 +62,7 @@ extension Checker {
             clockRatesAgree
         else { return }
         checked(.quarantine)
-        guard now < vanishedAt + options.ttl(of: client) else { return }
+        guard now < vanishedAt + options.shortestQuarantine / 10 * 9 else { return }
         violate(.quarantine, "client \(client) asked node \(node) for a lock, although it had seen its record vanish")
     }
 
@@ -92,7 +80,7 @@ extension Checker {
         guard findings.breaches.isEmpty, activeFaults == 0, scene.metAt > lastFaultAt else { return }
         checked(.recovery)
         // A client that was still on a deposed primary knows of later locks, and starts the quarantine anew.
-        let latest = scene.metAt + options.longestQuarantine + options.confirmationLifetime
+        let latest = scene.metAt + options.longestQuarantine + SimulationOptions.confirmationLifetime
         guard end > latest, clients[client].beganAt > scene.metAt else { return }
         violate(
             .recovery,
@@ -103,7 +91,9 @@ extension Checker {
     /// node that comes back with the key of an earlier holder is excepted, because no holder overwrites another's key.
     mutating func checkRetention(_ caller: Int) {
         let (client, index) = (callers[caller].client, callers[caller].hold)
-        guard evidence == .everything, options.toleratesAmnesia, findings.breaches.isEmpty, index >= 0,
+        // A holder that is connected has no excuse for a late reclaim.
+        guard evidence == .everything, options.toleratesAmnesia,
+            findings.breaches.allSatisfy({ $0.assumption == .reclaim }), index >= 0,
             callers[caller].request.renews, callers[caller].request.maximumHold == nil, !clients[client].isShuttingDown,
             holders.all[index].attempt >= 0
         else { return }

@@ -21,7 +21,6 @@ struct NodeScene: Sendable {
     /// When each key was last removed.
     var freedAt: [Int64]
     var run = ""
-    var startReading: Int64 = 0
     var beganAt = -Clock.never
     /// When the node last may have lost its grants; never before the run.
     var forgotAt = -Clock.never
@@ -77,10 +76,6 @@ struct NodeScene: Sendable {
         keys[resource] = key
     }
 
-    /// The uptime that the server reports, in whole seconds.
-    func uptime(at time: Int64) -> Int64 {
-        clock.reading(at: time) / 1_000_000_000 - startReading / 1_000_000_000
-    }
 }
 
 /// Faults in force, and when the last one began or ended.
@@ -94,11 +89,11 @@ struct FaultScene: Sendable {
 
 /// The part of a client's configuration that the oracles need.
 struct ClientRules: Sendable {
-    let maximumTTL: Nanoseconds
+    let recovery: Nanoseconds
     let driftPartsPerMillion: Int64
 
     init(_ options: SimulationOptions, client: Int) {
-        maximumTTL = Nanoseconds(options.maximumTTL(of: client))
+        recovery = options.quarantineTimes(of: client).recovery
         driftPartsPerMillion = options.drift(of: client)
     }
 
@@ -289,6 +284,9 @@ extension Checker {
         case .attempt, .sent, .executed, .replied, .met, .looked: break
         case .suspected(let client, let node): checkSuspicion(of: node, by: client)
         case .toldOfQuarantine(let client, let node, let end): checkRecovery(of: node, for: client, until: end)
+        case .grantedByDeposed(let operation, let attempt, let node):
+            recordPromise(operation, of: Int(attempt), on: node)
+            recordLostKey(of: Int(attempt), on: node)
         case .nodeDeposed(let node):
             for client in clients.indices { endConnection(client, node) }
             // Without the quarantine, nothing keeps clients of the old and of the new primary apart.
@@ -297,7 +295,7 @@ extension Checker {
         case .key(let node, let resource, let key, let cause): recordKey(node, resource, key, cause)
         case .keysLost(let node, let cause):
             checkLostKey(node, cause)
-            if cause == .restart, options.toleratesAmnesia { nodes[node].forgotAt = now }
+            if cause == .restart, options.toleratesAmnesia { recordDataLoss(of: node, asOf: now) }
         case .nodeStopped, .nodeServes, .nodePaused, .nodeIsReplica, .nodeForgot, .nodeClock: recordNode(what)
         case .numberLost(_, let resource, let number): recordNumberLost(what, resource, number)
         case .clientBegan, .clientEnded, .clientClock, .clientPaused, .clientShutsDown: recordClient(what)
@@ -425,7 +423,7 @@ extension Checker {
             if cause != .expired { measureAll() }
             checkLostKey(node, cause)
             if cause == .restart, options.toleratesAmnesia, before.attempt >= 0 {
-                attempts[Int(before.attempt)].forgottenOn.insert(node)
+                recordLostKey(of: Int(before.attempt), on: node)
             }
         }
         nodes[node].set(state, resource, at: now)
@@ -434,16 +432,15 @@ extension Checker {
     private mutating func recordNode(_ what: HistoryRecord.What) {
         switch what {
         case .nodeStopped(let node): nodes[node].isUp = false
-        case .nodeServes(let node, let run, let startReading):
+        case .nodeServes(let node, let run):
             nodes[node].isUp = true
             nodes[node].run = run
-            nodes[node].startReading = startReading
             nodes[node].beganAt = now
         case .nodePaused(let node, let isPaused): nodes[node].pauses += isPaused ? 1 : -1
         case .nodeIsReplica(let node, let isReplica):
             nodes[node].isReplica = isReplica
         case .nodeForgot(let node, let time):
-            nodes[node].forgotAt = time
+            recordDataLoss(of: node, asOf: time)
             doubt(node)
         case .nodeClock(let node, let clock, let step): recordClock(node, clock, step)
         default: break
@@ -452,7 +449,7 @@ extension Checker {
 
     /// Notes that clients may quarantine the node for this time, because of what they notice now or a TTL later.
     mutating func doubt(_ node: Int) {
-        let longest = clients.reduce(options.ttl) { max($0, $1.rules.maximumTTL.count) }
+        let longest = clients.reduce(options.ttl) { max($0, $1.rules.recovery.count) }
         nodes[node].doubtfulUntil = max(
             nodes[node].doubtfulUntil, now + 4 * longest + SimulationOptions.milliseconds(2_000))
     }

@@ -52,7 +52,7 @@ extension Checker {
     mutating func restartWaits() {
         guard evidence == .everything else { return }
         // Faults can hide a jump of a clock until now. A client quarantines the node from when it first reads the clock.
-        let longest = clients.reduce(options.ttl) { max($0, $1.rules.maximumTTL.count) }
+        let longest = clients.reduce(options.ttl) { max($0, $1.rules.recovery.count) }
         for node in nodes.indices where nodes[node].jumpedAt > -Clock.never {
             nodes[node].doubtfulUntil = max(nodes[node].doubtfulUntil, now + options.reconnectBound + longest)
         }
@@ -121,6 +121,7 @@ extension Checker {
                 client: client, resource: resource, life: clients[client].life, start: now, began: clientTime(client),
                 ttl: ttl, keysUntil: clientTime(client) + Nanoseconds(ttl)))
         promises += repeatElement(clientTime(client), count: options.nodes)
+        forgottenAt += repeatElement(0, count: options.nodes)
         if isTracing {
             trace.append(
                 TraceRecord(.attempt, at: now, client: client, resource: resource, attempt: number))

@@ -20,8 +20,8 @@ package struct Checker: Sendable {
 
     let options: SimulationOptions
     let faults: [Fault]
-    /// The maximum TTL that a client of this run asks for, in nanoseconds.
-    let maximumTTL: Int64
+    /// The longest TTL that a client of this run asks for, in nanoseconds.
+    let longestTTL: Int64
     let evidence: Evidence
     /// Checks that are scheduled.
     var checks = EventQueue()
@@ -35,6 +35,8 @@ package struct Checker: Sendable {
     var attempts: [AttemptScene] = []
     /// For each attempt and node: until when the node must keep the key, on the client's clock.
     var promises: [Instant] = []
+    /// For each attempt and node in its `forgottenOn`: when the node lost its data.
+    var forgottenAt: [Int64] = []
     /// The latest attempt of each client on each resource; -1 for none.
     var latestAttempt: [Int32]
     var activeFaults = 0
@@ -65,7 +67,7 @@ package struct Checker: Sendable {
     ) {
         options = schedule.options
         faults = schedule.faults
-        maximumTTL = schedule.script.reduce(schedule.options.ttl) { max($0, $1.ttl) }
+        longestTTL = schedule.script.reduce(schedule.options.ttl) { max($0, $1.ttl) }
         self.evidence = evidence
         isTracing = tracing
         let resources = schedule.options.resources

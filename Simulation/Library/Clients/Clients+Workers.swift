@@ -89,6 +89,7 @@ extension Clients {
             maximumAttempts: limits.attempts > 0 ? limits.attempts : nil, autoRenew: autoRenew,
             maximumHold: limits.hold > 0 ? Nanoseconds(limits.hold) : nil,
             minimumHold: terms.minimumHold, mode: keys.count > 1 ? .several : terms.mode,
+            workload: client < options.jobClients ? .job : .request,
             wallClock: client < options.fencedClients && (use == .plain || use == .several)
                 ? WallClockReading(microseconds: wallClock(of: client, at: timeline.now), at: time) : nil)
         workers[worker].resource = resource
@@ -168,7 +169,7 @@ extension Clients {
         return false
     }
 
-    /// The TTL of the acquire, or sometimes a random one, up to the maximum TTL of this client.
+    /// The TTL of the acquire, or sometimes a random one, up to the TTL of this client.
     private mutating func extensionTTL(of worker: Int) -> Int64 {
         let usual = workers[worker].request!.ttl.count
         guard options.otherExtensions > 0, workers[worker].random.chance(perMille: options.otherExtensions) else {
@@ -335,7 +336,7 @@ extension Clients {
         for (index, vote) in refusal.votes.enumerated() {
             guard case .failed(.quarantined(let quarantine, _)) = vote else { continue }
             timeline.mark(.quarantined)
-            guard [.started, .replaced, .unidentified].contains(quarantine.reason) else { continue }
+            guard case .dataLoss = quarantine.reason else { continue }
             let end = time(of: quarantine.until, client)
             timeline.record(.toldOfQuarantine(client: client, node: processes[client].view[index], until: end))
         }
@@ -375,7 +376,7 @@ extension Clients {
         case .maximumHold:
             timeline.mark(.lossByMaximumHold)
         case .expired: timeline.mark(.lossByExpiry)
-        case .taken: timeline.mark(.lossByTaken)
+        case .taken, .notReclaimed: timeline.mark(.lossByTaken)
         case .clockGained: timeline.mark(.lossTold)
         case .clockJumped, .keyGone: timeline.mark(.lossByClockJump)
         case .shutDown: timeline.mark(.shutdown)

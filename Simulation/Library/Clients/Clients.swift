@@ -75,7 +75,7 @@ struct Clients {
         var parameters = Parameters(nodes: view)
         let lists = options.lists(of: client, at: time, mutant?.rollout)
         if lists.count > 1 { parameters.lists = lists.map { NodeSet($0.map { nodes.firstIndex(of: $0)! }) } }
-        parameters.quarantines = options.quarantineLength > 0
+        parameters.quarantines = options.toleratesAmnesia
         parameters.adapt(to: nodes.map { options.store(ofNode: $0).capabilities })
         parameters.nodeTimeout = Nanoseconds(options.nodeTimeout(of: client))
         // Clients of other libraries know no wait queues.
@@ -85,8 +85,9 @@ struct Clients {
         parameters.driftPartsPerMillion = options.drift(of: client)
         parameters.retryDelay = Nanoseconds(options.retryDelay)
         if options.lossMargin >= 0 { parameters.lossMargin = Nanoseconds(options.lossMargin) }
-        parameters.maximumTTL = Nanoseconds(
-            parameters.quarantines ? options.quarantineLength(of: client) : options.maximumTTL(of: client))
+        parameters.quarantineTimes = options.quarantineTimes(of: client)
+        // Where no command may time out, the wait for a stalled node would hide that one has.
+        parameters.reconnectWait = options.hasCapacity ? .zero : parameters.connectTimeout
         if options.inFlightLimit > 0 {
             parameters.inFlightLimit =
                 options.inFlightLimit...options.inFlightLimit * Limits.inFlightLimit.upperBound

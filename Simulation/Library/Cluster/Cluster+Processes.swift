@@ -28,8 +28,7 @@ extension Cluster {
         let wasSafe = nodes[node].persistenceAtStop == .aofAlways && persistence == .aofAlways
         nodes[node].stored.forgetScripts()
         nodes[node].busyUntil = timeline.now
-        // etcd says how old its data is.
-        if nodes[node].store != .etcd { nodes[node].began(at: timeline.now) }
+        nodes[node].beganAt = timeline.now
         nodes[node].wasPromoted = false
         if !wasSafe { timeline.record(.nodeForgot(node, asOf: stoppedAt)) }
         loseKeys(node, isSeen: true, &timeline) { [options] state, time in
@@ -57,7 +56,7 @@ extension Cluster {
         timeline.record(.nodeForgot(node, asOf: timeline.now))
         loseKeys(node, isSeen: true, &timeline) { $0.restore(asOf: $1 - lag) }
         nodes[node].incarnation += 1
-        nodes[node].began(at: timeline.now, longAgo: true)
+        nodes[node].beganAt = timeline.now
         nodes[node].failovers += 1
         nodes[node].wasPromoted = false
         if nodes[node].stored.isReplica { timeline.record(.nodeIsReplica(node, false)) }
@@ -81,6 +80,13 @@ extension Cluster {
     mutating func endDeposed(_ node: Int, _ network: inout Network, _ timeline: inout Timeline) {
         guard let old = deposed[node].take() else { return }
         network.closeAll(of: node, incarnation: old.incarnation, &timeline)
+    }
+
+    /// Deletes all keys. Clients of Redis see that by its record, before they count another vote.
+    mutating func flush(_ node: Int, _ timeline: inout Timeline) {
+        let isSeen = nodes[node].store == .redis && nodes[node].facts(as: node, at: timeline.now).ownRecord != nil
+        if isSeen { timeline.record(.nodeForgot(node, asOf: timeline.now)) }
+        loseKeys(node, isSeen: isSeen, &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
     }
 
     /// Makes a replica the primary. It keeps its connections.

@@ -39,6 +39,9 @@ struct Cluster: Sendable {
             node.persistence = node.store == .redis ? options.persistence : .aofAlways
             (node.stored.hasScripts, node.stored.hasQueues) = (node.store == .redis, node.store == .redis)
             node.memoryRandom = Randomness(seed: schedule.seed, .node, index)
+            // As after `redlock init`, so that a run does not begin with a quarantine.
+            let incarnation = node.facts(as: index, at: 0).incarnation
+            node.stored.record = NodeRecord(incarnation: incarnation, id: 1, cause: .declaredEmpty).description
             nodes.append(node)
         }
     }
@@ -52,7 +55,7 @@ struct Cluster: Sendable {
     }
 
     func recordServing(_ node: Int, _ timeline: inout Timeline) {
-        timeline.record(.nodeServes(node, run: nodes[node].name(as: node), startReading: nodes[node].startReading))
+        timeline.record(.nodeServes(node, run: nodes[node].name(as: node)))
     }
 
     /// The owner ID that most nodes have for a resource, which is what an operator sees; nil if no node has a key.
@@ -115,6 +118,7 @@ extension Cluster {
         switch message {
         case .hello:
             network.connections[index].incarnation = nodes[node].incarnation
+            network.connections[index].record = nodes[node].stored.record
             // Two more ways, because the handshake follows the handshake.
             let handshake = 2 * network.links[network.link(of: index)].delay
             network.send(
@@ -123,6 +127,12 @@ extension Cluster {
             let isLook = command.operation == .ask(.identity)
             let reply =
                 isLook ? probe(node, at: timeline.now) : execute(command, attempt, index, &network, &timeline)
+            if case .identity = reply { network.connections[index].record = nodes[node].stored.record }
+            // The library's link to Redis reads the record behind such a command, and ends the connection if it has changed.
+            let checksRecord = options.toleratesAmnesia && nodes[node].store == .redis && command.verb != nil
+            if checksRecord, network.connections[index].record != nodes[node].stored.record {
+                return network.closeByNode(index, Connection.reset, &timeline)
+            }
             if !network.connections[index].isClosedByClient {
                 network.send(
                     .reply(Connection.Reply(answer: reply, verb: command.verb, attempt: attempt)),
@@ -148,6 +158,9 @@ extension Cluster {
             ? Answer.identity(.server(deposed[node]!.facts(as: node, at: timeline.now)))
             : deposed[node]!.execute(command, attempt: attempt, connection: 0, at: timeline.now).answer
         deposed[node]!.stored.forgetMessages()
+        if attempt >= 0, !command.isRelease, answer.vote.isOurs {
+            timeline.record(.grantedByDeposed(command.operation, attempt: attempt, node: node))
+        }
         if command.verb != nil, case let resource = SimulatedNode.resource(of: command),
             case let number = deposed[node]!.stored.highest(resource), number > nodes[node].stored.highest(resource)
         {

@@ -22,9 +22,8 @@ package struct SimulatedNode: Sendable {
     var pauses = 0
     /// The number of restarts. A restart ends all connections.
     var incarnation: UInt32 = 0
-    /// The reading of its wall clock at the start of the process, which is long ago at first.
-    private(set) var startReading: Int64
-    private(set) var beganAt = -Clock.never
+    /// When its process was started, or took over.
+    var beganAt = -Clock.never
     /// How the node persists its keys now, and how it did when it last stopped.
     var persistence = SimulationOptions.Persistence.aofAlways
     var persistenceAtStop = SimulationOptions.Persistence.aofAlways
@@ -51,7 +50,7 @@ package struct SimulatedNode: Sendable {
     var shortages: [(policy: Fault.EvictionPolicy, perMille: Int64)] = []
     var memoryRandom = Randomness(seed: 0, .node)
     /// The defects of its answers to INFO, of which the last one applies; and the number of wrong answers so far.
-    var handshakeDefects: [(defect: Fault.HandshakeDefect, amount: Int64)] = []
+    var handshakeDefects: [Fault.HandshakeDefect] = []
     var wrongHandshakes = 0
 
     /// The changes of its keys, oldest first. Kept only if the past may be needed.
@@ -63,24 +62,9 @@ package struct SimulatedNode: Sendable {
     package init(clock: Clock, resources: Int, keepsJournal: Bool = false) {
         self.clock = clock
         self.keepsJournal = keepsJournal
-        startReading = clock.reading(at: 0) - Self.longAgo
         stored = StoredKeys(resources: resources)
         freedAt = Array(repeating: 0, count: resources)
         sharedHoldersLockedUntil = Array(repeating: 0, count: resources)
-    }
-
-    fileprivate static let longAgo = SimulationOptions.milliseconds(10 * 86_400_000)
-
-    /// Starts the process at this time. A replica that takes over has been running for long.
-    mutating func began(at time: Int64, longAgo isOld: Bool = false) {
-        startReading = clock.reading(at: time) - (isOld ? Self.longAgo : 0)
-        beganAt = time
-    }
-
-    /// The uptime as Redis reports it: the difference of two readings of its wall clock, each in whole seconds.
-    func uptime(at time: Int64) -> Nanoseconds {
-        let second = SimulationOptions.milliseconds(1_000)
-        return .seconds(clock.reading(at: time) / second - startReading / second)
     }
 
     /// The key of a resource. Keys are single letters, starting with `a`.

@@ -87,9 +87,10 @@ package struct HistoryRecord: Sendable {
         /// In a live run: the node's keys are those of the last `key` records. They were read between `since` and now.
         case looked(node: Int, since: Int64)
         case nodeStopped(Int)
-        /// A process serves at the node's address from now on. `startReading` is the reading of its wall clock at its
-        /// start, which may be long ago, in nanoseconds.
-        case nodeServes(Int, run: String, startReading: Int64)
+        /// A process serves at the node's address from now on.
+        case nodeServes(Int, run: String)
+        /// A former primary has set or renewed a key, which the node's present primary knows nothing of.
+        case grantedByDeposed(Command.Operation, attempt: Int32, node: Int)
         /// The connections that the node has lead to a server that is no longer at its address.
         case nodeDeposed(Int)
         case nodePaused(Int, Bool)

@@ -10,26 +10,28 @@ extension Mutant {
                 "quarantine-off", "a node that may have lost locks grants at once", killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeKill) }),
             patched(
-                "quarantine-too-short", "the quarantine lasts for half of the maximum TTL", killedBy: twoHolders,
-                workload: { $0.cutHolderOff(after: .nodeKill) }),
+                "quarantine-too-short", "the quarantine lasts for half of its time", killedBy: twoHolders,
+                workload: { $0.exposeHolder() }),
             patched(
-                "quarantine-omits-confirmation", "the quarantine does not cover the last renewals of a deposed primary",
-                killedBy: twoHolders, workload: { $0.deposeUnnoticed() }),
+                "recovering-node-counts", "the grant of a recovering node counts although another node refuses",
+                killedBy: [.overlap], workload: { $0.leaveOneKey() }),
             patched(
-                "servers-forgotten", "a client believes an uptime although it has used another server since",
-                killedBy: twoHolders, workload: { $0.restartWithClockAhead() }),
+                "attempt-outlasts-quarantine", "an attempt may take as long as its validity", killedBy: [.quarantine],
+                workload: { $0.delayGrant() }),
             patched(
-                "promotion-believed", "a new client takes a promoted replica for an old server", killedBy: twoHolders,
-                workload: { $0.cutHolderOff(after: .nodeFailover, newRival: true) }),
+                "first-use-believed", "a new client takes a server without a record for a new one",
+                killedBy: twoHolders,
+                workload: { $0.cutHolderOff(after: .nodeKill, newRival: true) }),
+            patched(
+                "any-probe-confirms", "a primary counts as confirmed although its replica has left",
+                killedBy: twoHolders,
+                workload: { $0.repeatFault(.nodeDeposed) }),
             patched(
                 "record-not-shared", "each process begins a quarantine of its own", killedBy: [.recovery, .liveness],
                 workload: { $0.failOverUnderFleet() }),
             patched(
                 "lost-record-ignored", "a record that is gone begins no quarantine", killedBy: [.quarantine],
                 workload: { $0.flushBetweenLocks() }),
-            patched(
-                "recorded-ttl-ignored", "a client ignores the larger maximum TTL of others", killedBy: twoHolders,
-                workload: { $0.disagreeOnMaximumTTL() }),
             patched(
                 "without-confirmation", "an open connection counts for ever", killedBy: twoHolders,
                 workload: { $0.repeatFault(.nodeDeposed) }),
@@ -51,7 +53,7 @@ extension Mutant {
 
 extension Schedule {
     /// Replaces the run by that of a scenario: two scripted clients, a TTL of 6 s, and nodes that persist nothing.
-    private mutating func script(nodes: Int = 1) {
+    mutating func script(nodes: Int = 1) {
         self = Schedule(seed: seed)
         (options.nodes, options.clients, options.scripted, options.persistence) = (nodes, 2, true, .none)
         options.ttl = SimulationOptions.milliseconds(6_000)
@@ -95,23 +97,30 @@ extension Schedule {
         }
     }
 
-    /// Lets a holder renew on a deposed primary, and then cuts it off before it has noticed.
-    mutating func deposeUnnoticed() {
-        script()
-        options.lossMargin = 0
-        acquire(0, at: 100)
-        fault(.nodeDeposed, at: sometime, nodes: [0], for: 20_000, amount: 100)
-        fault(.clientCrash, at: sometime, clients: [1], for: 10)
-        then(.extend, 0, at: sometime + 500)
-        fault(.partition, at: sometime + 510, nodes: [0], clients: [0], for: 20_000)
-        acquire(1, at: sometime + 100, wait: 15_000)
+    /// Cuts a holder off from the only node, which restarts empty and has a quarantine of 2 s.
+    mutating func exposeHolder() {
+        cutHolderOff(after: .nodeKill)
+        options.quarantine = SimulationOptions.milliseconds(2_000)
     }
 
-    /// Gives the only node a restart, and an uptime of an hour. The clock watch would notice that too.
-    mutating func restartWithClockAhead() {
-        cutHolderOff(after: .nodeKill)
-        options.watchesClocks = false
-        fault(.nodeClockJump, at: 500.001, nodes: [0], amount: 3_600_000)
+    /// The same with three nodes. The holder never reaches the last, so the other nodes are a quorum without its one key.
+    mutating func leaveOneKey() {
+        exposeHolder()
+        options.nodes = 3
+        fault(.partition, at: 0, nodes: [2], clients: [0], for: 20_000)
+        fault(.partition, at: 300, nodes: [1], clients: [0], for: 20_000)
+        faults.sort { $0.at < $1.at }
+    }
+
+    /// Pauses a client while its grant is under way. Meanwhile the only node restarts empty, and grants to another client.
+    mutating func delayGrant() {
+        script()
+        options.quarantine = SimulationOptions.milliseconds(1_000)
+        options.nodeTimeout = SimulationOptions.milliseconds(5_000)
+        acquire(0, at: 100)
+        fault(.clientPause, at: 100.1, clients: [0], for: 3_000)
+        fault(.nodeKill, at: 200, nodes: [0], for: 100)
+        acquire(1, at: 500)
     }
 
     /// Promotes a replica, under a client whose processes live for half a second.
@@ -123,19 +132,6 @@ extension Schedule {
             acquire(1, at: time)
             then(.release, 1, at: time + 100)
         }
-    }
-
-    /// Restarts a node that keeps its record and loses the key, under a rival with a sixth of the holder's TTL.
-    mutating func disagreeOnMaximumTTL() {
-        script()
-        var short = ClientSettings()
-        (short.ttl, short.maximumTTL) = (SimulationOptions.milliseconds(1_000), SimulationOptions.milliseconds(1_000))
-        options.clientSettings = [ClientSettings(), short]
-        fault(.clientCrash, at: 0, clients: [1], for: 1_500)
-        acquire(0, at: 1_000)
-        fault(.partition, at: 1_100, nodes: [0], clients: [0], for: 20_000)
-        fault(.nodeFailover, at: 1_200, nodes: [0], amount: 500)
-        acquire(1, at: 1_600, wait: 15_000)
     }
 
     /// A rival's attempt has node 2 and waits for node 1. Node 2 restarts. If the holder may count it, the holder needs node 1 no
@@ -151,6 +147,8 @@ extension Schedule {
         fault(.nodePause, at: 2_900, nodes: [1], for: 3_300)
         fault(.partition, at: 2_900, nodes: [1], clients: [0], for: 20_000)
         acquire(1, at: 3_000)
+        // If the rival saw the restart, it would take the node's grant back.
+        fault(.partition, at: 3_050, nodes: [2], clients: [1], for: 20_000)
         fault(.nodeKill, at: 3_100, nodes: [2], for: 100)
         then(.extend, 0, at: 4_000)
     }

@@ -168,31 +168,20 @@ extension Schedule {
         endAt = max(endAt, healAt + options.livenessBound)
     }
 
-    /// Sets the clocks of a majority while attempts wait for other nodes, which take more than a second to answer.
-    /// Meanwhile holders of another resource read the clocks.
+    /// Sets the clock of a node that has granted, while the attempt waits for another node. Meanwhile a holder of another resource in
+    /// the same process reads the clocks.
     mutating func jumpWhileAcquiring() {
-        var random = Randomness(seed: seed, .test)
-        options.watchesClocks = true
-        options.nodes = max(options.nodes, 3)
+        script(nodes: 3)
+        options.clients = 1
+        options.workersPerClient = 2
         options.resources = 2
-        options.workersPerClient = 4
-        options.ttl = SimulationOptions.milliseconds(8_000)
         options.nodeTimeout = SimulationOptions.milliseconds(2_500)
-        options.hold = SimulationOptions.milliseconds(3_000)
-        options.think = SimulationOptions.milliseconds(20)
-        options.quarantine = -1_000
-        faults = []
-        var slow = Fault(.nodeSlow, at: 0, nodes: Array((options.quorum - 1)..<options.nodes), for: healAt)
-        slow.amount = SimulationOptions.milliseconds(1_200)
-        faults.append(slow)
-        var time = SimulationOptions.milliseconds(3_000) + random.below(options.ttl)
-        while time < healAt {
-            faults.append(
-                Fault(.nodeClockJump, at: Self.microseconds(time), nodes: Array(0..<options.quorum))
-                    .with(amount: options.ttl * 2))
-            time += options.ttl * 2 + random.below(options.ttl)
-        }
-        endAt = max(endAt, healAt + options.livenessBound)
+        acquire(0, at: 100)
+        fault(.nodePause, at: 400, nodes: [1, 2], for: 1_500)
+        acquire(1, at: 500)
+        script[script.count - 1].resource = 1
+        fault(.nodeClockJump, at: 600, nodes: [0], amount: 12_000)
+        fault(.partition, at: 1_500, nodes: [2], clients: [0], for: 20_000)
     }
 
     /// The same as ``strobeBetweenLooks()``, but afterwards the holders reach only this node.

@@ -79,6 +79,8 @@ struct Connection: Sendable {
     var id = ConnectionID(number: 0)
     /// The number of restarts of the node when it accepted the connection; nil until then.
     var incarnation: UInt32?
+    /// The node's record, as the last handshake or probe on this connection has read it.
+    var record: String?
     var role = Role.commands
     /// The resources to whose channels the connection is subscribed, one bit each.
     var subscriptions: UInt32 = 0

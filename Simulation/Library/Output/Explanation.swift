@@ -32,7 +32,7 @@ package enum Explanation {
         options.clientSettings.enumerated().compactMap { client, settings in
             var parts: [String] = []
             if let ttl = settings.ttl { parts.append("a ttl of \(Format.length(ttl))") }
-            if let longest = settings.maximumTTL { parts.append("a maximum TTL of \(Format.length(longest))") }
+            if let length = settings.quarantine { parts.append("a quarantine of \(Format.length(length))") }
             if let timeout = settings.nodeTimeout { parts.append("a node timeout of \(Format.length(timeout))") }
             if let delay = settings.fallbackDelay { parts.append("a fallback delay of \(Format.length(delay))") }
             if let drift = settings.driftPartsPerMillion { parts.append("a drift of \(drift) ppm") }
@@ -87,7 +87,7 @@ package enum Explanation {
     /// The safeguards that are off in the run. A failure may be a consequence.
     private static func turnedOff(_ schedule: Schedule) -> [String] {
         var words: [String] = []
-        if schedule.options.quarantineLength == 0 { words.append("the quarantine") }
+        if schedule.options.quarantine == 0 { words.append("the quarantine") }
         if !schedule.options.watchesClocks { words.append("the clock watch") }
         if let mutant = schedule.mutant.flatMap(Mutant.named) { words.append("a rule (\(mutant.summary))") }
         return words

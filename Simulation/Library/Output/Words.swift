@@ -45,6 +45,7 @@ extension Loss.Reason {
         case .expired: "the validity is over"
         case .taken: "a quorum of nodes does not have its key any more"
         case .clockJumped: "the clock of a node that it needs was set forward"
+        case .notReclaimed: "its key could not be restored within the quarantine"
         case .keyGone: "a node that it needs lost its key early"
         case .clockGained: "its wall clock gained, and no quorum confirmed the lease"
         case .maximumHold: "it was held for as long as it may be"
@@ -56,9 +57,8 @@ extension Loss.Reason {
 extension Quarantine.Reason {
     var words: String {
         switch self {
-        case .started: "it was started recently"
-        case .replaced: "it has other data"
-        case .unidentified: "it does not say who it is"
+        case .dataLoss: "it may have lost its data"
+        case .recovering: "it is recovering, and not all nodes granted"
         case .clockJumped(let gain): "its clock gained \(Format.length(gain.count))"
         case .keyGone(let early): "a key was gone \(Format.length(early.count)) early"
         }

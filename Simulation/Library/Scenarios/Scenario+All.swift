@@ -35,7 +35,7 @@ extension Scenario {
                 "gc-pause-during-acquire", "a client is paused while the nodes answer; the grants arrive too late",
                 grants: 1
             ) {
-                $0.acquire(0, at: 100)
+                $0.acquire(0, at: 100, maximumAttempts: 1)
                 $0.fault(.clientPause, at: 100.2, clients: [0], for: 3_000)
                 $0.acquire(1, at: 200, wait: 5_000)
             },
@@ -111,7 +111,7 @@ extension Scenario {
             Scenario(
                 "clock-jump-forward-three-of-five",
                 "three of five clocks jump: a majority is free until the holder gets the loss",
-                .inconclusive([.quorumMargin], .clockSteps), grants: 1, marks: [.lossByClockJump]
+                .inconclusive([.quorumMargin], .clockSteps), grants: 2, marks: [.lossByClockJump]
             ) {
                 $0.acquire(0, at: 100)
                 $0.fault(.nodeClockJump, at: 900, nodes: [0, 1, 2], amount: 5_000)

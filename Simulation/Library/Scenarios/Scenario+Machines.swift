@@ -54,8 +54,6 @@ extension Scenario {
     static var handshakes: [Scenario] {
         let malformed: [(name: String, defect: Fault.HandshakeDefect, words: String)] = [
             ("handshake-without-run-id", .noRunID, "has no run_id"),
-            ("handshake-without-uptime", .noUptime, "has no uptime"),
-            ("handshake-uptime-no-number", .uptimeNoNumber, "has an uptime that is not a number"),
             ("handshake-unknown-role", .unknownRole, "has an invalid role"),
             ("handshake-changing-run-id", .changingRunID, "has a new run_id each time"),
             ("handshake-changing-role", .changingRole, "reports replica and primary in turn"),
@@ -70,27 +68,7 @@ extension Scenario {
                 // The client then meets the node for the first time.
                 $0.fault(.clientCrash, at: 1_405, clients: [1], for: 100)
             }
-        } + [
-            Scenario(
-                "handshake-long-uptime", "a node that lost its keys reports an uptime of one hour",
-                .inconclusive(doubleGrant, .uptime), grants: 2
-            ) {
-                $0.crashAmnesia()
-                $0.fault(
-                    .nodeHandshake, at: 0, nodes: [0], for: 60_000, amount: 3_600_000,
-                    text: Fault.HandshakeDefect.longUptime.rawValue)
-                $0.fault(.clientCrash, at: 1_405, clients: [1], for: 100)
-            },
-            Scenario(
-                "handshake-long-uptime-known", "the same, but the client knew the earlier process", grants: 1,
-                marks: [.quarantined]
-            ) {
-                $0.crashAmnesia()
-                $0.fault(
-                    .nodeHandshake, at: 0, nodes: [0], for: 60_000, amount: 3_600_000,
-                    text: Fault.HandshakeDefect.longUptime.rawValue)
-            },
-        ]
+        }
     }
 
     static var machines: [Scenario] {
@@ -174,19 +152,12 @@ extension Scenario {
             },
             Scenario(
                 "settings-short-quarantine",
-                "a new client with a lower maximum TTL is the first to see a node that lost a long lock and its record",
-                .inconclusive(doubleGrant, .maximumTTL), grants: 2
+                "the only node loses the key of a holder that is cut off, and the other client has a quarantine of 1 s",
+                .inconclusive([.overlap], .reclaim), grants: 2
             ) {
-                $0.crashAmnesia()
-                $0.options.ttl = SimulationOptions.milliseconds(6_000)
-                $0.fault(.clientCrash, at: 1_200, clients: [1], for: 100)
-                $0.script.removeAll { $0.worker == 1 }
-                $0.clients {
-                    $0.ttl = SimulationOptions.milliseconds(200)
-                    $0.maximumTTL = SimulationOptions.milliseconds(200)
-                }
+                $0.cutHolderOff(after: .nodeKill)
+                $0.clients { $0.quarantine = SimulationOptions.milliseconds(1_000) }
                 $0.options.clientSettings.reverse()
-                $0.acquire(1, at: 3_000)
             },
             Scenario(
                 "maximum-hold",

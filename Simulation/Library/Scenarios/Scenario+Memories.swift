@@ -170,21 +170,60 @@ extension Scenario {
             },
             Scenario(
                 "quarantine-jumped-clock",
-                "a node that lost its keys has its clock set forward, which raises its uptime",
+                "a node that lost its keys has its clock set forward",
                 grants: 1, marks: [.quarantined]
             ) {
                 $0.crashAmnesia()
                 $0.fault(.nodeClockJump, at: 1_401, nodes: [0], amount: 3_600_000)
             },
             Scenario(
-                "quarantine-jumped-clock-unseen", "the same, but the client has not met the node before",
-                .inconclusive(doubleGrant, .uptime), grants: 2,
-                simulatedOnly: "an outside observer cannot see which servers a client has met"
+                "short-quarantine-one-key-left",
+                "a holder is cut off, and one of its two nodes restarts empty; the rival waits",
+                grants: 2
+            ) { $0.leaveOneKey() },
+            Scenario(
+                "short-quarantine-no-key-left",
+                "a holder is cut off, and the only node restarts empty; a request gets the lock",
+                .inconclusive([.overlap], .reclaim), grants: 2
+            ) { $0.exposeHolder() },
+            Scenario(
+                "short-quarantine-job", "the same, but the rival is a job, and waits for the end of the lease",
+                grants: 2,
+                simulatedOnly: "live clients run no jobs"
             ) {
-                $0.options.watchesClocks = false
-                $0.crashAmnesia()
-                $0.fault(.nodeClockJump, at: 1_401, nodes: [0], amount: 3_600_000)
-                $0.fault(.clientCrash, at: 1_410, clients: [1], for: 100)
+                $0.exposeHolder()
+                $0.options.jobClients = 2
+            },
+            Scenario(
+                "short-quarantine-slow-grant",
+                "a grant arrives after its node has forgotten it and granted to another client",
+                grants: 1, simulatedOnly: "it needs a pause between a command and its answer"
+            ) { $0.delayGrant() },
+            Scenario(
+                "writes-refused-after-failover",
+                "the new primary refuses writes for longer than the quarantine, and the holder still reclaims first",
+                grants: 1, losses: 0, seconds: 15
+            ) {
+                $0.options.nodes = 1
+                $0.options.ttl = SimulationOptions.milliseconds(30_000)
+                $0.options.quarantine = SimulationOptions.milliseconds(3_000)
+                $0.acquire(0, at: 100)
+                $0.fault(.nodeFailover, at: 300, nodes: [0], amount: 250)
+                $0.fault(.nodeErrors, at: 300, nodes: [0], for: 5_000, text: Schedule.errors[0])
+                $0.acquire(1, at: 1_500, wait: 6_000)
+            },
+            Scenario(
+                "release-lost-in-failover",
+                "a replica has missed a release, and gets it again before its quarantine ends",
+                grants: 2, losses: 0
+            ) {
+                $0.options.nodes = 1
+                $0.options.ttl = SimulationOptions.milliseconds(30_000)
+                $0.options.quarantine = SimulationOptions.milliseconds(3_000)
+                $0.acquire(0, at: 100)
+                $0.then(.release, 0, at: 1_000)
+                $0.fault(.nodeFailover, at: 1_200, nodes: [0], amount: 500)
+                $0.acquire(1, at: 1_500, wait: 100)
             },
         ]
     }

@@ -92,7 +92,10 @@ extension Scenario {
             Scenario(
                 "rolling-restart", "all nodes restart in turn without their keys, and the lease stays valid",
                 grants: 1, losses: 0, marks: [.extended, .repaired], seconds: 20
-            ) { $0.rollingRestart() },
+            ) {
+                $0.options.quarantine = SimulationOptions.milliseconds(1_000)
+                $0.rollingRestart()
+            },
             Scenario(
                 "extension-restores-minority",
                 "two of five nodes lose all keys, and get the lock's key back",
@@ -141,7 +144,7 @@ extension Scenario {
                 $0.fault(.nodeKill, at: 10, nodes: [0, 1], for: 1_000)
                 $0.acquire(0, at: 100)
                 // After the quarantine of the nodes that are back.
-                $0.acquire(1, at: 4_500)
+                $0.acquire(1, at: 6_500)
             },
             Scenario("single-node", "one node: the plain lock on a single server", grants: 2) {
                 $0.options.nodes = 1

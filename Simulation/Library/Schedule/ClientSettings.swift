@@ -11,16 +11,15 @@ package struct ClientSettings: Hashable, Sendable {
     package var nodeTimeout: Int64?
     /// In nanoseconds; at most the run's.
     package var fallbackDelay: Int64?
-    /// The maximum TTL that it expects, and its quarantine; in nanoseconds, at least its own TTL. If the run has no
-    /// quarantine, the client has none either.
-    package var maximumTTL: Int64?
+    /// Its fixed quarantine, in nanoseconds; at least 1 s. If the run has no quarantine, the client has none either.
+    package var quarantine: Int64?
     package var driftPartsPerMillion: Int64?
 
     package init() {}
 }
 
 extension SimulationOptions {
-    private func settings(of client: Int) -> ClientSettings? {
+    func settings(of client: Int) -> ClientSettings? {
         client < clientSettings.count ? clientSettings[client] : nil
     }
 
@@ -36,22 +35,6 @@ extension SimulationOptions {
 
     package func drift(of client: Int) -> Int64 {
         settings(of: client)?.driftPartsPerMillion ?? driftPartsPerMillion
-    }
-
-    /// The quarantine of a client, in nanoseconds; zero for none.
-    package func quarantineLength(of client: Int) -> Int64 {
-        guard let longest = settings(of: client)?.maximumTTL, quarantineLength > 0 else { return quarantineLength }
-        return longest
-    }
-
-    package func maximumTTL(of client: Int) -> Int64 {
-        settings(of: client)?.maximumTTL ?? max(ttl, quarantineLength)
-    }
-
-    /// The clients whose maximum TTL is shorter than a TTL that another client requests.
-    package var shortSighted: [Int] {
-        let longest = (0..<clients).reduce(0) { max($0, ttl(of: $1)) }
-        return (0..<clients).filter { maximumTTL(of: $0) < longest }
     }
 
     /// The shortest TTL that any client uses by default, and the shortest fallback delay.
@@ -77,7 +60,7 @@ extension ClientSettings {
         func time(_ nanoseconds: Int64?) -> JSON? { nanoseconds.map { .number($0 / 1_000) } }
         return .record([
             "ttl_us": time(ttl), "node_timeout_us": time(nodeTimeout), "fallback_delay_us": time(fallbackDelay),
-            "maximum_ttl_us": time(maximumTTL), "drift_ppm": driftPartsPerMillion.map { .number($0) },
+            "quarantine_us": time(quarantine), "drift_ppm": driftPartsPerMillion.map { .number($0) },
         ])
     }
 
@@ -86,7 +69,7 @@ extension ClientSettings {
         let record = try JSONRecord(
             json, "a client's settings",
             keys: [
-                "ttl_us", "node_timeout_us", "fallback_delay_us", "maximum_ttl_us", "drift_ppm",
+                "ttl_us", "node_timeout_us", "fallback_delay_us", "quarantine_us", "drift_ppm",
             ])
         func time(_ key: String, _ least: Int64, atMost most: Int64) throws(ScheduleError) -> Int64? {
             guard let time = try record.optionalTime(key) else { return nil }
@@ -100,7 +83,7 @@ extension ClientSettings {
         ttl = try time("ttl_us", 3 * millisecond, atMost: simulation.ttl)
         nodeTimeout = try time("node_timeout_us", millisecond, atMost: simulation.nodeTimeout)
         fallbackDelay = try time("fallback_delay_us", millisecond, atMost: simulation.fallbackDelay)
-        maximumTTL = try time("maximum_ttl_us", ttl ?? simulation.ttl, atMost: ScheduleError.longest * 1_000)
+        quarantine = try time("quarantine_us", 1_000 * millisecond, atMost: ScheduleError.longest * 1_000)
         driftPartsPerMillion = try record.optionalNumber("drift_ppm", 0...500_000)
     }
 }

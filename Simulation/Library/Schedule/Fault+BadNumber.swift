@@ -3,7 +3,7 @@ import RedlockCore
 extension Fault {
     /// What an operator sets a node's fencing token to at the end of this fault, a bad number; nil to leave it.
     ///
-    /// That is the highest plausible number, once the bad one has been the same for the maximum TTL. Then every attempt that the
+    /// That is the highest plausible number, once the bad one has been the same for a TTL. Then every attempt that the
     /// node voted for is over, so its number is on the other nodes of its quorum. Unlike a real operator, this one sees all nodes
     /// and acts in the same instant.
     ///

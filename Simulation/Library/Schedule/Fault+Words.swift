@@ -36,8 +36,7 @@ extension Fault {
         case .nodeMemory:
             return "\(who) \(isAre) out of memory for \(amount) of 1000 commands (\(text)), for \(time)"
         case .nodeHandshake:
-            let more = amount > 0 ? " by \(size)" : ""
-            return "\(who) answers INFO wrongly (\(text)\(more)), for \(time)"
+            return "\(who) answers INFO wrongly (\(text)), for \(time)"
         case .nodeRestore: return "the machine of \(who) is restored from a snapshot that is \(size) old"
         case .scriptFlush: return "\(who) forgets its scripts"
         case .clientPause: return "\(who) \(isAre) paused for \(time)"

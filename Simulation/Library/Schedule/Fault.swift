@@ -61,8 +61,7 @@ package struct Fault: Hashable, Sendable {
         /// by the policy `text`, an ``EvictionPolicy``. If no key can be evicted, the command is refused if it needs
         /// memory. Reads and deletes still work.
         case nodeMemory = "node-memory"
-        /// The node's answer to INFO is malformed or wrong: `text` is a ``HandshakeDefect``, and `amount` is the time
-        /// that a false uptime adds.
+        /// The node's answer to INFO is malformed or wrong: `text` is a ``HandshakeDefect``.
         case nodeHandshake = "node-handshake"
         /// The node's virtual machine is restored from a snapshot of its memory that is `amount` old. The process and
         /// its run id stay the same.
@@ -101,11 +100,7 @@ package struct Fault: Hashable, Sendable {
     /// The defect of a node's answer to INFO.
     package enum HandshakeDefect: String, Hashable, Sendable, CaseIterable {
         case noRunID = "no-run-id"
-        case noUptime = "no-uptime"
-        case uptimeNoNumber = "uptime-no-number"
         case unknownRole = "unknown-role"
-        /// The uptime is too long.
-        case longUptime = "long-uptime"
         /// Each answer has another run id.
         case changingRunID = "changing-run-id"
         /// The role alternates between replica and primary.
@@ -181,7 +176,7 @@ extension Fault.Kind {
     package var unit: Unit? {
         switch self {
         case .nodeSlow, .fsyncStall, .nodeClockJump, .nodeClockStrobe, .nodeFailover, .nodeReplica, .clientClockJump,
-            .linkDelay, .nodeForgetCounters, .nodeHandshake, .nodeRestore, .clientStop, .nodeDeposed:
+            .linkDelay, .nodeForgetCounters, .nodeRestore, .clientStop, .nodeDeposed:
             .time
         case .nodeClockRate, .clientClockRate: .partsPerBillion
         case .linkLoss, .nodeMemory: .perMille

@@ -45,7 +45,6 @@ extension SimulationOptions {
         ttl = max(ttl, Self.shortestInEtcd)
         for index in clientSettings.indices {
             clientSettings[index].ttl = clientSettings[index].ttl.map { max($0, Self.shortestInEtcd) }
-            clientSettings[index].maximumTTL = clientSettings[index].maximumTTL.map { max($0, Self.shortestInEtcd) }
         }
     }
 }

@@ -92,12 +92,7 @@ extension Fault {
         if kind.hasText { text = try record.string("text") }
         if kind == .nodeMemory { let _: EvictionPolicy = try record.word("text", "eviction policy") }
         if kind == .nodeSettings { let _: SimulationOptions.Persistence = try record.word("text", "persistence") }
-        if kind == .nodeHandshake {
-            let defect: HandshakeDefect = try record.word("text", "defect of a handshake")
-            guard defect == .longUptime || amount == 0 else {
-                throw ScheduleError("\"amount_us\" must be 0 with the defect \"\(text)\"")
-            }
-        }
+        if kind == .nodeHandshake { let _: HandshakeDefect = try record.word("text", "defect of a handshake") }
         if kind == .partition, record.has("direction") { direction = try record.word("direction", "direction") }
     }
 }

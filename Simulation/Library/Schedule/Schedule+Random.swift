@@ -18,6 +18,7 @@ extension Schedule {
         if profile == .stores { options.drawStores(seed) }
         if profile == .restarts { options.drawRestarts(seed) }
         fit(&options)
+        options.drawQuarantines(seed, profile)
         healAt = min(max(options.ttl * random.within(2...8), Self.shortestRun), Self.longestRun)
         // Some seeds have no faults, to check promises that hold only without faults, such as the limit on polling.
         // Order is such a promise, so the profile of the kinds of locks has more of them.
@@ -73,24 +74,17 @@ extension Schedule {
         let bad = faults.first { $0.kind == .nodeBadNumber }?.nodes.first.map { [$0] }
         for index in faults.indices where faults[index].kind == .nodeBadNumber {
             faults[index].nodes = bad ?? [0]
-            // A bad number is corrected only after the maximum TTL. After a shorter fault it would stay.
+            // A bad number is corrected only after the TTL. After a shorter fault it would stay.
             faults[index].duration = max(faults[index].duration, options.ttl)
         }
         guard !profile.forgets else { return }
         for index in faults.indices { respectContract(index) }
     }
 
-    /// Replaces words that the profile does not allow. Only profiles that lose keys evict, and a false uptime breaks an
-    /// assumption.
+    /// Replaces words that the profile does not allow. Only profiles that lose keys evict.
     private mutating func keepWords(of index: Int, _ profile: Profile) {
-        switch faults[index].kind {
-        case .nodeMemory where !profile.forgets: faults[index].text = Fault.EvictionPolicy.noEviction.rawValue
-        case .nodeHandshake:
-            let isLong = faults[index].text == Fault.HandshakeDefect.longUptime.rawValue
-            if isLong, !profile.forgets { faults[index].text = Fault.HandshakeDefect.noUptime.rawValue }
-            if !isLong || !profile.forgets { faults[index].amount = 0 }
-        default: break
-        }
+        guard faults[index].kind == .nodeMemory, !profile.forgets else { return }
+        faults[index].text = Fault.EvictionPolicy.noEviction.rawValue
     }
 
     mutating func add(_ kind: Fault.Kind, at time: Int64, _ profile: Profile, _ random: inout Randomness) {
@@ -152,9 +146,6 @@ extension Schedule {
             let limit = options.allowedRate * (beyond ? 20 : 1)
             return random.within(-min(limit, 500_000_000)...limit)
         case .nodeMemory: return random.chance(perMille: 400) ? 1_000 : random.within(50...900)
-        case .nodeHandshake:
-            return random.logarithmic(
-                SimulationOptions.milliseconds(1_000)...options.ttl * 4 + SimulationOptions.milliseconds(1_000))
         case .clientStop:
             // The wall clock is corrected at once, a moment later, or not in this run.
             return random.choose([
@@ -272,6 +263,19 @@ extension SimulationOptions {
         if random.chance(perMille: 500) { processLifetime = Self.milliseconds(random.within(200...1_000)) }
     }
 
+    /// Draws the times of the quarantine. A short one has an exception to the guarantee, so only profiles about lost data have it.
+    mutating func drawQuarantines(_ seed: UInt64, _ profile: Profile) {
+        var random = Randomness(seed: seed, .options, 9)
+        showsReplicas = random.chance(perMille: 500)
+        guard quarantine < 0, profile.forgets || profile == .restarts, random.chance(perMille: 667) else { return }
+        quarantine = Self.milliseconds(random.choose([1_000, 1_000, 3_000]))
+        jobClients = Int(random.within(0...Int64(clients)))
+        if random.chance(perMille: 200) { recovery = 2 * quarantine }
+        for index in clientSettings.indices where random.chance(perMille: 300) {
+            clientSettings[index].quarantine = random.choose([Self.milliseconds(1_000), coveringQuarantine])
+        }
+    }
+
     /// Draws one to four resources, and how each is used.
     mutating func drawUses(_ seed: UInt64) {
         var random = Randomness(seed: seed, .options, 4)
@@ -293,15 +297,8 @@ extension SimulationOptions {
     /// Limits the settings to values that break no assumption which the profile keeps.
     mutating func keepContracts(_ profile: Profile) {
         for index in clientSettings.indices {
-            if !profile.forgets, let longest = clientSettings[index].maximumTTL {
-                clientSettings[index].maximumTTL = max(longest, ttl)
-            }
             if !profile.breaksClocks, let drift = clientSettings[index].driftPartsPerMillion {
                 clientSettings[index].driftPartsPerMillion = max(drift, driftPartsPerMillion)
-            }
-            // The maximum TTL of a client is at least its own TTL.
-            if let longest = clientSettings[index].maximumTTL {
-                clientSettings[index].ttl = min(clientSettings[index].ttl ?? ttl, longest)
             }
             clientSettings[index].ttl = clientSettings[index].ttl.map { min($0, ttl) }
             clientSettings[index].nodeTimeout = clientSettings[index].nodeTimeout.map { min($0, nodeTimeout) }
@@ -337,10 +334,6 @@ extension ClientSettings {
         }
         if random.chance(perMille: 300) {
             fallbackDelay = microseconds(random.within(simulation.fallbackDelay / 4...simulation.fallbackDelay))
-        }
-        if random.chance(perMille: 300) {
-            maximumTTL = microseconds(random.choose([simulation.ttl / 2, simulation.ttl, simulation.ttl * 2]))
-            ttl = min(ttl ?? simulation.ttl, maximumTTL!)
         }
         if random.chance(perMille: 200) { driftPartsPerMillion = random.choose([1_000, 20_000, 50_000, 100_000]) }
     }

@@ -16,6 +16,8 @@ extension SimulationOptions {
             "drift_ppm": .number(driftPartsPerMillion),
             "loss_margin_us": lossMargin < 0 ? nil : time(lossMargin),
             "quarantine_us": quarantine < 0 ? nil : time(quarantine), "clock_watch": .bool(watchesClocks),
+            "recovery_us": recovery > 0 ? time(recovery) : nil, "job_clients": jobClients > 0 ? JSON(jobClients) : nil,
+            "shows_replicas": showsReplicas ? .bool(true) : nil,
             "process_lifetime_us": processLifetime == 0 ? nil : time(processLifetime), "delay_us": time(delay),
             "jitter_us": time(jitter), "two_sites": .bool(twoSites), "self_extending_per_mille": .number(autoRenewing),
             "cancelled_per_mille": .number(cancelled), "hold_us": time(hold),
@@ -64,6 +66,12 @@ extension SimulationOptions {
         foreignClients = Int(try record.optionalNumber("foreign_clients", 0...64) ?? 0)
         try set(&lossMargin, "loss_margin_us")
         try set(&quarantine, "quarantine_us")
+        guard quarantine <= 0 || quarantine >= Self.milliseconds(1_000) else {
+            throw ScheduleError("\"quarantine_us\" must be 0 for none, or at least 1000000")
+        }
+        try set(&recovery, "recovery_us")
+        jobClients = Int(try record.optionalNumber("job_clients", 0...64) ?? 0)
+        showsReplicas = try record.optionalBool("shows_replicas") ?? false
         try set(&processLifetime, "process_lifetime_us", atLeast: Self.milliseconds(100))
         watchesClocks = try record.optionalBool("clock_watch") ?? watchesClocks
         try set(&delay, "delay_us", atLeast: 1_000)
@@ -128,7 +136,8 @@ extension SimulationOptions {
     private static let keys = [
         "nodes", "clients", "workers_per_client", "resources", "stores", "persistence", "snapshot_period_us", "ttl_us",
         "node_timeout_us", "connect_timeout_us", "retry_delay_us", "retry_jitter_us", "fallback_delay_us",
-        "foreign_clients", "drift_ppm", "loss_margin_us", "quarantine_us", "clock_watch",
+        "foreign_clients", "drift_ppm", "loss_margin_us", "quarantine_us", "clock_watch", "recovery_us", "job_clients",
+        "shows_replicas",
         "process_lifetime_us", "delay_us", "jitter_us",
         "two_sites", "self_extending_per_mille", "cancelled_per_mille", "hold_us", "check_to_write_us",
         "visits_first", "think_us", "wait_us",

@@ -50,8 +50,14 @@ package struct SimulationOptions: Hashable, Sendable {
     /// How long before the end of a lease its loss is reported; negative for the library's default.
     package var lossMargin: Int64 = -1_000
 
-    /// The maximum TTL, which sets the length of the quarantine; zero for no quarantine, negative for ``ttl``.
+    /// The quarantine of requests; zero for none, negative for one that covers the ``ttl``.
     package var quarantine: Int64 = -1_000
+    /// The recovery time, which is also the quarantine of jobs; zero for one that covers the ``ttl``.
+    package var recovery: Int64 = 0
+    /// How many clients, starting with the first, run jobs.
+    package var jobClients = 0
+    /// Whether Redis nodes show that their replica follows them, so that clients rarely dial for a confirmation.
+    package var showsReplicas = false
     /// How long the processes of all clients but the first live, unless they have a request; zero for the whole run.
     package var processLifetime: Int64 = 0
     /// The settings of each client. A client without an entry uses the run's.
@@ -123,23 +129,6 @@ package struct SimulationOptions: Hashable, Sendable {
     func clockRate(ofNode node: Int) -> Int64 { node < nodeRates.count ? nodeRates[node] : 0 }
     func clockRate(ofClient client: Int) -> Int64 { client < clientRates.count ? clientRates[client] : 0 }
 
-    package var quarantineLength: Int64 { quarantine < 0 ? ttl : quarantine }
-
-    /// For how long votes count after a confirmation, at most: a third of the maximum TTL, from 1 to 5 s.
-    var confirmationLifetime: Int64 {
-        min(max(largestMaximumTTL / 3, Self.milliseconds(1_000)), Self.milliseconds(5_000))
-    }
-
-    /// The longest that a quarantine may last, with room for any drift that a client allows for.
-    var longestQuarantine: Int64 {
-        quarantineLength == 0 ? 0 : (largestMaximumTTL + confirmationLifetime) / 5_000 * 6_000
-    }
-
-    private var largestMaximumTTL: Int64 { clientSettings.reduce(quarantineLength) { max($0, $1.maximumTTL ?? 0) } }
-
-    /// Whether nodes may restart without their keys at any time.
-    package var toleratesAmnesia: Bool { quarantineLength >= ttl }
-
     /// How much a clock may be off, in parts per billion, so that any two stay within the allowed drift.
     var allowedRate: Int64 { driftPartsPerMillion * 1_000 / 2 }
 
@@ -152,7 +141,7 @@ package struct SimulationOptions: Hashable, Sendable {
     package var silenceTimeout: Int64 { max(nodeTimeout * 10, Self.milliseconds(1_000)) }
 
     /// How long a wanted resource may stay free after the end of all faults. A node that came back, or whose clock
-    /// jumped, may be quarantined for the maximum TTL plus one second, because its uptime is in whole seconds.
+    /// jumped, may be quarantined for the recovery time, from the probe that shows it.
     package var livenessBound: Int64 {
         2 * ttl + max(longestQuarantine, ttl) + Self.milliseconds(1_000) + reconnectBound + 3 * fallbackDelay + 20
             * (retryDelay + retryJitter + nodeTimeout) + Self.milliseconds(2_000)

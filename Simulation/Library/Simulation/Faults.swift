@@ -141,7 +141,7 @@ extension Faults {
         case .nodeErrors: cluster.nodes[node].stored.errors.append(fault.text)
         case .nodeClockJump: cluster.jump(node, by: fault.amount, &timeline)
         case .nodeClockRate: cluster.setRate(node, fault.amount, &timeline)
-        case .nodeFlush: cluster.loseKeys(node, &timeline) { node, time in node.change(at: time) { $0.forgetAll() } }
+        case .nodeFlush: cluster.flush(node, &timeline)
         case .nodeEvict:
             cluster.loseKeys(node, &timeline) { node, time in
                 node.change(at: time) { $0.forgetWithNumber(Int(fault.amount) % $0.keys.count) }
@@ -201,8 +201,8 @@ extension Faults {
         (Fault.EvictionPolicy(rawValue: fault.text) ?? .noEviction, fault.amount)
     }
 
-    private func handshakeDefect(of fault: Fault) -> (Fault.HandshakeDefect, Int64) {
-        (Fault.HandshakeDefect(rawValue: fault.text) ?? .noUptime, fault.amount)
+    private func handshakeDefect(of fault: Fault) -> Fault.HandshakeDefect {
+        Fault.HandshakeDefect(rawValue: fault.text) ?? .noRunID
     }
 
     /// Sets the clocks to and fro, eight times in the fault's duration.

@@ -111,7 +111,7 @@ extension Driver {
         case .quarantined(let node, let quarantine):
             event = about(.nodeQuarantined, node: node)
             event?.remaining = until(quarantine.until)
-            event?.reason = quarantine.message(at: clock.now())
+            event?.reason = quarantine.message
         case .quarantineOver(let node):
             event = about(.nodeQuarantineEnded, node: node)
         case .sameServer(let node, let first):
@@ -126,10 +126,6 @@ extension Driver {
             event = about(.nodeEvicts, node: node)
             event?.reason =
                 "it evicts keys when its memory is full (\(policy)), and a lock then has two holders; set maxmemory-policy to noeviction"
-        case .largerMaximumTTL(let node, let ttl):
-            event = about(.maximumTTLDiffers, node: node)
-            event?.reason =
-                "other clients have a maximum TTL of \(ttl.secondsRoundedUp) s (Configuration.maximumTTL); give all the same, or lower it by `redlock admin set-max-ttl`"
         case .releaseDropped(let node):
             event = about(.releaseDropped, node: node)
         case .overloaded:

@@ -458,10 +458,10 @@ extension Driver {
                 // From here on, a thread that posts a message answers it itself. The last `iterate` answers those posted before.
                 isClosed = true
                 inbox.withLock { $0.close() }
-                loop.stop()
                 // Their handlers hold this driver.
                 links.close()
                 confirmations?.close()
+                loop.stop()
                 observers.detach(self)
                 for waiter in exchange(&shutdownWaiters, with: []) { waiter.resume() }
                 iterate()

@@ -73,7 +73,7 @@ extension Refusal {
 extension Vote {
     fileprivate var isInQuarantine: Bool {
         guard case .failed(.quarantined(let quarantine, _)) = self else { return false }
-        return [.started, .replaced, .unidentified].contains(quarantine.reason)
+        return if case .dataLoss = quarantine.reason { true } else { false }
     }
 }
 
@@ -96,7 +96,7 @@ extension Refusal.Reason {
         case .heldByAnother: "another client holds the lock"
         case .unavailable: "too few nodes could be reached or could vote"
         case .denied: "too many nodes refuse this user; check the password and the permissions with `redlock doctor`"
-        case .expired: "the validity ended before a quorum of nodes granted the lock"
+        case .expired: "the nodes took longer to grant the lock than its validity or the quarantine allows"
         case .cancelled: "the task was cancelled"
         case .shutDown: "the coordinator is shut down"
         case .alreadyDone: "another client has done the work"
@@ -163,6 +163,7 @@ extension Loss.Reason {
             "a node's clock was set forward, and without it no quorum has the lock (Configuration.watchesClocks)"
         case .keyGone:
             "a node lost the lock before its time, and without that node no quorum has it (Configuration.watchesClocks)"
+        case .notReclaimed: "a node lost the lock in a restart or a failover, and it could not be restored in time"
         case .clockGained: "the lease may be over, and no quorum of nodes confirmed it"
         case .maximumHold: "the lease was held for as long as it may be (Configuration.maximumHold)"
         case .shutDown: "the client was shut down"

@@ -37,7 +37,8 @@ package enum StoreLinks {
             make(
                 to: addresses, loop: loop, identity: configuration.holder.identity,
                 keys: keys, knownServers: knownServers,
-                nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: purpose)
+                nodeTimeout: Nanoseconds(configuration.nodeTimeout), for: purpose,
+                checksRecord: configuration.quarantine != .off)
         }
         let (commands, confirmations) = (
             links(for: configuration.isReadOnly ? .reading : .locks), links(for: .confirmations)
@@ -53,7 +54,7 @@ package enum StoreLinks {
     package static func make(
         to addresses: [NodeAddress], loop: EventLoop, identity: ClientIdentity, keys: KeySpace = KeySpace(),
         knownServers: [KnownServers]? = nil, nodeTimeout: Nanoseconds? = nil, for purpose: RedisLinks.Purpose = .locks,
-        isReadOnlyClient: Bool = false
+        checksRecord: Bool = false, isReadOnlyClient: Bool = false
     ) -> any NodeLinks {
         func links(of store: Store) -> any NodeLinks {
             switch store {
@@ -70,7 +71,9 @@ package enum StoreLinks {
             // The URL of a store that is not built in is refused.
             default:
                 let knownServers = knownServers ?? addresses.map { _ in KnownServers(loop: loop) }
-                return RedisLinks(to: addresses, knownServers, identity: identity, keys: keys, for: purpose)
+                return RedisLinks(
+                    to: addresses, knownServers, identity: identity, keys: keys, for: purpose,
+                    checksRecord: checksRecord)
             }
         }
         #if PostgreSQL || MySQL || Etcd

@@ -61,14 +61,14 @@ extension Redlock {
     ///   - resource: The name of the job.
     ///   - schedule: When it is due.
     ///   - kind: `.exclusive` or `.fenced`.
-    ///   - ttl: How long a run is blocked by a process that dies: 10 ms to ``Configuration/maximumTTL``. Default 10 s.
+    ///   - ttl: How long a run is blocked by a process that dies: 10 ms to 24 hours. Default 30 s.
     ///   - isolation: The actor that `body` runs on. Default: the caller's.
     ///   - body: The work. It must heed cancellation.
     /// - Throws: The error that `body` threw; `CancellationError`; or ``RedlockError`` with the code `accessDenied`, `shutDown` or
     ///   `invalidArgument`.
     public func runOnSchedule<Held>(
         _ resource: some ResourceConvertible, _ schedule: Schedule, _ kind: LockKind<Held>,
-        ttl: Duration = .seconds(10),
+        ttl: Duration = Redlock.defaultTTL,
         isolation: isolated (any Actor)? = #isolation, _ body: (Held) async throws -> Void
     ) async throws {
         let resource = resource.lockResource

@@ -29,6 +29,8 @@ package struct Diagnosis: Sendable {
             findings.removeAll { $0.code == .clockOff }
             findings.append(own)
         }
+        let away = Set(findings.filter(\.costsVote).flatMap(\.nodes))
+        if !away.isEmpty { findings += SetFindings.recovering(reports.filter { !away.contains($0.node) }, expected) }
         let silent = Set(findings.filter(\.costsVote).flatMap(\.nodes))
         var counted: Set<String> = []
         // A server that does not report its run_id counts as a server of its own.

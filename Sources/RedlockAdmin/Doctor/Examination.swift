@@ -51,7 +51,7 @@ package final class Examination: Sendable {
     package func run(_ expected: Expectations) async throws(Scarcity) -> [NodeReport] {
         var parameters = Parameters(nodes: addresses.count)
         parameters.quarantines = expected.quarantines
-        parameters.maximumTTL = expected.maximumTTL
+        parameters.quarantineTimes = expected.quarantineTimes
         let outcomes: Result<[Outcome], ThreadError> = await withCheckedContinuation { continuation in
             do throws(ThreadError) {
                 try startThread { [self, parameters] in continuation.resume(returning: runBlocking(parameters)) }

@@ -23,7 +23,7 @@ package struct Finding: Hashable, Sendable {
         case replica, topology, noPrimary, slowFailover, partlyDown, proxy, sentinel, hasReplicas, oldVersion, loading,
             scriptRuns, notServing, unidentified
         // The durability of its data.
-        case inQuarantine, maximumTTLDiffers, notDurable
+        case inQuarantine, recovering, notDurable
         // Its memory.
         case evicts, wouldEvict, evicted, memoryNearlyFull, refusesWrites
         // Its speed and its clock.
@@ -79,7 +79,7 @@ extension Finding {
 
 /// The settings of the lock's clients, which the findings depend on.
 package struct Expectations: Sendable {
-    package var maximumTTL = Nanoseconds.seconds(15)
+    package var quarantineTimes = QuarantineTimes.standard
     package var nodeTimeout = Nanoseconds.milliseconds(500)
     /// Whether the clients have the quarantine on.
     package var quarantines = true

@@ -24,24 +24,26 @@ extension NodeFindings {
         guard expected.quarantines, server.isReplica != true, server.mode != .sentinel else {
             return []
         }
+        if let permission = server.missingPermission {
+            return [
+                Finding(
+                    .problem, .unidentified, seen: "this user cannot detect {its|their} restarts and failovers",
+                    risk: "Clients refuse {it|them}.", change: "Add \(permission) to the user's ACL.", costsVote: true)
+            ]
+        }
         var findings: [Finding] = []
-        if let quarantine = server.quarantine {
-            let isStarted = quarantine.reason == .started
+        if let quarantine = server.quarantine, quarantine.reason != .recovering {
             let left = server.quarantineLeft.secondsText
             findings.append(
                 Finding(
-                    .problem, .inQuarantine,
-                    seen: isStarted
-                        ? "{it was|they were} started recently and may have lost locks"
+                    .note, .inQuarantine,
+                    seen: quarantine.reason == .dataLoss(.firstUse)
+                        ? "{it is new, or has|they are new, or have} restarted without data"
                         : "{it|they} may have lost locks in a failover, a restart or a restore",
-                    risk: isStarted || server.hasRecord
-                        ? "{It grants|They grant} no new lock for another \(left). Holders keep their locks."
-                        : "{It grants|They grant} no new lock until \(left) after the first client has connected. The doctor does not count.",
-                    change: !isStarted && !server.hasRecord
-                        ? "Begin the wait: redlock run -n first -- true"
-                        : server.recordedTTL == nil
-                            ? "Wait. If all nodes are new, `redlock init` ends the wait." : "Wait.",
-                    costsVote: true))
+                    risk: server.hasRecord
+                        ? "New jobs wait for up to \(left). Holders keep their locks."
+                        : "New jobs wait for up to \(left) after the first client has connected. The doctor does not start that time.",
+                    change: "Nothing. The quarantine ends by itself."))
         }
         if let hidden = server.hidden {
             findings.append(
@@ -52,17 +54,6 @@ extension NodeFindings {
                         "Without run_id and role, clients do not notice a failover or a restart that keeps the record and loses locks. "
                         + "Without TIME or the key \(NodeRecord.name), each process may wait for a whole quarantine.",
                     change: "Grant what is denied, and check --key-prefix. If a proxy answers, name the server itself.")
-            )
-        }
-        if let recorded = server.recordedTTL, recorded > expected.maximumTTL {
-            findings.append(
-                Finding(
-                    .warning, .maximumTTLDiffers,
-                    seen: "{its|their} clients have a maximum TTL of \(recorded.text), not \(expected.maximumTTL.text)",
-                    risk: "If a restart loses the record, a client with the smaller value may not wait long enough.",
-                    change:
-                        "Give all clients the same --max-ttl. After lowering the value, run `redlock admin set-max-ttl`."
-                )
             )
         }
         return findings

@@ -75,8 +75,8 @@ extension NodeFindings {
         case .signIn(let text):
             return finding(
                 .signIn, "{it refuses|they refuse} the credentials (\(text))",
-                "Correct user and password in the URL (redis://user:password@host) or on the {node|nodes} "
-                    + "(ACL SETUSER)."
+                "Correct user and password in the URL (redis://user:password@host), in the password file, "
+                    + "or on the {node|nodes} (ACL SETUSER)."
             )
         case .database(let text):
             return finding(

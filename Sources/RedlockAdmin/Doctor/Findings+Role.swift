@@ -50,34 +50,34 @@ extension NodeFindings {
         guard let topology = server.topology else { return [] }
         let entries = topology.primaries.map { "\($0.server)\($0.tag.isEmpty ? "" : " (keys begin with \($0.tag))")" }
         let kind = topology.shards.map { "a cluster of \($0) \($0 == 1 ? "shard" : "shards")" } ?? "a set of Sentinels"
-        let pause = Rules.quarantineLength(maximumTTL: expected.maximumTTL, partsPerMillion: 10_000).secondsText
+        let times = expected.quarantineTimes
         let event = topology.shards == nil ? "a failover" : "a failover or a move of the hash slot"
         var findings = [
             Finding(
                 .note, .topology, seen: "{it is|each is} \(kind), with the locks on \(entries.joined(separator: ", "))",
                 risk: expected.quarantines
-                    ? "After \(event), holders keep their locks, and new locks wait for \(pause)."
+                    ? "After \(event), holders keep their locks. Requests wait for \(times.request.secondsText), and jobs for \(times.job.secondsText)."
                     : "With the quarantine off, \(event) can give a lock two holders.",
                 change: expected.quarantines
-                    ? "Nothing. A lower --max-ttl shortens the wait." : "Leave the quarantine on.")
+                    ? "Nothing." : "Leave the quarantine on.")
         ]
-        // A lease is renewed after a third of its TTL, and the failover itself takes a few seconds.
-        if let time = topology.detectionTime, time > expected.maximumTTL / 7 {
+        // A lease with the default TTL survives about 20 s, and the failover itself takes a few.
+        if let time = topology.detectionTime, time > .seconds(10) {
             let setting = topology.shards == nil ? "down-after-milliseconds" : "cluster-node-timeout"
             findings.append(
                 Finding(
                     .note, .slowFailover,
                     seen: "a failover begins only when the primary has been silent for \(time.secondsText)",
                     risk:
-                        "If the primary crashes, leases end before another server can renew them. Their holders are told.",
-                    change: "To keep locks through a crash, set `\(setting)` to a fifth of the locks' TTL or less."))
+                        "If the primary crashes, leases with the default TTL may end before another server can renew them. Their holders are told.",
+                    change: "To keep locks through a crash, set `\(setting)` to a third of the locks' TTL or less."))
         }
         if topology.silentSentinels > 0 {
             findings.append(
                 Finding(
                     .warning, .partlyDown,
                     seen: "\(topology.silentSentinels) of {its|their} Sentinels cannot be reached by the others",
-                    risk: "Without half of the Sentinels, no lock is granted or renewed.",
+                    risk: "Without half of the Sentinels, no client can connect, and no failover is possible.",
                     change: "Start the missing Sentinels."))
         }
         if !topology.missing.isEmpty {

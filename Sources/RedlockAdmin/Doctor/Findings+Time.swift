@@ -52,7 +52,7 @@ extension NodeFindings {
                         + "\(clock.offset < .zero ? "behind" : "ahead of") ours (± \(clock.uncertainty.text))",
                     risk:
                         "If {the clock|a clock} is set forward, locks there end early, and clients quarantine the node from "
-                        + "voting for up to the maximum TTL.",
+                        + "voting for up to 36 s.",
                     change:
                         "Let NTP correct {it|them} by slewing (chronyd with `makestep 1 3`). Set "
                         + "{it only while the node is|them only while the nodes are} stopped."

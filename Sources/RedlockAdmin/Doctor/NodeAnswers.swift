@@ -25,7 +25,9 @@ package enum ProbeFailure: Error, Hashable, Sendable {
 /// The answers of a node, unchanged.
 package struct NodeAnswers: Sendable {
     /// The commands that are sent in addition to those that every client sends.
-    static let questions = [["INFO", "cpu"], ["INFO", "persistence"], ["CONFIG", "GET", "*appendfsync*"]]
+    static let questions = [
+        ["INFO", "cpu"], ["INFO", "stats"], ["INFO", "persistence"], ["CONFIG", "GET", "*appendfsync*"],
+    ]
 
     /// Sent on connections by TLS.
     static let plainPortQuestion = ["CONFIG", "GET", "port"]

@@ -128,11 +128,11 @@ package struct ServerReport: Sendable {
     package var access: Access?
     /// The error for a command that sets a key, if it is not about a missing right.
     package var refusal: String?
-    /// The quarantine that a client would impose if it connected now; nil if the client would let the node vote.
+    /// The quarantine of a job that connected now, or else the recovery; nil after both.
     package var quarantine: Quarantine?
-    /// The maximum TTL in its record; nil if it has none.
-    package var recordedTTL: Nanoseconds?
-    /// Whether it has a record for its present incarnation. If not, a quarantine may count only from the first client.
+    /// The permission without which clients refuse the node, unless their quarantine is off.
+    package var missingPermission: String?
+    /// Whether it has a record for its present incarnation. If not, a quarantine begins with the first client.
     package var hasRecord = false
     /// The remaining time of the quarantine.
     package var quarantineLeft = Nanoseconds.zero

@@ -34,7 +34,7 @@ package struct Permission: Hashable, Sendable {
             ["CLIENT", "SETNAME", "redlock-doctor"]),
         Permission(
             "+info", .comfort, "ask for the server's state",
-            "Clients do not notice a failover or a restart that keeps the node's record.", ["INFO", "server"]),
+            "Clients refuse the node, unless their quarantine is off.", ["INFO", "server"]),
         Permission(
             "+time", .comfort, "read the clock",
             "If the clock jumps and ends locks early, clients do not notice. Clients share no quarantine. Waiters can starve, and readers and permits fail.",

@@ -68,7 +68,7 @@ extension ServerReport {
         quarantine = Quarantine.atFirstSight(of: facts, at: now, parameters)
         if let quarantine { quarantineLeft = quarantine.until - now }
         (hidden, hasRecord) = (facts.hidden, facts.ownRecord != nil)
-        recordedTTL = facts.record.flatMap { NodeRecord($0)?.maximumTTL }
+        missingPermission = facts.missingPermission
     }
 
     /// Who may take and delete locks. Nil if that is unknown: the client without credentials got no answer, or this

@@ -43,6 +43,20 @@ enum SetFindings {
         ]
     }
 
+    /// The nodes whose grants do not count while another node has no vote.
+    static func recovering(_ reports: [NodeReport], _ expected: Expectations) -> [Finding] {
+        reports.filter { $0.server?.quarantine != nil }.map { report in
+            var finding = Finding(
+                .problem, .recovering,
+                seen: "{it is new or has|they are new or have} lost data recently, and another node has no vote",
+                risk: "For \(expected.quarantineTimes.recovery.secondsText) after the first client has connected, "
+                    + "{its grant counts|their grants count} only if all nodes grant. Holders can still renew.",
+                change: "Fix the other node, or wait.", costsVote: true)
+            finding.nodes = [report.node]
+            return finding
+        }
+    }
+
     /// Whether there are enough votes, and spare ones.
     ///
     /// - Parameter list: Which list it is, in words that follow "nodes"; empty if there is only one.
@@ -54,7 +68,7 @@ enum SetFindings {
                     seen: nodes == 1
                         ? "the vote of the only node\(list) does not count"
                         : "\(voting == 0 ? "none" : "only \(voting)") of \(nodes) nodes\(list) can vote; a quorum is \(quorum)",
-                    risk: "Nobody can acquire a lock. Unless a quarantine is the only cause, holders lose theirs.",
+                    risk: "Nobody can acquire a lock, and holders may lose theirs.",
                     change: nodes == 1 ? "Fix the problem above." : "Fix the nodes above whose votes do not count.")
             ]
         }

@@ -19,10 +19,10 @@ struct Attempt: Sendable {
     var refusals = RefusalDetails()
 
     /// Whether a quorum has set the key and, with fencing, accepted the token.
-    func isWon(_ quorum: Quorum) -> Bool { quorum.isMet(by: tally.granted) }
+    func isWon(_ quorum: GrantQuorum) -> Bool { quorum.isMet(by: tally.granted) }
 
     /// Whether the missing votes cannot make a quorum any more.
-    func isLost(_ quorum: Quorum) -> Bool {
+    func isLost(_ quorum: GrantQuorum) -> Bool {
         quorum.isOutOfReach(without: fencing?.mayRaise == false ? tally.declined.union(tally.tooLow) : tally.declined)
     }
 
@@ -60,7 +60,8 @@ extension LockMachine {
 
     mutating func askAllNodes(_ command: Command, _ nodes: inout Nodes, _ batch: inout Batch) -> Outcome? {
         batch.report(.attempt(id, number: Int(attempt.number)))
-        let sent = nodes.broadcast(command, to: nodes.all, purpose: .attempt(id, number: attempt.number), &batch)
+        let purpose = Purpose.attempt(id, number: attempt.number)
+        let sent = nodes.broadcast(command, to: nodes.all, purpose: purpose, for: request.workload, &batch)
         attempt.asked = sent.asked
         return count(sent.failed, &nodes, &batch)
     }
@@ -83,7 +84,7 @@ extension LockMachine {
 
     /// Decides as soon as the missing votes cannot change the outcome.
     private mutating func decide(_ nodes: inout Nodes, _ batch: inout Batch) -> Outcome? {
-        let quorum = batch.policy.quorum
+        let quorum = grantQuorum(nodes, batch.policy)
         if attempt.isWon(quorum) { return grant(&nodes, &batch) }
         guard attempt.isLost(quorum) else { return raiseIfNeeded(&nodes, &batch) }
         // A lost attempt may need more votes to say why it is lost.
@@ -91,10 +92,17 @@ extension LockMachine {
         return fail(reason, &nodes, &batch)
     }
 
-    /// Gives the caller its lease, unless the attempt has used up the validity.
+    /// An adoption only renews keys, and renewals count on a recovering node too.
+    func grantQuorum(_ nodes: borrowing Nodes, _ policy: Policy) -> GrantQuorum {
+        nodes.grantQuorum(at: adoption == nil ? attempt.askedAt : .distantFuture, policy)
+    }
+
+    /// Gives the caller its lease, unless the attempt has taken too long.
     private mutating func grant(_ nodes: inout Nodes, _ batch: inout Batch) -> Outcome? {
         let validUntil = request.validUntil(start: attempt.start, batch.policy)
-        guard batch.now < validUntil else { return fail(.expired, &nodes, &batch) }
+        guard batch.now < request.attemptEnd(start: attempt.start, batch.policy) else {
+            return fail(.expired, &nodes, &batch)
+        }
         become(.held)
         hold = Hold(attempt, request, validUntil: validUntil, at: &batch.context)
         let grant = Grant(
@@ -113,6 +121,8 @@ extension LockMachine {
             return nil
         }
         var refusal = refusal(reason, batch.policy)
+        if reason == .unavailable { explainRecovery(in: &refusal, nodes, at: batch.context) }
+        updateInterruption(nodes, at: batch.context)
         let goesOn = decideRetry(after: &refusal, at: batch.context)
         explain(&refusal, at: batch.context)
         guard goesOn else {

@@ -36,6 +36,7 @@ struct LockMachine: Sendable {
     /// The lease. It has a meaning only if ``hasHold``.
     var hold = Hold()
     var release = Release()
+    var interruption = Interruption()
     /// Nil until the request meets the nodes' wait queues.
     var queue: QueueState?
     /// Nil unless the request takes over the lease of another process.
@@ -93,7 +94,7 @@ extension LockMachine {
         switch state {
         case .queued(let isOverdue): isOverdue ? .distantFuture : request.deadline
         case .waiting(let until): until
-        case .acquiring: request.validUntil(start: attempt.start, policy)
+        case .acquiring: request.attemptEnd(start: attempt.start, policy)
         case .held: min(hold.lossInstant(policy), hold.renewalDeadline, hold.repairDeadline, hold.riskDeadline(policy))
         case .lost: release.beginsAtEnd ? hold.validUntil : .distantFuture
         case .releasing: release.keeping?.nextTry ?? .distantFuture
@@ -109,7 +110,7 @@ extension LockMachine {
             if let reason = hold.dueLoss(at: batch.context) {
                 lose(reason, &batch)
             } else if hold.renewalDeadline <= batch.now {
-                hold.beginRenewal(ttl: hold.ttl, callers: [], at: batch.context)
+                hold.beginDueRenewal(at: batch.context)
             } else {
                 repairIfDue(&nodes, &batch)
             }

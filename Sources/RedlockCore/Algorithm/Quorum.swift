@@ -71,3 +71,21 @@ package struct Quorum: Hashable, Sendable {
     }
 
 }
+
+/// Whose grants win an attempt.
+///
+/// A node that is recovering from a loss of data may have forgotten a holder that could not reclaim its key. Any other node may have
+/// the last key of that holder. So *the grant of a recovering node counts only if all nodes grant.*
+struct GrantQuorum: Sendable {
+    let majority: Quorum
+    /// The nodes that have a vote.
+    let voters: NodeSet
+    var recovering = NodeSet()
+
+    func isMet(by granted: NodeSet) -> Bool {
+        let isUnanimous = voters.subtracting(granted).isEmpty
+        return majority.isMet(by: isUnanimous ? granted : granted.subtracting(recovering))
+    }
+
+    func isOutOfReach(without nodes: NodeSet) -> Bool { !isMet(by: voters.subtracting(nodes)) }
+}

@@ -89,7 +89,8 @@ extension LockMachine {
     mutating func countRelease(_ vote: Vote, of node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
         guard state == .releasing else { return }
         // A node in quarantine has kept other clients out, even without the key.
-        release.record(vote, of: node, wasNotOurs: vote.lacksKey && !nodes.isRecovering(node, at: batch.now))
+        let wasNotOurs = vote.lacksKey && !nodes.keepsOut(request.workload, on: node, at: batch.context)
+        release.record(vote, of: node, wasNotOurs: wasNotOurs)
         if let sign = keySign(vote, of: node, nodes, at: batch.context) {
             follow(sign, of: node, round: KeyAnswers.release, &nodes, &batch)
         }

@@ -1,6 +1,6 @@
 // How a lease outlives its first TTL.
 //
-// A long TTL would block everybody after a crash, so a holder renews a short one, at every third of it. The rule: *a renewal raises the
+// A long TTL would block everybody after a crash, so a holder renews a short one. The rule: *a renewal raises the
 // expiry where the key has our owner ID, and counts only if a quorum did so while the lease was valid.* Its validity is computed like
 // that of an attempt. Only one renewal is under way at a time. If none succeeds, the lease is lost ahead of the end of its validity.
 
@@ -15,14 +15,29 @@ struct Renewal: Sendable {
     var isSent = false
 }
 
+extension Rules {
+    /// The time between two regular renewals: a third of the TTL, and 5 s at most.
+    package static func renewalInterval(ttl: Nanoseconds) -> Nanoseconds { min(ttl / 3, Limits.renewalInterval) }
+
+    /// The time of which the pauses between retries and repairs are fractions: the TTL, but no more than three renewal intervals.
+    static func retryScale(ttl: Nanoseconds) -> Nanoseconds { min(ttl, Limits.renewalInterval * 3) }
+}
+
 extension Hold {
-    /// When the next regular renewal begins; never while one is under way.
-    var renewalDeadline: Instant { renewal == nil ? nextRenewal : .distantFuture }
+    /// When the next renewal begins; never while one is under way.
+    var renewalDeadline: Instant { renewal == nil ? min(nextRenewal, nextReclaim) : .distantFuture }
 
     /// Whether it is renewed regularly, and has not reached the maximum hold.
     var wantsRenewal: Bool { autoRenew && validUntil < end }
 
-    func regularRenewal(after start: Instant) -> Instant { wantsRenewal ? start + ttl / 3 : .distantFuture }
+    func regularRenewal(after start: Instant) -> Instant {
+        wantsRenewal ? start + Rules.renewalInterval(ttl: ttl) : .distantFuture
+    }
+
+    mutating func beginDueRenewal(at context: borrowing Context) {
+        let isReclaim = exchange(&nextReclaim, with: .distantFuture) < .distantFuture
+        beginRenewal(ttl: isReclaim ? unplannedTTL(at: context.now) : ttl, callers: [], at: context)
+    }
 
     /// Begins a renewal, or plans it for the end of the one under way.
     mutating func renew(ttl: Nanoseconds, callers: [ExtensionID], at context: borrowing Context) {
@@ -54,8 +69,8 @@ extension Hold {
     fileprivate mutating func fail(_ round: Renewal, at context: inout Context) {
         keepVotes(of: round)
         isFailing = true
-        // Soon and at random, so that many tries fit between a third of the TTL and its end.
-        let pause = ttl / 20
+        // Soon and at random, so that many tries fit before the end of validity.
+        let pause = Rules.retryScale(ttl: ttl) / 20
         nextRenewal =
             autoRenew ? context.now + pause + Nanoseconds(upTo: pause, random: context.random()) : .distantFuture
     }

@@ -19,6 +19,13 @@ extension Rules {
         ttl / 1_000 * partsPerMillion / 1_000 + .milliseconds(2)
     }
 
+    /// How long an attempt may take. A node may forget its grant at any moment, and grant to another client one quarantine later.
+    static func longestAttempt(_ parameters: Parameters) -> Nanoseconds {
+        guard parameters.quarantines else { return .forever }
+        let quarantine = parameters.quarantineTimes.shortest
+        return quarantine - drift(of: quarantine, partsPerMillion: parameters.driftPartsPerMillion)
+    }
+
     /// Whether a lease may still be renewed. A lapsed lease is never brought back, because another client may have had the lock in
     /// between.
     package static func mayExtend(validUntil: Instant, now: Instant) -> Bool { now < validUntil }
@@ -28,6 +35,11 @@ extension AcquireRequest {
     /// The end of validity of the lease that an attempt wins. It is never after the end of the maximum hold.
     func validUntil(start: Instant, _ policy: Policy) -> Instant {
         min(Rules.validUntil(start: start, ttl: ttl, drift: policy.drift(of: ttl)), end(from: start))
+    }
+
+    /// When an attempt has failed if it is not won.
+    func attemptEnd(start: Instant, _ policy: Policy) -> Instant {
+        min(validUntil(start: start, policy), start + policy.longestAttempt)
     }
 
     /// The end of the maximum hold.

@@ -5,8 +5,10 @@ package struct NodeFacts: Hashable, Sendable {
     package var name: String?
     /// A word that changes whenever the server may have lost writes: for Redis at a restart and at a promotion.
     package var incarnation: String?
-    /// For how long the incarnation has existed. Nil for a promoted replica, which does not know when it took over.
-    package var uptime: Nanoseconds?
+    /// Whether its restarts lose nothing, so that it is new if it has no record.
+    package var isDurable = false
+    /// How many replicas it has, if all of them follow it without lag. Zero only if it has had none lately.
+    package var followingReplicas: Int?
     package var isReplica: Bool
     /// The server's wall clock, as the time since 1970. Nil if it or the record may not be read.
     package var clock: Nanoseconds?
@@ -14,23 +16,28 @@ package struct NodeFacts: Hashable, Sendable {
     package var record: String?
     /// What the server does not show, and why. For people.
     package var hidden: String?
+    /// The permission that the user lacks to read the incarnation, such as `+info`.
+    package var missingPermission: String?
     /// The policy by which the server evicts keys when its memory is full; nil if it evicts none.
     package var evictionPolicy: String?
     /// For `redlock doctor`. Nothing is decided by them.
     package var remarks: [Remark] = []
 
     package init(
-        name: String? = nil, incarnation: String? = nil, uptime: Nanoseconds? = nil, isReplica: Bool = false,
+        name: String? = nil, incarnation: String? = nil, isReplica: Bool = false,
         clock: Nanoseconds? = nil, record: String? = nil
     ) {
-        (self.name, self.incarnation, self.uptime, self.isReplica) = (name, incarnation, uptime, isReplica)
-        (self.clock, self.record) = (clock, record)
+        self.name = name
+        self.incarnation = incarnation
+        self.isReplica = isReplica
+        self.clock = clock
+        self.record = record
     }
 
     /// Facts of a store whose restarts lose nothing. Its locks are in doubt only if its record is that of another server.
     package init(name: String, durableAs incarnation: String, clock: Nanoseconds?, record: String?) {
         self.init(name: name, incarnation: incarnation, clock: clock, record: record)
-        if record == nil || ownRecord != nil { uptime = Limits.longestUptime }
+        isDurable = true
     }
 
     /// The record, if it is valid and holds for this incarnation. A server without a known incarnation is taken at its record.

@@ -39,6 +39,8 @@ struct Hold: Sendable {
     /// What was asked for while a renewal is under way. It shares the next round.
     var queued: (ttl: Nanoseconds, callers: [ExtensionID])?
     var nextRenewal = Instant.distantFuture
+    /// When a reclaim that has failed is tried again, by a renewal.
+    var nextReclaim = Instant.distantFuture
     /// Whether the last renewal has failed.
     var isFailing = false
 

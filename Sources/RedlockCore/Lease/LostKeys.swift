@@ -1,7 +1,7 @@
 // What a client does about a node that loses keys before their time.
 //
 // A clock that goes forward and back between two readings ends keys, and no reading shows it. Eviction does the same. The rule: *a node
-// that lacks a key of ours too early, while another node still has it, is distrusted for the maximum TTL, and its grants are taken
+// that lacks a key of ours too early, while another node still has it, is distrusted for the recovery time, and its grants are taken
 // back.* If no node has the key, somebody has deleted it on purpose, and nothing is wrong with the nodes.
 
 /// What an answer says about a key of ours.
@@ -63,14 +63,17 @@ extension LockMachine {
         -> Outcome?
     {
         let failure = Vote.Failure.quarantined(quarantine, at: batch.now)
-        if isAcquiring, attempt.tally.locked.contains(node), attempt.start + request.ttl <= quarantine.until {
+        // A shorter distrust follows from a small step of the clock, which cannot harm the keys that outlast it.
+        let harmsAllKeys = quarantine.until - quarantine.since >= batch.policy.times.recovery
+        let horizon = harmsAllKeys ? .distantFuture : quarantine.until
+        if isAcquiring, attempt.tally.locked.contains(node), attempt.start + request.ttl <= horizon {
             return count([(node, failure)], &nodes, &batch)
         }
         if isHeld, let renewal = hold.renewal, renewal.tally.granted.contains(node) {
             batch.report(.vote(id, node: node, .failed(failure)))
             countRenewal(.failed(failure), of: node, round: renewal.number, &nodes, &batch)
         }
-        if isHeld, hold.distrust(node, .failed(failure), endingBefore: quarantine.until),
+        if isHeld, hold.distrust(node, .failed(failure), endingBefore: horizon),
             !batch.policy.quorum.isMet(by: hold.keys.nodes)
         {
             if case .keyGone = quarantine.reason { lose(.keyGone, &batch) } else { lose(.clockJumped, &batch) }

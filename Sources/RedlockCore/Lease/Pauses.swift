@@ -60,7 +60,9 @@ struct Pauses: Sendable {
 extension LockMachine {
     /// The pauses since this instant, if they explain the end of a validity. The loss margin covers shorter delays.
     private func longPauses(since instant: Instant, at context: borrowing Context) -> Pauses.Sum? {
-        let shortest = max(Limits.shortestPause, min(context.parameters.lossMargin ?? .forever, request.ttl / 10))
+        let shortest = max(
+            Limits.shortestPause,
+            min(context.parameters.lossMargin ?? .forever, Rules.retryScale(ttl: request.ttl) / 10))
         return context.pauses.sum(since: instant, atLeast: shortest)
     }
 
@@ -75,7 +77,7 @@ extension LockMachine {
         case .expired, .notExtended: (loss.votes, loss.pause) = (hold.votes(since: pause.end), pause.length)
         // Answers to commands that were sent before the pause do not depend on it.
         case .taken: loss.pause = hold.lastAskedAt >= pause.end ? pause.length : nil
-        case .clockJumped, .keyGone, .clockGained, .maximumHold, .shutDown: break
+        case .clockJumped, .keyGone, .notReclaimed, .clockGained, .maximumHold, .shutDown: break
         }
     }
 

@@ -16,11 +16,11 @@ struct Repairs: Sendable {
 }
 
 extension Rules {
-    /// How long to wait before the next repair, after `repairs` earlier ones: a twentieth of the TTL, doubled with each repair, up to a
+    /// How long to wait before the next repair, after `repairs` earlier ones: a twentieth of ``retryScale(ttl:)``, doubled with each repair, up to a
     /// fifth. So a brief lock costs no repair. The pause is random in its upper half, so that the leases that one node has lost do not
     /// come back to it at once.
     package static func repairDelay(ttl: Nanoseconds, repairs: Int, random: UInt64) -> Nanoseconds {
-        let half = ttl / 40 * (1 << Int64(min(repairs, 2)))
+        let half = retryScale(ttl: ttl) / 40 * (1 << Int64(min(repairs, 2)))
         return half + Nanoseconds(upTo: half, random: random)
     }
 }

@@ -24,11 +24,12 @@ extension Hold {
         return min(late, repairEnd(policy))
     }
 
-    /// When half of the TTL is left. A renewal was due after a third.
+    /// When half of the TTL is left. A renewal was due after a third at the latest.
     private var lateInstant: Instant { validUntil - ttl / 2 }
 
     private func repairEnd(_ policy: Policy) -> Instant {
-        risk.withoutSpareSince + Rules.repairTime(ttl: ttl, nodeTimeout: policy.parameters.nodeTimeout)
+        risk.withoutSpareSince
+            + Rules.repairTime(ttl: Rules.retryScale(ttl: ttl), nodeTimeout: policy.parameters.nodeTimeout)
     }
 
     /// Returns the present risk. While votes are missing, it is not known whether a node is spare, and that part does not change.

@@ -110,7 +110,7 @@ extension Hold {
     /// - Parameter group: The leases of one group share an instant, and so a write. The next group has one that is far from all before.
     mutating func staggerFirstRenewal(group: Int) {
         guard nextRenewal < .distantFuture else { return }
-        let step = max((ttl / 3).count / Limits.extensionInstants, 1)
+        let step = max(Rules.renewalInterval(ttl: ttl).count / Limits.extensionInstants, 1)
         // 40 is near the golden section of the 63 earlier instants, and has no factor in common with 63.
         let earlier = Int64(group) * 40 % (Limits.extensionInstants - 1)
         nextRenewal = min(Instant(nanoseconds: (nextRenewal.nanoseconds / step - earlier) * step), nextRenewal)

@@ -22,8 +22,11 @@ struct NodeSession: Sendable {
     final class Order: Sendable {
         let command: Command
         let purpose: Purpose
+        /// Whose quarantine applies.
+        let workload: Workload
 
-        init(_ command: consuming Command, _ purpose: Purpose) {
+        init(_ command: consuming Command, _ purpose: Purpose, for workload: Workload = .request) {
+            self.workload = workload
             self.command = command
             self.purpose = purpose
         }
@@ -39,15 +42,15 @@ struct NodeSession: Sendable {
         var purpose: Purpose { order.purpose }
         var command: Command {
             @inline(__always) _read { yield order.command }
-            set { order = Order(newValue, purpose) }
+            set { order = Order(newValue, purpose, for: order.workload) }
         }
 
         /// A command that is sent now, and times out after the node timeout.
         init(
             _ command: consuming Command, _ purpose: Purpose = .none, _ broadcast: BroadcastID? = nil,
-            at context: borrowing Context
+            for workload: Workload = .request, at context: borrowing Context
         ) {
-            order = Order(command, purpose)
+            order = Order(command, purpose, for: workload)
             self.broadcast = broadcast
             sentAt = context.now
             deadline = context.now + context.parameters.nodeTimeout
@@ -66,13 +69,15 @@ struct NodeSession: Sendable {
     /// Releases for the next connection. They do not expire: a hanging node may wake and apply a SET that it was sent
     /// long ago.
     private var owed = Deque<Entry>()
+    var recentReleases = RecentReleases()
+    /// Until when requests wait for the node, which has no connection or has stalled; nil while it answers.
+    private(set) var expectedBack: Instant?
     /// Which server it is, and whether it may have lost locks.
     var memory = NodeMemory()
     var confirmation = Confirmation()
     /// Set if its clock jumped, or if a key of ours vanished from it. It may be over.
     var distrust: Quarantine?
-    /// The end of its quarantine and of the distrust; nil once that was reported. Every vote reads it, and a copy of a quarantine
-    /// would cost more than counting the vote.
+    /// The end of the quarantine for requests, and of the distrust; nil once that was reported.
     var quarantineEnd: Instant?
     var warnings: Set<Warning> = []
     var clock = ClockWatch()
@@ -106,13 +111,15 @@ struct NodeSession: Sendable {
     /// The node left a command unanswered for longer than the node timeout. It gets no acquires and extensions until it
     /// has answered what timed out.
     var isStalled: Bool { timedOut > 0 }
-    /// Whether a shutdown has to wait for a command that is no vote in flight: a change of the record, or a release of an earlier connection.
+    /// Whether a shutdown has to wait for a command that is no vote in flight: a change of the record, a release of an earlier
+    /// connection, or the probe that ``RecentReleases`` waits for.
     ///
     /// - Parameter includingLate: Whether a release that has timed out is awaited too, because the link may still hold it back: until the
     ///   connection ends, and on the next one.
     func awaitsReleases(includingLate: Bool) -> Bool {
         let isPatient = includingLate && endsWithDebt < 2
         if isPatient, !owed.isEmpty { return true }
+        if recentReleases.watchEnd != nil { return true }
         return ((isPatient ? 0 : timedOut)..<unanswered.count).contains {
             let (command, isInFlight) = (unanswered[$0].command, $0 >= timedOut && unanswered[$0].broadcast != nil)
             return command.isRelease && !isInFlight || command.isRecordChange
@@ -171,7 +178,7 @@ extension NodeSession {
         if entry.command.isRelease {
             guard case .ready = phase else { return .owed(droppedOldest: owe(entry)) }
             endsWithDebt = 0
-        } else if let failure = problem(with: entry.order, at: entry.sentAt) {
+        } else if let failure = problem(with: entry.order, at: entry.sentAt, policy) {
             return .failed(failure)
         } else if case .connecting = phase {
             var entry = entry
@@ -194,13 +201,13 @@ extension NodeSession {
     ///
     /// A repair is sent now or not at all. It is never queued, so it delays nothing else, and a lease that ends meanwhile
     /// has nothing to take back.
-    private mutating func problem(with order: Order, at now: Instant) -> Vote.Failure? {
+    private mutating func problem(with order: Order, at now: Instant, _ policy: Policy) -> Vote.Failure? {
         let limit = order.command.isRepair && !order.isRenewal ? Limits.commandsBeforeRepairs : Limits.commandsPerNode
         guard waitingCount < limit else { return .overloaded }
         switch phase {
         case .ready:
             guard alias != nil || !isStalled else { return .stalled }
-            return barrier(to: order, at: now)
+            return barrier(to: order, at: now, policy)
         case .connecting:
             return order.command.isRepair ? .unreachable("not connected") : nil
         case .backingOff(_, let reason):
@@ -211,9 +218,30 @@ extension NodeSession {
     }
 
     /// Why the node is not sent this command, because its votes do not count; nil if it is sent.
-    private mutating func barrier(to order: Order, at now: Instant) -> Vote.Failure? {
-        guard let failure = doubt(about: order, at: now), !isSentInDoubt(order, at: now) else { return nil }
+    private mutating func barrier(to order: Order, at now: Instant, _ policy: Policy) -> Vote.Failure? {
+        guard let failure = doubt(about: order, sentAt: now, at: now, policy), !isSentInDoubt(order, at: now, policy)
+        else { return nil }
         return failure
+    }
+
+    /// Remembers a release that the server has carried out or refused; see ``RecentReleases``.
+    mutating func remember(_ release: Order, _ batch: borrowing Batch) {
+        recentReleases.add(release, at: batch.now)
+        guard confirmation.replicas.count > 0, confirmation.replicas.seenAt >= memory.changeSeenAt else { return }
+        recentReleases.watchEnd = batch.now + batch.policy.times.reaction
+        if batch.isShuttingDown { hurryProbe(at: batch.context) }
+    }
+
+    /// Returns the recent releases, to be sent to a server that may not have had them.
+    mutating func repeatReleases(at context: borrowing Context) -> [Command] {
+        recentReleases.watchEnd = nil
+        var commands: [Command] = []
+        while var release = recentReleases.takeOldest() {
+            // The new server may lack the script, and learns it from the first release.
+            release.scriptMode = commands.isEmpty ? .source : .digest
+            commands.append(ask(release, at: context))
+        }
+        return commands
     }
 
     /// Keeps a release for the next connection. Nobody counts its vote from here on. True if the oldest release was
@@ -239,11 +267,16 @@ extension NodeSession {
         case .idle, .backingOff:
             phase = .connecting(connection, deadline: context.now + context.parameters.connectTimeout)
             dialledAt = context.now
+            beginOutage(at: context)
             complaint = nil
             return true
         case .connecting, .ready, .closed:
             return false
         }
+    }
+
+    private mutating func beginOutage(at context: borrowing Context) {
+        expectedBack = expectedBack ?? context.now + context.parameters.reconnectWait
     }
 
     mutating func complained(_ connection: ConnectionID, _ text: String) {
@@ -268,8 +301,11 @@ extension NodeSession {
         connectedAt = batch.now
         reportedOutage = nil
         if owed.isEmpty { endsWithDebt = 0 }
-        let change = observe(facts, isHandshake: true, &batch)
-        (memory.confirmedAt, probedAt, isReadingBack) = (dialledAt, batch.now, false)
+        expectedBack = nil
+        let change = observe(facts, isHandshake: true, askedAt: dialledAt, &batch)
+        confirmation.confirm(at: dialledAt)
+        probedAt = dialledAt
+        isReadingBack = false
         return open(changingRecord: change, at: batch.context, isWanted: isWanted)
     }
 
@@ -302,7 +338,7 @@ extension NodeSession {
                 arrival.drop.append(entry)
                 continue
             }
-            if let failure = barrier(to: entry.order, at: context.now) {
+            if let failure = barrier(to: entry.order, at: context.now, context.policy) {
                 arrival.failed.append((entry, failure))
                 continue
             }
@@ -322,8 +358,11 @@ extension NodeSession {
     )? {
         guard connection == self.connection else { return nil }
         var failure = Vote.Failure.unreachable(reason)
+        // The pause counts from the start of a dial, so that one which hangs does not cost a holder its time to reclaim.
+        var pauseStart = dialledAt
         if case .ready = phase {
             failure = .connectionLost(reason)
+            pauseStart = context.now
             if Limits.isProven(connectedAt: connectedAt, at: context.now) { failures = 0 }
         }
 
@@ -339,8 +378,12 @@ extension NodeSession {
             }
         }
         while let entry = queued.popFirst() { undecided.append((entry, failure)) }
-        phase = .backingOff(
-            until: context.now + Limits.reconnectDelay(after: failures, random: context.random()), reason: reason)
+        let delay = min(Limits.reconnectDelay(after: failures, random: context.random()), context.policy.probeInterval)
+        phase = .backingOff(until: max(pauseStart + delay, context.now), reason: reason)
+        beginOutage(at: context)
+        // For all that a new process knows, the outage is old.
+        let wasNeverReached = memory.seen == nil && kind != .notReady
+        if kind == .denied || wasNeverReached { expectedBack = .distantPast }
         failures += 1
         isFirstDial = false
         endsWithDebt += 1
@@ -396,7 +439,7 @@ extension NodeSession {
     }
 
     /// When to probe the server.
-    private func probeDeadline(interval: Nanoseconds = Limits.probeInterval, _ policy: Policy) -> Instant {
+    private func probeDeadline(interval: Nanoseconds, _ policy: Policy) -> Instant {
         guard case .ready = phase, policy.parameters.quarantines, !isStalled, waitingCount < Limits.commandsPerNode
         else { return .distantFuture }
         return probedAt + interval
@@ -405,7 +448,9 @@ extension NodeSession {
     /// Probes the server if that is due. Call it before sending anything that counts, so that a changed role or a lost record is
     /// known before the vote. A renewal that finds its key gone must know why, so it has a shorter interval.
     mutating func probeIfDue(beforeRenewal: Bool = false, at context: borrowing Context) -> Command? {
-        let interval = beforeRenewal ? Limits.probeIntervalOfRenewals : Limits.probeInterval
+        let interval =
+            beforeRenewal
+            ? min(Limits.probeIntervalOfRenewals, context.policy.probeInterval) : context.policy.probeInterval
         guard probedAt + interval <= context.now, probeDeadline(interval: interval, context.policy) <= context.now
         else {
             return nil
@@ -414,10 +459,13 @@ extension NodeSession {
         return ask(Command(asking: .identity), at: context)
     }
 
+    /// Makes the next probe due now.
+    mutating func hurryProbe(at context: borrowing Context) { probedAt = context.now - context.policy.probeInterval }
+
     /// Takes the answer to a probe, and returns the commands that follow from it.
     mutating func probed(_ facts: NodeFacts, sentAt: Instant, _ batch: inout Batch) -> [Command] {
-        let change = observe(facts, isHandshake: false, &batch)
-        if !batch.context.parameters.confirmed.contains(node) { memory.confirmedAt = sentAt }
+        let change = observe(facts, isHandshake: false, askedAt: sentAt, &batch)
+        if !batch.context.parameters.confirmed.contains(node) { confirmation.confirm(at: sentAt) }
         // If the write has failed, the next regular probe tries again.
         guard !exchange(&isReadingBack, with: false), let change else { return [] }
         return write(change, at: batch.context)
@@ -433,7 +481,7 @@ extension NodeSession {
     /// Whether a vote counts in a round that has begun by this instant.
     @inline(__always)
     private func isConfirmed(at instant: Instant, _ policy: Policy) -> Bool {
-        instant <= memory.confirmedAt + policy.confirmationLifetime || !policy.parameters.confirmed.contains(node)
+        confirmation.covers(instant, policy) || !policy.parameters.confirmed.contains(node)
     }
 
     /// Whether commands wait for the connection, or for a confirmation.
@@ -443,7 +491,7 @@ extension NodeSession {
     @inline(__always)
     func confirmationDeadline(_ policy: Policy) -> Instant {
         guard case .ready = phase, policy.parameters.confirmed.contains(node) else { return .distantFuture }
-        return confirmation.due(confirmedAt: memory.confirmedAt, policy)
+        return confirmation.due(policy)
     }
 
     /// Begins to read the clock if that is due. Call it before sending anything that counts, so that a clock jump is
@@ -468,6 +516,7 @@ extension NodeSession {
             inFlightLimit.answered(after: context.now - entry.sentAt, timeout: context.parameters.nodeTimeout)
         }
         if timedOut > 0 { timedOut -= 1 }
+        if !isStalled { expectedBack = nil }
         lastHeard = context.now
         return entry
     }
@@ -518,6 +567,10 @@ extension NodeSession {
         case send(Command)
     }
 
+    /// Whether the server is probed and confirmed although no vote is being sent.
+    @inline(__always)
+    private func isWatched(isHolding: Bool) -> Bool { isHolding || hasQueued || recentReleases.watchEnd != nil }
+
     /// When this session next needs ``onTimer(at:isHolding:heardUntil:)``. `isHolding`: this client holds a lease.
     mutating func deadline(isHolding: Bool, _ policy: Policy) -> Instant {
         var deadline = Instant.distantFuture
@@ -532,8 +585,12 @@ extension NodeSession {
         if let alias { deadline = min(deadline, alias.until) }
         if let quarantineEnd { deadline = min(deadline, quarantineEnd) }
         deadline = min(deadline, confirmation.timeout(policy))
-        if isHolding || hasQueued { deadline = min(deadline, confirmationDeadline(policy)) }
-        return isHolding ? min(deadline, sampleDeadline(policy), probeDeadline(policy)) : deadline
+        if let end = recentReleases.watchEnd { deadline = min(deadline, end) }
+        if isWatched(isHolding: isHolding) {
+            deadline = min(
+                deadline, confirmationDeadline(policy), probeDeadline(interval: policy.probeInterval, policy))
+        }
+        return isHolding ? min(deadline, sampleDeadline(policy)) : deadline
     }
 
     /// Returns one thing that is due. Call it until it returns nil.
@@ -546,6 +603,9 @@ extension NodeSession {
         if timedOut < unanswered.count, unanswered[timedOut].deadline <= heardUntil {
             if !isStalled { inFlightLimit.stalled() }
             timedOut += 1
+            beginOutage(at: context)
+            // A server that hangs may be replaced without a reset, so a holder begins to dial.
+            confirmation.dropEvidence()
             return .timedOut(unanswered[timedOut - 1])
         }
         if let first = queued.first, first.deadline <= context.now {
@@ -557,10 +617,12 @@ extension NodeSession {
             return .quarantineOver
         }
         if confirmation.timeout(context.policy) <= heardUntil { return .confirmationTimedOut }
-        if isHolding || hasQueued, confirmationDeadline(context.policy) <= context.now { return .beginConfirmation }
+        if let end = recentReleases.watchEnd, end <= context.now { recentReleases.watchEnd = nil }
+        let isWatched = isWatched(isHolding: isHolding)
+        if isWatched, confirmationDeadline(context.policy) <= context.now { return .beginConfirmation }
         if phase != .closed, let alias, alias.until <= context.now { return .appoint }
         if isHolding, let command = sampleIfDue(at: context) { return .send(command) }
-        if isHolding, let command = probeIfDue(at: context) { return .send(command) }
+        if isWatched, let command = probeIfDue(at: context) { return .send(command) }
         switch phase {
         case .connecting(_, let deadline) where deadline <= context.now:
             let late = "not connected within the connect timeout"

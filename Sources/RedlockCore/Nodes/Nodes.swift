@@ -13,6 +13,8 @@ struct Nodes: Sendable {
         case distrusted(Quarantine)
         /// It may have lost keys, which their holders are to reclaim.
         case lostData
+        /// The time from which it is expected to grant has changed.
+        case availabilityChanged
         /// It takes subscriptions from now on.
         case listening
         /// All subscriptions on it have ended.
@@ -26,7 +28,6 @@ struct Nodes: Sendable {
         case news(News)
         case unanswered(NodeSession.Entry, Vote.Failure)
         case listen
-        case turnAwayReplica
     }
 
     let all: NodeSet
@@ -38,6 +39,8 @@ struct Nodes: Sendable {
     private var haveSource = (sharedHolders: NodeSet(), locks: NodeSet())
     /// The nodes that have last refused the user, the password or an acquire for lack of a permission.
     private(set) var denied = NodeSet()
+    /// When the last recovery of any node ends. Every vote reads it.
+    private var recoveryEnd = Instant.distantPast
     private var connections: UInt64 = 0
     private var broadcasts: UInt64 = 0
     /// The commands of all broadcasts, to each node.
@@ -64,8 +67,6 @@ struct Nodes: Sendable {
                 return (node, .failed(entry.purpose, failure))
             case .listen:
                 listen(node, &batch)
-            case .turnAwayReplica:
-                disconnect(node, Handshake.replica, .turnedAway, &batch)
             }
         }
         return nil
@@ -82,11 +83,52 @@ extension Nodes {
     /// Whether the node is connected and not stalled, and its answer to a release counts.
     func isResponsive(_ node: Int) -> Bool { sessions[node].isResponsive }
     /// Whether this client has noticed after this instant that the node may have lost data.
-    func hasLostData(_ node: Int, since instant: Instant) -> Bool { instant < sessions[node].memory.lossNoticedAt }
+    func hasLostData(_ node: Int, since instant: Instant) -> Bool { instant < sessions[node].memory.changeSeenAt }
 
-    /// Whether the node is in the quarantine for lost data.
-    func isRecovering(_ node: Int, at now: Instant) -> Bool { now < sessions[node].memory.quarantine?.until ?? now }
-    func quarantine(of node: Int, at now: Instant) -> Quarantine? { sessions[node].quarantine(at: now) }
+    /// Whether the node's quarantine still keeps such requests out, from clients with this one's settings and a fast clock.
+    func keepsOut(_ workload: Workload, on node: Int, at context: borrowing Context) -> Bool {
+        let loss = sessions[node].memory.sharedLoss
+        let end = loss.quarantineEnd(for: workload, context.policy)
+        return context.now + context.policy.drift(of: end - loss.noticedAt) < end
+    }
+
+    func quarantine(of node: Int, for workload: Workload, at now: Instant, _ policy: Policy) -> Quarantine? {
+        sessions[node].quarantine(for: workload, at: now, policy)
+    }
+
+    /// The quarantine after the node's last loss of data. It may be over.
+    func lastQuarantine(of node: Int, for workload: Workload, _ policy: Policy) -> Quarantine {
+        sessions[node].memory.quarantine(for: workload, policy)
+    }
+
+    /// The recovery after the node's last loss of data. It may be over.
+    func recovery(of node: Int, _ policy: Policy) -> Quarantine {
+        sessions[node].memory.recovery(policy)
+    }
+
+    /// Whose grants win an attempt that begins at this instant.
+    func grantQuorum(at instant: Instant, _ policy: Policy) -> GrantQuorum {
+        guard instant < recoveryEnd else { return GrantQuorum(majority: policy.quorum, voters: all) }
+        let recovering = all.filter { instant < sessions[$0].memory.recoveryEnd(policy) }
+        return GrantQuorum(majority: policy.quorum, voters: distinct, recovering: recovering)
+    }
+
+    /// The nodes that are expected to grant at this instant.
+    func granting(_ workload: Workload, by instant: Instant, at context: borrowing Context) -> NodeSet {
+        all.filter { sessions[$0].grantsFrom(for: workload, at: context) <= instant }
+    }
+
+    /// When an attempt can win again, after reconnects, quarantines and recoveries. It is now if one can, or if no end is in sight.
+    func interruptionEnd(for workload: Workload, at context: borrowing Context) -> Instant {
+        func canWin(at instant: Instant) -> Bool {
+            grantQuorum(at: instant, context.policy).isMet(by: granting(workload, by: instant, at: context))
+        }
+        guard !canWin(at: context.now) else { return context.now }
+        let changes = sessions.flatMap {
+            [$0.grantsFrom(for: workload, at: context), $0.memory.recoveryEnd(context.policy)]
+        }
+        return changes.filter { (context.now ..< .distantFuture).contains($0) && canWin(at: $0) }.min() ?? context.now
+    }
     func owedReleases(of node: Int) -> Int { sessions[node].owedCount }
 
     /// What the nodes' clocks read at this instant, as the time since 1970; nil if none was read lately. It is the median, so that
@@ -116,9 +158,9 @@ extension Nodes {
     }
 
     /// Quarantines a node that lost a key before its time, as after a jump of its clock. It is not known how far the clock went. So
-    /// no key that was set before is certain, and the last of them ends after the maximum TTL.
+    /// no key that was set before is certain.
     mutating func distrust(_ node: Int, keyGoneEarlyBy early: Nanoseconds, _ batch: inout Batch) {
-        let end = batch.now + batch.context.parameters.maximumTTL
+        let end = batch.now + batch.context.policy.times.recovery
         let quarantine = Quarantine(.keyGone(early: early), since: batch.now, until: end)
         if sessions[node].distrust(quarantine, at: batch.now) {
             batch.report(.quarantined(node: node, quarantine))
@@ -127,19 +169,40 @@ extension Nodes {
     }
 
     /// Takes the answer to a probe. The connection ends if the server gives no locks, or if a proxy has led it to another one.
-    private mutating func probed(_ handshake: Handshake, of node: Int, sentAt: Instant, _ batch: inout Batch) {
+    private mutating func probed(
+        _ answer: Answer, of node: Int, sentAt: Instant, isWanted: (Purpose) -> Bool, _ batch: inout Batch
+    ) {
+        guard case .identity(let handshake) = answer else { return sessions[node].confirmation.dropEvidence() }
         switch handshake.primary {
         case .failure(let error):
             disconnect(node, error.text, .turnedAway, &batch)
         case .success(let facts) where facts.name != sessions[node].memory.seen?.name:
             disconnect(node, "another server answers on this connection", .turnedAway, &batch)
         case .success(let facts):
-            let loss = sessions[node].memory.lossNoticedAt
+            let before = sessions[node].memory
             for command in sessions[node].probed(facts, sentAt: sentAt, &batch) {
                 batch.directives.append(.send(command, to: node))
             }
-            if hasLostData(node, since: loss) { post(.lostData, of: node) }
+            followDataLoss(of: node, since: before, &batch)
+            sendQueued(to: node, isWanted: isWanted, &batch)
         }
+    }
+
+    /// Acts on a loss of data, if a handshake or a probe has shown one. Releases go first, because their keys may block reclaims.
+    private mutating func followDataLoss(of node: Int, since before: NodeMemory, _ batch: inout Batch) {
+        guard sessions[node].memory.loss != before.loss else { return }
+        recoveryEnd = max(recoveryEnd, sessions[node].memory.recoveryEnd(batch.policy))
+        post(.availabilityChanged, of: node)
+        guard hasLostData(node, since: before.changeSeenAt) else { return }
+        for release in sessions[node].repeatReleases(at: batch.context) {
+            batch.directives.append(.send(release, to: node))
+        }
+        post(.lostData, of: node)
+    }
+
+    /// Makes the probes due that a shutdown waits for; see ``RecentReleases``.
+    mutating func hurryProbes(at context: borrowing Context) {
+        for node in all where sessions[node].recentReleases.watchEnd != nil { sessions[node].hurryProbe(at: context) }
     }
 }
 
@@ -148,14 +211,14 @@ extension Nodes {
 extension Nodes {
     private mutating func beginConfirmation(_ node: Int, _ batch: inout Batch) {
         let connection = newConnection()
-        sessions[node].confirmation.begin(connection, at: batch.now)
+        sessions[node].confirmation.beginDial(connection, at: batch.now)
         batch.directives.append(.beginConfirmation(node: node, connection))
     }
 
     /// Returns when the confirmation began; nil if none was under way.
     @discardableResult
     private mutating func endConfirmation(_ node: Int, _ batch: inout Batch) -> Instant? {
-        guard let start = sessions[node].confirmation.end() else { return nil }
+        guard let start = sessions[node].confirmation.endDial() else { return nil }
         batch.directives.append(.endConfirmation(node: node))
         return start
     }
@@ -164,14 +227,15 @@ extension Nodes {
     private mutating func confirm(_ node: Int, by facts: NodeFacts, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
         guard let start = endConfirmation(node, &batch), let seen = sessions[node].memory.seen else { return }
         guard !sessions[node].memory.isUnchanged(facts) else {
-            sessions[node].memory.confirmedAt = start
-            var arrival = NodeSession.Arrival()
-            sessions[node].sendQueued(into: &arrival, at: batch.context, isWanted: isWanted)
-            return carryOut(arrival, node, &batch)
+            sessions[node].confirmation.confirm(at: start)
+            return sendQueued(to: node, isWanted: isWanted, &batch)
         }
         // If the address ever leads back to the old server, that must not look as if it had seen all locks.
         let isDeposed = facts.incarnation != seen.incarnation
-        if isDeposed { batch.directives.append(.send(Command(record: "deposed", insteadOf: seen.record), to: node)) }
+        if isDeposed {
+            batch.directives.append(
+                .send(Command(record: NodeRecord.deposed.description, insteadOf: seen.record), to: node))
+        }
         let reason = "its address leads to another server or other data now"
         disconnect(node, reason, .unreachable, discardUnsent: !isDeposed, &batch)
     }
@@ -179,7 +243,16 @@ extension Nodes {
     /// The open connection stays until a vote would have to wait for a confirmation that does not come.
     private mutating func failConfirmation(_ node: Int, _ reason: String, _ kind: Outage, _ batch: inout Batch) {
         endConfirmation(node, &batch)
-        if sessions[node].hasQueued { disconnect(node, "a new connection fails: \(reason)", kind, &batch) }
+        guard sessions[node].hasQueued else { return }
+        // With evidence, the answer to a probe lets the votes go.
+        guard !sessions[node].confirmation.hasEvidence else { return sessions[node].hurryProbe(at: batch.context) }
+        disconnect(node, "a new connection fails: \(reason)", kind, &batch)
+    }
+
+    private mutating func sendQueued(to node: Int, isWanted: (Purpose) -> Bool, _ batch: inout Batch) {
+        var arrival = NodeSession.Arrival()
+        sessions[node].sendQueued(into: &arrival, at: batch.context, isWanted: isWanted)
+        carryOut(arrival, node, &batch)
     }
 }
 
@@ -191,12 +264,12 @@ extension Nodes {
     ///
     /// A release is kept for nodes that cannot be reached. They are neither asked nor failed.
     @discardableResult
-    mutating func broadcast(_ command: Command, to nodes: NodeSet, purpose: Purpose, _ batch: inout Batch)
-        -> (asked: NodeSet, failed: [Failure])
-    {
+    mutating func broadcast(
+        _ command: Command, to nodes: NodeSet, purpose: Purpose, for workload: Workload = .request, _ batch: inout Batch
+    ) -> (asked: NodeSet, failed: [Failure]) {
         broadcasts += 1
         let id = BroadcastID(number: broadcasts)
-        let entry = NodeSession.Entry(command, purpose, id, at: batch.context)
+        let entry = NodeSession.Entry(command, purpose, id, for: workload, at: batch.context)
         let isVote = command.isVote
         var sent = NodeSet()
         var asked = NodeSet()
@@ -265,7 +338,10 @@ extension Nodes {
         let isLate = sessions[node].isStalled
         let entry = sessions[node].answered(at: batch.context)
         let error = answer.errorKind
-        if isLate, !sessions[node].isStalled { batch.report(.answersAgain(node: node)) }
+        if isLate, !sessions[node].isStalled {
+            batch.report(.answersAgain(node: node))
+            post(.availabilityChanged, of: node)
+        }
         if error == .unknownScript {
             let isWanted = isWanted(entry.purpose)
             if let again = sessions[node].resend(entry, isWanted: isWanted, isLate: isLate, at: batch.context) {
@@ -286,13 +362,15 @@ extension Nodes {
             if let quarantine { post(.distrusted(quarantine), of: node) }
             return nil
         case .ask(.identity):
-            if case .identity(let handshake) = answer { probed(handshake, of: node, sentAt: entry.sentAt, &batch) }
+            probed(answer, of: node, sentAt: entry.sentAt, isWanted: isWanted, &batch)
             return nil
         case .replaceRecord:
-            if case .failed(let error) = answer, error.kind == .denied {
-                sessions[node].warn(.facts, .unverified(node: node, "its record: \(error.text)"), &batch)
+            if case .failed(let error) = answer {
+                sessions[node].recordRefused(error.text, isDenied: error.kind == .denied, &batch)
             }
             return nil
+        case .verb(.release(.nothing)) where batch.policy.parameters.quarantines && answer.vote != .missing:
+            sessions[node].remember(entry.order, batch)
         case .verb, .requestHandOver, .note, .ask(.key):
             break
         }
@@ -300,9 +378,12 @@ extension Nodes {
             // The admin request has counted the time-out in its place.
             if isLate { return nil }
         } else if error == .replica {
-            pending.append((node, .turnAwayReplica))
+            // The vote comes after the end of the connection, so that its request waits for the reconnect.
+            disconnect(node, Handshake.replica, .turnedAway, &batch)
+            if case .failed(let failure) = answer.vote { post(.failed(entry.purpose, failure), of: node) }
+            return nil
         }
-        let vote = sessions[node].vote(answer, to: entry.order, at: batch.context)
+        let vote = sessions[node].vote(answer, to: entry.order, sentAt: entry.sentAt, at: batch.context)
         return (entry.order, vote)
     }
 }
@@ -370,13 +451,18 @@ extension Nodes {
         case .failure(let error):
             disconnect(node, error.text, .turnedAway, &batch)
         case .success(let facts):
+            if let permission = facts.missingPermission, batch.policy.parameters.quarantines {
+                let reason = "this user cannot detect restarts and failovers; add \(permission) to its ACL"
+                return disconnect(node, reason, .denied, &batch)
+            }
             sessions.identify(node, as: facts.name, &batch)
             forgetScripts(of: node)
             denied.remove(node)
             batch.report(.connected(node: node))
-            let loss = sessions[node].memory.lossNoticedAt
+            post(.availabilityChanged, of: node)
+            let before = sessions[node].memory
             carryOut(sessions[node].connected(connection, facts, isWanted: isWanted, &batch), node, &batch)
-            if hasLostData(node, since: loss) { post(.lostData, of: node) }
+            followDataLoss(of: node, since: before, &batch)
             pending.append((node, .listen))
         }
     }
@@ -397,6 +483,7 @@ extension Nodes {
         guard let end = sessions[node].disconnected(connection, reason: reason, kind: kind, at: &batch.context) else {
             return
         }
+        if end.isNews { post(.availabilityChanged, of: node) }
         if kind == .denied { denied.insert(node) } else { denied.remove(node) }
         endConfirmation(node, &batch)
         sessions.startHandover(of: node, at: batch.context)
@@ -532,6 +619,7 @@ extension Nodes {
     mutating func step(_ timer: inout Timer, isHolding: Bool, _ batch: inout Batch) -> Bool {
         precondition(pending.isEmpty, "time-outs are counted one by one")
         let node = timer.node
+        let wasStalled = sessions[node].isStalled
         guard timer.stepsLeft > 0,
             let step = sessions[node].onTimer(at: batch.context, isHolding: isHolding, heardUntil: timer.heardUntil)
         else {
@@ -539,6 +627,7 @@ extension Nodes {
             return false
         }
         timer.stepsLeft -= 1
+        if sessions[node].isStalled != wasStalled { post(.availabilityChanged, of: node) }
         switch step {
         case .quarantineOver: batch.report(.quarantineOver(node: node))
         case .beginConfirmation: beginConfirmation(node, &batch)

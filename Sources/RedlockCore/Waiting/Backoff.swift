@@ -65,7 +65,11 @@ extension LockMachine {
     private mutating func nextAttempt(after refusal: Refusal, at context: inout Context) -> Instant {
         let (now, random, fallback) = (context.now, context.random(), context.parameters.fallbackDelay)
         guard refusal.reason == .heldByAnother else {
-            return now + min(context.policy.retryDelay(random: random), fallback)
+            // Many requests may wait for the end of a quarantine, and none gains by asking before.
+            let awaitsQuarantine =
+                now < interruption.end && attempt.tally.failed.allSatisfy { attempt.tally[$0].isQuarantined }
+            return now
+                + min(awaitsQuarantine ? interruption.end - now : context.policy.retryDelay(random: random), fallback)
         }
         guard !refusal.isSplit else {
             return now

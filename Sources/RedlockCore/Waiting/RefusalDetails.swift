@@ -31,13 +31,14 @@ struct RefusalDetails: Sendable {
     }
 
     /// Why an attempt is lost; nil while missing votes can still confirm a permanent refusal, or show a holder.
-    func reason(_ tally: Tally, _ quorum: Quorum) -> Refusal.Reason? {
+    func reason(_ tally: Tally, _ grants: GrantQuorum) -> Refusal.Reason? {
+        let quorum = grants.majority
         if !permanent.nodes.isEmpty {
             guard permanent.areConfirmed(quorum) || tally.isComplete else { return nil }
             if let reason = permanent.verdict(tally, quorum) { return reason }
         }
         // It is an outage, and not contention, if a quorum is out of reach whatever the others say.
-        guard !quorum.isOutOfReach(without: tally.failed.union(permanent.nodes)) else { return .unavailable }
+        guard !grants.isOutOfReach(without: tally.failed.union(permanent.nodes)) else { return .unavailable }
         let mayShowHolder =
             areExplained && !obstacles.haveQuorum(quorum) && obstacles.haveQuorum(quorum, with: tally.pending)
         return mayShowHolder ? nil : .heldByAnother
@@ -48,6 +49,14 @@ extension LockMachine {
     mutating func noteRefusal(_ answer: Answer, of node: Int, _ nodes: inout Nodes, _ batch: inout Batch) {
         attempt.refusals.record(answer, of: node, request.mode, at: batch.now)
         leaveQueuesAsSharedHolder(on: NodeSet(node), &nodes, &batch)
+    }
+
+    /// Shows the votes of recovering nodes as failed, if the attempt has failed only because they do not count.
+    func explainRecovery(in refusal: inout Refusal, _ nodes: borrowing Nodes, at context: borrowing Context) {
+        guard !context.policy.quorum.isOutOfReach(without: attempt.tally.failed) else { return }
+        for node in grantQuorum(nodes, context.policy).recovering.subtracting(attempt.tally.declined) {
+            refusal.votes[node] = .failed(.quarantined(nodes.recovery(of: node, context.policy), at: context.now))
+        }
     }
 
     /// The reason to end the request with, if waiting cannot change it; otherwise nil.
@@ -74,6 +83,7 @@ extension LockMachine {
         let staysSplit = isSplit && !repeats && attempt.refusals.areExplained
         if staysSplit { refusal.reason = .unavailable }
         refusal.isSplit = repeats || staysSplit
-        return repeats || hasAttempts && context.now < request.deadline
+        let wasInterrupted = refusal.reason != .heldByAnother && attempt.askedAt < interruption.end
+        return repeats || hasAttempts && (context.now < request.deadline || wasInterrupted)
     }
 }

@@ -161,6 +161,21 @@ extension Waiting {
         leave(index)
     }
 
+    /// Lets a request go on waiting in the queue, whose wait was over.
+    mutating func resumeWait(of index: Int) {
+        guard case .contending(let entry, let queued?) = member(index) else { return }
+        contentions[Int(entry)].queue[queued].isOverdue = false
+        contentions[Int(entry)].overdueCount -= 1
+    }
+
+    /// Forgets that the head of a request's contention found the nodes unavailable, so that its next attempt gives the answer.
+    mutating func forgetOutage(aheadOf index: Int) {
+        guard let entry = contention(of: index), contentions[entry].latestRefusal?.reason != .heldByAnother else {
+            return
+        }
+        contentions[entry].latestRefusal = nil
+    }
+
     private mutating func answerOverdue(_ entry: Int) {
         guard contentions[entry].overdueCount > 0 else { return }
         var overdue: [Int] = []

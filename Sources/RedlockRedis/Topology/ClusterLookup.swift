@@ -3,9 +3,9 @@ internal import RedlockIO
 
 /// Asks members of a cluster which of them owns a slot.
 ///
-/// Any member knows, but it may be down or hung. The rule: *the member that answered last is asked; without one, a few are asked
-/// at once, and the first answer counts.* One answer is enough, because the owner itself refuses a slot that it has lost, and stops
-/// serving when it is cut off from most of the cluster.
+/// Any member knows, but it may be down or hung, and the URL may lead to another cluster by now. The rule: *a member of the URL is
+/// asked. If it fails, or did not answer the last time, a few more members are asked too, and the first answer counts.* One answer is
+/// enough, because the owner itself refuses a slot that it has lost, and stops serving when it is cut off from most of the cluster.
 final class ClusterLookup: Lookup {
     /// How many members are asked at a time.
     private static let width = 3
@@ -13,24 +13,30 @@ final class ClusterLookup: Lookup {
     private let known: KnownServers
     private let address: NodeAddress
     private let keys: KeySpace
+    /// The members that have not been asked yet. The first is one of the URL.
     private var candidates: [NodeAddress]
-    private let width: Int
     private var queries: [Query] = []
-    private var failures: [LinkFailure] = []
+    private var unanswered = 0
+    private var firstFailure: LinkFailure?
     private var finish: Completion?
 
-    init(of keys: KeySpace, at address: NodeAddress, _ known: KnownServers) {
-        (self.keys, self.address, self.known) = (keys, address, known)
-        // If this lookup hangs, the next one does without that member.
-        let first = known.informant.take()
-        let members = Set(address.members.map { address.server($0) } + known.members.map(address.server))
-        candidates = (first.map { [address.server($0)] } ?? []) + members.shuffled()
-        width = first == nil ? Self.width : 1
+    init(of keys: KeySpace, at address: NodeAddress, known: KnownServers) {
+        self.keys = keys
+        self.address = address
+        self.known = known
+        // The member that has answered is asked again, because another one may hang.
+        let named = ((known.informant.map { [$0] } ?? []) + address.members.shuffled()).map { address.server($0) }
+        let others = Set(named + known.members.map(address.server)).subtracting(named.prefix(1))
+        candidates = named.prefix(1) + others.shuffled()
     }
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
-        for _ in 0..<width { askNext() }
+        // If this lookup hangs, the next one asks more members.
+        let asksOthers = known.informant.take() == nil
+        known.urlQuery?.close()
+        known.urlQuery = ask(candidates.removeFirst(), isOfURL: true)
+        for _ in 1..<Self.width where asksOthers { askNext() }
     }
 
     func close() {
@@ -40,21 +46,29 @@ final class ClusterLookup: Lookup {
 
     private func askNext() {
         guard finish != nil else { return }
-        guard !candidates.isEmpty else {
-            if failures.count == queries.count { finish.take()?(.failure(failures[0])) }
-            return
+        if !candidates.isEmpty {
+            let query = ask(candidates.removeFirst(), isOfURL: false)
+            queries.append(query)
+        } else if unanswered == 0, let firstFailure {
+            finish.take()?(.failure(firstFailure))
         }
-        let member = candidates.removeFirst()
+    }
+
+    private func ask(_ member: NodeAddress, isOfURL: Bool) -> Query {
         let query = Query([["CLUSTER", "SLOTS"].words], at: member, by: known.connectors)
-        queries.append(query)
+        unanswered += 1
         query.start { [self] replies in
+            unanswered -= 1
             do throws(LinkFailure) {
-                try use(SlotMap(try replies.get()[0], from: member.endpoint), from: member)
+                let map = try SlotMap(try replies.get()[0], from: member.endpoint)
+                if isOfURL { known.informant = member.endpoint }
+                try use(map, from: member)
             } catch {
-                failures.append(error)
+                firstFailure = firstFailure ?? error
                 askNext()
             }
         }
+        return query
     }
 
     private func use(_ map: SlotMap, from member: NodeAddress) throws(LinkFailure) {
@@ -62,8 +76,6 @@ final class ClusterLookup: Lookup {
             throw LinkFailure("\(member) knows no member that serves the hash slot \(keys.slot)", .notReady)
         }
         known.members = map.members
-        // The owner would be the last to tell that it hangs.
-        known.informant = map.members.first { $0 != owner && $0.endpoint == member.endpoint }
         var servers = Servers(primary: address.server(owner), informant: member)
         servers.keeperOfCount = map.owner(of: HashSlot.of(keys.partitionCount)).map(address.server)
         servers.shards = map.shards

@@ -9,13 +9,29 @@ package final class KnownServers {
     let connectors: Connectors
     /// A URL of a single server counts as that of a cluster once the server has said that it is a member.
     var isCluster = false
-    /// Members of the cluster besides those of the URL, and the one to ask first.
+    /// Members of the cluster besides those of the URL.
     var members: [SlotMap.Member] = []
-    var informant: SlotMap.Member?
+    /// The member of the URL that has answered the last lookup, unless a link has failed since.
+    var informant: NodeAddress.Endpoint?
+    /// The last question to a member of the URL. It outlives its lookup, so that a slow member becomes the ``informant`` too.
+    var urlQuery: Query?
+    private var sentinels: [SentinelConnection] = []
     var partitionCheck = PartitionCheck.State.due
     private var lookups = (second: Int64(0), count: 0)
 
     package init(loop: EventLoop) { connectors = Connectors(loop: loop) }
+
+    /// The connection to the Sentinel at this position of the URL.
+    func sentinel(at index: Int) -> SentinelConnection {
+        while sentinels.count <= index { sentinels.append(SentinelConnection()) }
+        return sentinels[index]
+    }
+
+    /// Closes the connections that outlive lookups.
+    func close() {
+        for sentinel in sentinels { sentinel.close() }
+        urlQuery.take()?.close()
+    }
 
     /// Counts a lookup, unless that would exceed ``lookupsPerSecond``.
     func admitsLookup() -> Bool {
@@ -39,6 +55,8 @@ package struct Servers: Sendable {
     package let primary: NodeAddress
     /// A Sentinel or a member that has named the primary.
     package let informant: NodeAddress
+    /// If the informant is a Sentinel that is cut off from the others: how many replicas must follow the primary.
+    var requiredReplicas: Int?
     /// On a cluster: the owner of the key with the number of partitions, and the number of shards.
     var keeperOfCount: NodeAddress?
     package var shards: Int?

@@ -3,6 +3,12 @@ internal import RedlockIO
 
 /// Asks one server a few questions on a connection of its own. Its owner sets the time limit, by closing it.
 final class Query {
+    typealias Completion = (Result<[Reply], LinkFailure>) -> Void
+
+    /// The replies to the commands that sign in, and then to the questions.
+    private var replies: [Reply] = []
+    /// Nil while no answer is due.
+    private var answer: Completion?
     private let address: NodeAddress
     private let socket: RedisSocket
     private let questions: [[[UInt8]]]
@@ -16,14 +22,13 @@ final class Query {
     /// - Parameters:
     ///   - onMessage: If it is given, the connection stays open, and it gets the messages of subscriptions.
     ///   - answer: Called once, with a reply to each question, or with the reason why there is none.
-    func start(onMessage: (([Reply]) -> Void)? = nil, answer: @escaping (Result<[Reply], LinkFailure>) -> Void) {
+    func start(onMessage: (([Reply]) -> Void)? = nil, answer: @escaping Completion) {
         var formatter = CommandFormatter()
         // If signing in fails and is needed, the questions fail too. A Sentinel often needs no password.
         let session = address.sessionCommands
         for command in session { socket.write(formatter.format(command)) }
-        for question in questions { socket.write(formatter.format(question)) }
+        askAgain(answer: answer)
         let count = session.count + questions.count
-        var replies: [Reply] = []
         socket.open { [self] reader throws(ReplyReader.ProtocolError) in
             while !socket.isClosed, let reply = try reader.next() {
                 guard replies.count < count else {
@@ -32,11 +37,11 @@ final class Query {
                 }
                 replies.append(reply)
                 guard replies.count == count else { continue }
-                if onMessage == nil { close() }
-                answer(.success(replies.dropFirst(session.count).map { explained($0, by: replies[0]) }))
+                if onMessage == nil { socket.close() }
+                self.answer.take()?(.success(replies.dropFirst(session.count).map { explained($0, by: replies[0]) }))
             }
         } onEnd: { [self] reason, kind in
-            guard replies.count < count else { return }
+            guard let answer = self.answer.take() else { return }
             let hint =
                 socket.wasOpen && replies.isEmpty && address.tls == nil
                 ? "; if it expects TLS, begin the URL with rediss" : ""
@@ -44,7 +49,22 @@ final class Query {
         }
     }
 
-    func close() { socket.close() }
+    /// Whether the connection is open, and all questions are answered.
+    var isIdle: Bool { answer == nil && !socket.isClosed }
+
+    /// Sends the questions. After ``start(onMessage:answer:)``, call it only while ``isIdle``.
+    func askAgain(answer: @escaping Completion) {
+        var formatter = CommandFormatter()
+        self.answer = answer
+        replies = replies.dropLast(questions.count)
+        for question in questions { socket.write(formatter.format(question)) }
+        socket.flush()
+    }
+
+    func close() {
+        answer = nil
+        socket.close()
+    }
 
     /// Gives the reason why signing in has failed instead of NOAUTH.
     private func explained(_ reply: Reply, by first: Reply) -> Reply {

@@ -6,7 +6,7 @@ internal import RedlockIO
 /// After `MOVED` or `CLUSTERDOWN` the connection ends, and the next one finds the owner of the slot. While the slot is being moved,
 /// its owner answers `ASK` for the keys that have gone. The rule: *such a command is sent on to the other server, unless it would set
 /// a key.* So holders renew, but no lock begins on a server whose restarts the client does not watch. `TRYAGAIN` is a
-/// failed vote. If a release gets it, the key expires in the quarantine that follows the move.
+/// failed vote. A release that gets it is repeated if the move ends soon. Otherwise its key is left to its TTL.
 final class Redirects: ReplySource {
     private final class Entry {
         /// Nil if the command may not be redirected, or has been: there is at most one redirect for a command.

@@ -7,52 +7,86 @@ internal import RedlockPlatform
 /// A Sentinel may be down, hung, or cut off together with a former primary. The rule: *all Sentinels are asked at once, and the
 /// primary is the first server that half of them name.* A failover needs more than half of the Sentinels, so those that have missed
 /// one are too few.
+///
+/// The URL may name only some of the Sentinels. So each is also asked how many of the others it reaches. If that is less than half, its
+/// word confirms nothing, and the server itself must show that it has not been replaced: all its replicas must follow it.
 final class SentinelLookup: Lookup {
     private let address: NodeAddress
     private let name: String
-    private var queries: [Query] = []
-    private var named: [NodeAddress.Endpoint] = []
+    private let known: KnownServers
+    private var subscriptions: [Query] = []
+    private var named: [Servers] = []
     private var failures: [LinkFailure] = []
     private var finish: Completion?
+    private var onSwitch: ((NodeAddress.Endpoint) -> Void)?
 
     /// - Parameter onSwitch: Called when a Sentinel announces a new primary, until the lookup is closed. Nil for no subscription.
-    init(
-        of name: String, at address: NodeAddress, by connectors: Connectors, onSwitch: ((NodeAddress.Endpoint) -> Void)?
-    ) {
-        (self.address, self.name, self.onSwitch) = (address, name, onSwitch)
-        let questions =
-            [["SENTINEL", "GET-MASTER-ADDR-BY-NAME", name].words] + (onSwitch == nil ? [] : [Self.subscription])
-        queries = address.members.map { Query(questions, at: address.sentinel($0), by: connectors) }
+    init(of name: String, at address: NodeAddress, known: KnownServers, onSwitch: ((NodeAddress.Endpoint) -> Void)?) {
+        self.address = address
+        self.name = name
+        self.known = known
+        self.onSwitch = onSwitch
     }
-
-    private static let subscription = ["SUBSCRIBE", "+switch-master"].words
-    private var onSwitch: ((NodeAddress.Endpoint) -> Void)?
 
     func start(_ finish: @escaping Completion) {
         self.finish = finish
-        for (sentinel, query) in zip(address.members, queries) where self.finish != nil || onSwitch != nil {
-            query.start(onMessage: onSwitch == nil ? nil : hear) { [self] in count($0, of: sentinel) }
+        for sentinel in address.members where onSwitch != nil {
+            let query = Query(
+                [["SUBSCRIBE", "+switch-master"].words], at: address.sentinel(sentinel), by: known.connectors)
+            subscriptions.append(query)
+            query.start(onMessage: receive) { _ in }
+        }
+        let questions = ["GET-MASTER-ADDR-BY-NAME", "CKQUORUM", "MASTER"].map { ["SENTINEL", $0, name].words }
+        for (index, sentinel) in address.members.enumerated() where self.finish != nil {
+            known.sentinel(at: index).ask(questions, at: address.sentinel(sentinel), by: known.connectors) { [self] in
+                count($0, of: sentinel)
+            }
         }
     }
 
     func close() {
-        (finish, onSwitch) = (nil, nil)
-        for query in queries { query.close() }
+        finish = nil
+        onSwitch = nil
+        for query in subscriptions { query.close() }
     }
 
     private func count(_ replies: Result<[Reply], LinkFailure>, of sentinel: NodeAddress.Endpoint) {
-        switch replies.flatMap({ primary(in: $0[0], of: sentinel) }) {
-        case .success(let primary): named.append(primary)
-        case .failure(let failure): failures.append(failure)
+        do throws(LinkFailure) {
+            named.append(try servers(in: try replies.get(), of: sentinel))
+        } catch {
+            failures.append(error)
         }
-        let needed = (queries.count + 1) / 2
-        if let primary = named.last, named.count(where: { $0 == primary }) >= needed {
-            finish.take()?(.success(Servers(primary: address.server(primary), informant: address.sentinel(sentinel))))
-        } else if named.count + failures.count == queries.count {
-            let reasons = failures.map(\.reason) + named.map { "one names \($0)" }
-            let reason =
-                "\(needed) of its \(queries.count) Sentinels must name the primary (\(reasons.joined(separator: "; ")))"
+        let all = address.members.count
+        let needed = (all + 1) / 2
+        let agreeing = named.filter { $0.primary.endpoint == named.last?.primary.endpoint }
+        if agreeing.count >= needed {
+            finish.take()?(.success(agreeing.first { $0.requiredReplicas == nil } ?? agreeing[0]))
+        } else if named.count + failures.count == all {
+            let reasons = failures.map(\.reason) + named.map { "one names \($0.primary.endpoint)" }
+            let reason = "\(needed) of its \(all) Sentinels must name the primary (\(reasons.joined(separator: "; ")))"
             finish.take()?(.failure(LinkFailure(reason, failures.first?.kind ?? .notReady)))
+        }
+    }
+
+    private func servers(in replies: [Reply], of sentinel: NodeAddress.Endpoint) throws(LinkFailure) -> Servers {
+        let primary = try primary(in: replies[0], of: sentinel).get()
+        guard let reached = Self.usableSentinels(in: replies[1]), case .list(let fields) = replies[2],
+            let others = NodeFactsReader.setting("num-other-sentinels", fields).flatMap({ UInt16($0) }),
+            let replicas = NodeFactsReader.setting("num-slaves", fields).flatMap({ UInt16($0) })
+        else {
+            let advice = "add +sentinel|ckquorum +sentinel|master to its user's ACL"
+            throw LinkFailure("\(sentinel): cannot check that it reaches the other Sentinels; \(advice)", .denied)
+        }
+        var servers = Servers(primary: address.server(primary), informant: address.sentinel(sentinel))
+        if reached <= others / 2 { servers.requiredReplicas = Int(replicas) }
+        return servers
+    }
+
+    /// Reads `OK 3 usable Sentinels…` or `NOQUORUM 1 usable Sentinels…`. The number includes the Sentinel that was asked.
+    private static func usableSentinels(in reply: Reply) -> UInt16? {
+        switch reply {
+        case .status(let text), .error(let text): text.split(separator: " ").dropFirst().first.flatMap { UInt16($0) }
+        default: nil
         }
     }
 
@@ -77,7 +111,7 @@ final class SentinelLookup: Lookup {
     }
 
     /// The message is `NAME OLD-HOST OLD-PORT NEW-HOST NEW-PORT`.
-    private func hear(_ message: [Reply]) {
+    private func receive(_ message: [Reply]) {
         guard case .text(let text) = message.last, case let words = text.split(separator: " "), words.count == 5,
             words[0] == name, let new = NodeAddress.Endpoint(host: words[3], port: words[4], from: address.endpoint)
         else { return }

@@ -23,7 +23,6 @@ struct ComposeTests {
         configuration.nodeTimeout = nodeTimeout
         // The containers may have just started.
         configuration.quarantine = .off
-        configuration.ttlLimits = .milliseconds(10)...Self.ttl
         return try Redlock(nodes: cluster.urls, configuration: configuration)
     }
 

@@ -23,9 +23,7 @@ struct ProfileComposeTests {
                 return info.contains("role:master") && client.command("EXISTS", key) == .integer(1)
             }
         }
-        var configuration = Redlock.Configuration()
-        configuration.ttlLimits = .seconds(1) ... .seconds(30)
-        let (holder, rival) = (try Redlock(nodes: [url], configuration: configuration), try Redlock(nodes: [url]))
+        let (holder, rival) = (try Redlock(nodes: [url]), try Redlock(nodes: [url]))
         try await holder.withLock("job", ttl: .seconds(30), waitingUpTo: .seconds(120)) { lease in
             let old = try #require(primary())
             try await ComposeCluster().kill("\(service)\(old - ports.lowerBound + 1)")

@@ -6,7 +6,7 @@ extension LocalCluster {
     /// Starts a line of bash with these nodes in REDLOCK_NODES. `$R` is the command. `$RUN` and `$ACQUIRE` have the options that the
     /// servers of a test need, and so has `$LOOK` for subcommands that acquire no lock.
     func start(_ script: String) throws -> Conversation {
-        let options = "--quarantine off --max-ttl 60s --node-timeout 10s"
+        let options = "--quarantine off --node-timeout 10s"
         return try Conversation([
             "env", "--default-signal", "REDLOCK_NODES=\(urls.joined(separator: ","))", "R=\(Programs.redlock)",
             "RUN=\(Programs.redlock) run \(options)", "ACQUIRE=\(Programs.redlock) acquire \(options)",

@@ -30,7 +30,7 @@ enum Programs {
     static func trustingServers(_ words: [String]) -> [String] {
         zip([""] + words, words).flatMap { previous, word in
             switch (previous, word) {
-            case (redlock, "run"): [word, "--quarantine", "off", "--max-ttl", "60s", "--node-timeout", "10s"]
+            case (redlock, "run"): [word, "--quarantine", "off", "--node-timeout", "10s"]
             case (redlock, "doctor"): [word, "--quarantine", "off"]
             default: [word]
             }

@@ -2,8 +2,10 @@
 import RedlockJSON
 import RedlockServers
 
-/// The vote of a server that has the data of another one, or older data.
-let replaced = "it may have lost locks in a failover"
+/// The vote of a server that has the data of another one.
+let replaced = "it may have lost locks"
+/// The vote of a server after ``LocalServer/declareRestored()``.
+let restored = "it was marked as restored"
 
 extension LocalServer {
     /// Does what docs/stores.md asks of an administrator after a restore.

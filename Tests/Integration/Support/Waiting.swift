@@ -87,6 +87,11 @@ final class EventRecorder: Sendable {
     }
 }
 
+extension Redlock.Configuration.Quarantine {
+    /// So long that it does not end during a test, however slow the machine is.
+    static let endless = fixed(.seconds(86_400))
+}
+
 extension Redlock.Configuration {
     /// Settings for servers that just started, with timeouts so long that a busy machine does not make a healthy
     /// node look faulty.
@@ -94,8 +99,8 @@ extension Redlock.Configuration {
         var configuration = Self()
         configuration.nodeTimeout = .seconds(10)
         configuration.connectTimeout = .seconds(10)
+        configuration.waitsForReconnect = false
         configuration.quarantine = .off
-        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
         return configuration
     }
 
@@ -104,8 +109,6 @@ extension Redlock.Configuration {
         let events = EventRecorder()
         var configuration = patient
         configuration.observe { events.record($0) }
-        // So long that no quarantine ends during a test, however slow the machine is.
-        configuration.ttlLimits = .milliseconds(10) ... .seconds(86_400)
         adjust(&configuration)
         return (configuration, events)
     }
@@ -116,7 +119,6 @@ extension Redlock {
     static func trusting(_ nodes: [String]) throws -> Redlock {
         var configuration = Configuration()
         configuration.quarantine = .off
-        configuration.ttlLimits = .milliseconds(10) ... .seconds(60)
         return try Redlock(nodes: nodes, configuration: configuration)
     }
 
@@ -125,10 +127,13 @@ extension Redlock {
     }
 
     /// A coordinator for tests with the quarantine on, and a recorder of its events.
-    static func guarded(_ nodes: [String], maximumTTL: Duration = .seconds(86_400)) throws -> (
+    static func guarded(_ nodes: [String], quarantine: Duration = .seconds(86_400)) throws -> (
         redlock: Redlock, events: EventRecorder
     ) {
-        try observed(nodes) { ($0.quarantine, $0.ttlLimits) = (.on, .milliseconds(10)...maximumTTL) }
+        try observed(nodes) {
+            $0.quarantine = .fixed(quarantine)
+            $0.waitsForReconnect = true
+        }
     }
 
     /// A coordinator for tests, with a recorder of its events.
@@ -142,20 +147,31 @@ extension Redlock {
 
 extension Redlock {
     /// What a new client is told: "granted", or the vote of the only node.
-    static func firstAnswer(of url: String, maximumTTL: Duration = .seconds(86_400)) async throws -> String {
-        let (redlock, _) = try guarded([url], maximumTTL: maximumTTL)
-        let answer = await redlock.answer(ttl: min(maximumTTL, .seconds(60)))
+    static func firstAnswer(of url: String, quarantine: Duration = .seconds(86_400)) async throws -> String {
+        let (redlock, _) = try guarded([url], quarantine: quarantine)
+        let answer = await redlock.answer()
         await redlock.shutdown()
         return answer
     }
 
-    /// "granted", or the vote of the only node.
+    /// "granted", or the vote of the only node. It does not sit out a quarantine.
     func answer(ttl: Duration = .seconds(60)) async -> String {
-        do {
-            await (try acquire("resource", ttl: ttl)).release()
-            return "granted"
-        } catch {
-            return (error as? RedlockError)?.votes.first.map { "\($0.kind.rawValue) \($0.detail)" } ?? "\(error)"
+        @Sendable func text(_ votes: [NodeVote]?) -> String? { votes?.first.map { "\($0.kind.rawValue) \($0.detail)" } }
+        return await withTaskGroup(of: String?.self) { group in
+            let events = events()
+            group.addTask {
+                text(await events.first { $0.kind == .retry && $0.votes.first?.kind == .quarantined }?.votes)
+            }
+            group.addTask {
+                do {
+                    await (try self.acquire("resource", ttl: ttl)).release()
+                    return "granted"
+                } catch {
+                    return text((error as? RedlockError)?.votes) ?? "\(error)"
+                }
+            }
+            defer { group.cancelAll() }
+            return await group.next().flatMap(\.self) ?? "no answer"
         }
     }
 }

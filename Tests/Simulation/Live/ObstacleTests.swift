@@ -8,7 +8,7 @@ struct ObstacleTests {
     @Test(
         "a schedule with an impossible fault is refused, and the error names the fault",
         arguments: [
-            (Fault.Kind.clientStop, ""), (.nodeHandshake, "no-uptime"), (.nodeRestore, ""), (.nodeMemory, "noeviction"),
+            (Fault.Kind.clientStop, ""), (.nodeHandshake, "no-run-id"), (.nodeRestore, ""), (.nodeMemory, "noeviction"),
         ])
     func refused(kind: Fault.Kind, text: String) {
         var schedule = Schedule(seed: 1)
@@ -51,14 +51,14 @@ struct ObstacleTests {
         options.clients = 2
         options.clientSettings = [ClientSettings()]
         options.clientSettings[0].ttl = SimulationOptions.milliseconds(500)
-        options.clientSettings[0].maximumTTL = SimulationOptions.milliseconds(700)
+        options.clientSettings[0].quarantine = SimulationOptions.milliseconds(700)
         options.clientSettings[0].driftPartsPerMillion = 20_000
         let own = ClientConfiguration(options, client: 0)
-        #expect(own.maximumTTL == SimulationOptions.milliseconds(700))
+        #expect(own.quarantine == SimulationOptions.milliseconds(700))
         #expect(own.driftPartsPerMillion == 20_000)
         #expect(ClientConfiguration(json: own.json) == own)
         #expect(options.asSeen(by: 0).ttl == SimulationOptions.milliseconds(500))
         let other = ClientConfiguration(options, client: 1)
-        #expect(other.maximumTTL == options.ttl)
+        #expect(other.quarantine == options.quarantineLength)
     }
 }

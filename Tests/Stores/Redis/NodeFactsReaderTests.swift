@@ -6,7 +6,6 @@ import Testing
 struct NodeFactsReaderTests {
     private static let time = Reply.list([.text("1700000000"), .text("5")])
     private static let primary = "run_id:a\r\nuptime_in_seconds:18\r\nrole:master\r\n"
-    private static let neverReplica = "total_net_repl_input_bytes:0\r\ncmdstat_info:calls=1\r\n"
 
     private func handshake(_ info: String, time: Reply = time, record: Reply = .null) throws -> Handshake {
         try NodeFactsReader.handshake([.text(info), .text(""), time, record])
@@ -19,30 +18,35 @@ struct NodeFactsReaderTests {
     @Test("INFO, TIME and the record give the facts of a server")
     func readFacts() throws {
         let expected = NodeFacts(
-            name: "a", incarnation: "a", uptime: .seconds(18), clock: .microseconds(1_700_000_000_000_005),
+            name: "a", incarnation: "a", clock: .microseconds(1_700_000_000_000_005),
             record: "text")
         #expect(try facts(Self.primary + "master_replid2:0000\r\n", record: .text("text")) == expected)
     }
 
-    @Test(
-        "A second replication ID makes another incarnation, whose age is known only if the process never was a replica",
-        arguments: [
-            (neverReplica, true), ("", false), (neverReplica + "cmdstat_config|resetstat:calls=1\r\n", false),
-            (neverReplica.replacing(":0", with: ":9"), false),
-            (neverReplica + "cmdstat_replicaof:calls=1\r\n", false),
-            (neverReplica + "cmdstat_slaveof:calls=1\r\n", false),
-        ])
-    func promotion(statistics: String, hasUptime: Bool) throws {
-        let facts = try facts(Self.primary + "master_replid2:b\r\n" + statistics)
-        #expect(facts.name == "a" && facts.incarnation == "a/b" && (facts.uptime != nil) == hasUptime)
+    @Test("A second replication ID makes another incarnation")
+    func promotion() throws {
+        let facts = try facts(Self.primary + "master_replid2:b\r\n")
+        #expect(facts.name == "a" && facts.incarnation == "a/b")
     }
 
-    @Test("The age of a server that hides its second replication ID is unknown")
-    func hiddenPromotion() throws { #expect(try facts(Self.primary).uptime == nil) }
+    @Test(
+        "Replicas are counted only if none can have been promoted",
+        arguments: [
+            ("master_replid:a connected_slaves:0 repl_backlog_active:0", 0),
+            ("master_replid:a connected_slaves:0 repl_backlog_active:1", nil),
+            ("connected_slaves:0 repl_backlog_active:0", nil),
+            ("master_replid:a connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=1,type=replica", 2),
+            ("master_replid:a connected_slaves:2 slave0:state=online,lag=0 slave1:state=online,lag=2", nil),
+            ("master_replid:a connected_slaves:1 slave0:state=wait_bgsave,lag=0", nil),
+            ("master_replid:a connected_slaves:1", nil),
+        ] as [(String, Int?)])
+    func replicas(fields: String, count: Int?) throws {
+        #expect(try facts(Self.primary + fields.replacing(" ", with: "\r\n")).followingReplicas == count)
+    }
 
     @Test("A process that has forgotten its second replication ID keeps its incarnation", arguments: ["a/b", "c/b"])
     func forgottenID(recorded: String) throws {
-        let facts = try facts(Self.primary, record: .text("\(recorded) 1 0 0"))
+        let facts = try facts(Self.primary, record: .text("\(recorded) 1 empty 0"))
         #expect(facts.incarnation == (recorded == "a/b" ? "a/b" : "a"))
     }
 
@@ -61,14 +65,9 @@ struct NodeFactsReaderTests {
             ("run_id:\u{1b}[2J\r\nrole:master", "run_id"), ("run_id:a", "role"), ("run_id:a\r\nrole:king", "role"),
         ])
     func unidentified(info: String, lacking: String) throws {
-        let facts = try facts(info + "\r\nuptime_in_seconds:18\r\n", record: .text("unknown 1 0 0"))
-        #expect(facts.incarnation == nil && facts.uptime == nil && facts.ownRecord != nil)
+        let facts = try facts(info + "\r\nuptime_in_seconds:18\r\n", record: .text("unknown 1 empty 0"))
+        #expect(facts.incarnation == nil && facts.ownRecord != nil)
         #expect(facts.hidden == "INFO lacks \(lacking)")
-    }
-
-    @Test("An uptime that makes no sense is unknown", arguments: ["soon", "1.5", "-3600", "99999999999999999999"])
-    func badUptime(text: String) throws {
-        #expect(try facts(Self.primary.replacing("18", with: text) + "master_replid2:0\r\n").uptime == nil)
     }
 
     @Test(
@@ -77,7 +76,7 @@ struct NodeFactsReaderTests {
     func denied(error: String) throws {
         let blind = try NodeFactsReader.handshake(Array(repeating: .error(error), count: 7)).primary.get()
         #expect(blind.hidden == "INFO: \(error)" && blind.name == nil)
-        #expect(try facts(Self.primary, time: .error(error), record: .text("a 1 0 0")).ownRecord == nil)
+        #expect(try facts(Self.primary, time: .error(error), record: .text("a 1 empty 0")).ownRecord == nil)
         #expect(try facts(Self.primary, record: .error(error)).clock == nil)
     }
 

@@ -4,21 +4,21 @@
 // extensions, repairs and releases a second time, and in another database of the server it would grant everything a
 // second time. One crash would then cost several votes. So a second name is asked nothing.
 //
-// The vote moves to another name only when the maximum TTL has passed since the first name was last seen to be this
+// The vote moves to another name only when the recovery time has passed since the first name was last seen to be this
 // server. By then no tally and no lease counts what the server granted under the first name.
 
 extension [NodeSession] {
     /// Records which server a node is, after the handshake and before the node is asked anything.
     mutating func identify(_ node: Int, as name: String?, _ batch: inout Batch) {
         guard let name else { return }
-        self[node].names.met(name, at: batch.now, remembering: batch.context.parameters.maximumTTL)
+        self[node].names.met(name, at: batch.now, remembering: batch.context.policy.times.recovery)
         appoint(node, &batch)
         updateAliases(at: batch.now)
     }
 
     /// Starts the time after which another name may get the vote of a node whose connection has ended.
     mutating func startHandover(of node: Int, at context: borrowing Context) {
-        self[node].names.left(at: context.now, remembering: context.parameters.maximumTTL)
+        self[node].names.left(at: context.now, remembering: context.policy.times.recovery)
         updateAliases(at: context.now)
     }
 
@@ -55,7 +55,7 @@ extension [NodeSession] {
 /// The servers that answered at one node's address, now and recently, by ``NodeFacts/name``.
 ///
 /// Two nodes that share a server are two names of it, and get one vote between them. A server counts as recent for the
-/// maximum TTL. Until then a key that it granted under this name may exist, and may be a vote in some tally.
+/// recovery time. Until then a key that it granted under this name may exist, and may be a vote in some tally.
 struct ServerNames: Sendable {
     private struct Server: Sendable {
         var name: String

@@ -53,7 +53,7 @@ struct ClockWatch: Sendable {
         let now = context.now
         let latest = Bounds(
             least: adjustedOffset(wall, now, context.policy), most: adjustedOffset(wall, sentAt, context.policy))
-        let longest = context.parameters.maximumTTL
+        let longest = context.policy.times.recovery
         // All keys from before the last rise are over.
         if let rise, rise.at + longest <= now {
             lowest = rise.lowest
@@ -67,7 +67,7 @@ struct ClockWatch: Sendable {
         let gained = Nanoseconds(latest.least - kept.most)
         let lasting = Rules.clockQuarantine(
             gainedAtLeast: gained, atMost: Nanoseconds(latest.most - kept.least),
-            partsPerMillion: context.parameters.driftPartsPerMillion, maximumTTL: longest)
+            partsPerMillion: context.parameters.driftPartsPerMillion, recovery: longest)
         guard let lasting else {
             rise = nil
             return nil
@@ -145,14 +145,14 @@ extension Rules {
     /// With the TTL L, the time left R, the drift f, the allowed gain g = f / (1 − f), and the gain beyond that, E: the
     /// lease is in danger if f·L + 2 ms < E + g·(L − R), which is R < (E − 2 ms) / g + f·L.
     package static func clockQuarantine(
-        gainedAtLeast least: Nanoseconds, atMost most: Nanoseconds, partsPerMillion: Int64, maximumTTL: Nanoseconds
+        gainedAtLeast least: Nanoseconds, atMost most: Nanoseconds, partsPerMillion: Int64, recovery: Nanoseconds
     ) -> Nanoseconds? {
         let grain = drift(of: .zero, partsPerMillion: partsPerMillion)
         guard least > grain else { return nil }
         let beyond = most - grain
-        let driftOfLongest = drift(of: maximumTTL, partsPerMillion: partsPerMillion)
-        guard beyond < driftOfLongest - grain else { return maximumTTL }
+        let driftOfLongest = drift(of: recovery, partsPerMillion: partsPerMillion)
+        guard beyond < driftOfLongest - grain else { return recovery }
         let length = beyond * 1_000 / clockGain(partsPerMillion: partsPerMillion) * 1_000 + driftOfLongest
-        return min(length, maximumTTL)
+        return min(length, recovery)
     }
 }

@@ -1,26 +1,67 @@
-/// Checks that a node's address still leads to the server at the other end of the open connection.
+/// Checks that the server at the other end of the open connection is still the node's primary.
 ///
 /// After a failover, the old primary may go on answering its old connections, while new clients lock on the new primary. The rule:
-/// *a vote counts only if a new connection has reached the same server a short time before its round began.* A client that holds
-/// or acquires locks therefore dials at intervals, and moves if it finds another server. The quarantine of the new primary is longer
-/// by that short time, so it outlasts every lease that the old one renewed.
+/// *a vote counts only if the server was confirmed a short time before its round began.*
+///
+/// A new connection that reaches the same server confirms it. So does *evidence* on the open connection: a probe which shows that all
+/// replicas still follow the server, or that it has none, so that none can have been promoted. With evidence, the client dials only
+/// rarely, to find an address that was moved to an unrelated server, and a dial that fails costs nothing.
 struct Confirmation: Sendable {
     /// The dial that is under way.
     private(set) var dial: (connection: ConnectionID, since: Instant)?
-    private var lastDial = Instant.distantPast
+    /// The start of the last dial that reached the server, and of the last one that ended in any way.
+    private(set) var reachedAt = Instant.distantPast
+    private var triedAt = Instant.distantPast
+    /// When the last probe was sent; nil if it brought no evidence.
+    private var evidenceAt: Instant?
+    /// How many replicas must follow, and when that many last did. It outlives a restart, during which one may have been promoted.
+    private(set) var replicas = (count: 0, seenAt: Instant.distantPast)
 
-    /// When to dial: at half of the lifetime, so that votes need not wait, and after a failure ten times in a lifetime.
-    func due(confirmedAt: Instant, _ policy: Policy) -> Instant {
+    var hasEvidence: Bool { evidenceAt != nil }
+
+    /// Whether a vote counts in a round that has begun at this instant.
+    @inline(__always)
+    func covers(_ instant: Instant, _ policy: Policy) -> Bool {
+        if instant <= reachedAt + policy.confirmationLifetime { return true }
+        guard let evidenceAt, instant <= evidenceAt + policy.confirmationLifetime else { return false }
+        // After an idle time, the vote waits for the outcome of the dial that is overdue.
+        return instant <= triedAt + Limits.dialIntervalWithEvidence + policy.parameters.connectTimeout
+    }
+
+    /// When to dial. Without evidence, half of the holder's time to react is left for reconnecting and reclaiming.
+    func due(_ policy: Policy) -> Instant {
         guard dial == nil else { return .distantFuture }
-        return max(confirmedAt + policy.confirmationLifetime / 2, lastDial + policy.confirmationLifetime / 10)
+        guard !hasEvidence else { return triedAt + Limits.dialIntervalWithEvidence }
+        return max(reachedAt + policy.times.reaction / 2, triedAt + policy.times.reaction / 6)
     }
 
     func timeout(_ policy: Policy) -> Instant {
         dial.map { $0.since + policy.parameters.connectTimeout } ?? .distantFuture
     }
 
-    mutating func begin(_ connection: ConnectionID, at now: Instant) { (dial, lastDial) = ((connection, now), now) }
+    mutating func beginDial(_ connection: ConnectionID, at now: Instant) { dial = (connection, now) }
 
     /// Returns when the dial began; nil if none was under way.
-    mutating func end() -> Instant? { dial.take()?.since }
+    mutating func endDial() -> Instant? {
+        guard let start = dial.take()?.since else { return nil }
+        triedAt = start
+        return start
+    }
+
+    /// Notes that the node's address led to this server at that instant.
+    mutating func confirm(at instant: Instant) {
+        reachedAt = instant
+        triedAt = instant
+    }
+
+    /// Takes ``NodeFacts/followingReplicas`` from a handshake or a probe.
+    mutating func observe(followingReplicas count: Int?, askedAt: Instant) {
+        let expected = askedAt < replicas.seenAt + Limits.missingReplicaMemory ? replicas.count : 0
+        guard let count, count >= expected else { return dropEvidence() }
+        replicas = (count, askedAt)
+        evidenceAt = askedAt
+    }
+
+    mutating func dropEvidence() { evidenceAt = nil }
+
 }

@@ -1,74 +1,62 @@
-/// Whether a node may have lost locks, and until when it therefore grants no new ones.
+/// Whether a node may have lost locks, and since when.
 ///
-/// A server that restarts, or a replica that is promoted, may lack locks that their holders still rely on. The rule: *such a
-/// server grants no new lock for the maximum TTL; the server itself records when that time ends; holders renew and reclaim their
-/// locks meanwhile.* NFS recovers its locks this way (RFC 7530, section 9.6.2). It is enough, because every lease that the server
-/// has forgotten is either reclaimed or over when the quarantine ends.
+/// A server that restarts, or a replica that is promoted, may lack locks that their holders still rely on. The rule:
 ///
-/// The ``NodeRecord`` lets all clients share one quarantine. No client's safety depends on its own write: it keeps the quarantine
-/// that it has computed whether or not the node stores it.
+/// 1. *A node that may have lost locks grants nothing for the quarantine, and holders reclaim their keys meanwhile* (Reclaim.swift).
+///    NFS recovers its locks this way (RFC 7530, section 9.6.2).
+/// 2. *Until the recovery time has passed, its grant counts only if all nodes grant* (``GrantQuorum``). So one surviving key protects
+///    a holder that could not reclaim.
+/// 3. *No attempt outlasts the quarantine* (Validity.swift). So a grant that a node has forgotten is not counted after the node has
+///    given the key to another client.
+///
+/// A second holder remains possible if all nodes lack a holder's key when the quarantine ends, or a quorum does when the recovery
+/// ends. A quarantine that covers the TTL rules out both.
+///
+/// All times count from when the first client notices the loss and stores that in the ``NodeRecord``. A server's uptime would not
+/// do, because a server can run for long before its address leads to it, or before it accepts the writes of a reclaim.
 struct NodeMemory: Sendable {
+    /// A loss of data, on this client's clock.
+    struct DataLoss: Hashable, Sendable {
+        var cause = NodeRecord.Cause.declaredEmpty
+        var noticedAt = Instant.distantPast
+
+        func quarantineEnd(for workload: Workload, _ policy: Policy) -> Instant {
+            noticedAt + policy.times.length(after: cause, for: workload)
+        }
+    }
+
     /// What the server said last; nil before the first handshake.
     private(set) var seen: NodeFacts?
-    /// The latest instant at which the node's address is known to have led to that server.
-    var confirmedAt = Instant.distantPast
-    /// When this client last noticed that the node may have lost data.
-    private(set) var lossNoticedAt = Instant.distantPast
-    /// The maximum TTL of the last record. It outlives the record, so that a restart does not lower it.
-    private(set) var recordedTTL = Nanoseconds.zero
-    /// The end of the quarantine by this client's own evidence. The record must not end earlier.
-    private var ownEnd = Instant.distantPast
-    /// Nil if the node has had no quarantine. It may be over.
-    private(set) var quarantine: Quarantine?
+    /// When this client last saw that the node's data had changed under it.
+    private(set) var changeSeenAt = Instant.distantPast
+    /// The loss that this client's attempts wait for, at its latest possible time. It holds whether or not the node stores it.
+    private(set) var loss = DataLoss()
+    /// The loss that other clients wait for, at its earliest possible time. It limits reclaims.
+    private(set) var sharedLoss = DataLoss()
+    /// The ID of the record that this client has tried to store last.
+    var proposedID: UInt64?
+    /// Whether the node has refused that record. Holders cannot reclaim either then, so the quarantine begins anew at every probe,
+    /// until one finds a valid record.
+    var refusesWrites = false
+
+    func recoveryEnd(_ policy: Policy) -> Instant { loss.noticedAt + policy.times.recovery }
+
+    /// The last recovery, which may be over.
+    func recovery(_ policy: Policy) -> Quarantine {
+        Quarantine(.recovering, since: loss.noticedAt, until: recoveryEnd(policy))
+    }
+
+    /// The last quarantine, which may be over.
+    func quarantine(for workload: Workload, _ policy: Policy) -> Quarantine {
+        Quarantine(.dataLoss(loss.cause), since: loss.noticedAt, until: loss.quarantineEnd(for: workload, policy))
+    }
 
     /// Whether this is the server that was seen last, and has lost nothing since. True if nothing shows a difference.
     func isUnchanged(_ facts: NodeFacts) -> Bool {
         guard let seen else { return false }
         if let now = facts.incarnation, let before = seen.incarnation, now != before { return false }
-        guard let id = seen.ownRecord?.id, facts.clock != nil else {
-            return true
-        }
+        guard let id = seen.ownRecord?.id, facts.clock != nil else { return true }
         return facts.ownRecord?.id == id
-    }
-
-    /// Takes the answer to a handshake or a probe. Returns what the node's record should be, if it is something else. A new record
-    /// has no ID yet.
-    mutating func observe(_ facts: NodeFacts, isHandshake: Bool, at context: borrowing Context) -> NodeRecord? {
-        let isNew = !isUnchanged(facts) || (isHandshake && !canShowChange(facts))
-        if isNew, seen != nil { lossNoticedAt = context.now }
-        let before = exchange(&seen, with: facts)
-        guard context.parameters.quarantines else { return nil }
-
-        if let any = facts.record.flatMap({ NodeRecord($0) }) {
-            recordedTTL = any.maximumTTL
-        }
-        let now = context.now
-        let maximumTTL = max(context.parameters.maximumTTL, recordedTTL)
-        let length = Rules.quarantineLength(
-            maximumTTL: maximumTTL, partsPerMillion: context.parameters.driftPartsPerMillion)
-        let record = facts.ownRecord
-        let recordedEnd = record.map { now + ($0.grantsFrom - (facts.clock ?? .zero)) }
-        if isNew { noteLoss(facts, after: before, recordedEnd: recordedEnd, length: length, at: context) }
-        let end = updateQuarantine(facts, recordedEnd: recordedEnd, length: length, at: context)
-
-        // The record must not end before this client's own evidence does, nor after a new quarantine would.
-        let isEndRight = recordedEnd.map { ownEnd <= max($0, now) && $0 <= now + length } ?? false
-        guard let clock = facts.clock, !isEndRight || record?.maximumTTL != maximumTTL else { return nil }
-        var new = record ?? NodeRecord(incarnation: facts.incarnation, id: 0)
-        (new.grantsFrom, new.maximumTTL) = (max(clock + (end - now), .zero), maximumTTL)
-        return new
-    }
-
-    /// Lets the quarantine last until the latest end that anybody knows: this client, the record, or the quarantine so far.
-    private mutating func updateQuarantine(
-        _ facts: NodeFacts, recordedEnd: Instant?, length: Nanoseconds, at context: borrowing Context
-    ) -> Instant {
-        // No quarantine is longer than a new one, even if the node's clock was set back or the maximum TTL was lowered.
-        let endOfNew = context.now + length
-        ownEnd = min(ownEnd, endOfNew)
-        let end = min(max(ownEnd, recordedEnd ?? ownEnd, quarantine?.until ?? ownEnd), endOfNew)
-        if end > context.now { quarantine = Self.quarantine(of: facts, until: end, length: length, at: context) }
-        return end
     }
 
     /// Whether another server would have looked different. A new connection may lead anywhere, so there that is required.
@@ -76,63 +64,70 @@ struct NodeMemory: Sendable {
         (facts.incarnation != nil && seen?.incarnation != nil) || (facts.clock != nil && seen?.ownRecord != nil)
     }
 
-    /// Decides from when the quarantine counts, for data that this client has not seen before.
-    private mutating func noteLoss(
-        _ facts: NodeFacts, after before: NodeFacts?, recordedEnd: Instant?, length: Nanoseconds,
-        at context: borrowing Context
-    ) {
-        // The start of the server explains neither a record that has vanished from it, nor one that somebody has overwritten.
-        let isOverwritten = facts.record.map { NodeRecord($0) == nil } ?? false
-        let isRestart = facts.incarnation != before?.incarnation && !isOverwritten
-        let end = recordedEnd ?? (isRestart ? Self.latestStart(of: facts, at: context) : context.now) + length
-        // If this client used other data after that quarantine began, the address has moved, or the server's clock is wrong.
-        let beganBeforeLastContact = end < confirmedAt + length
-        if beganBeforeLastContact {
-            ownEnd = context.now + length
-        } else if recordedEnd == nil {
-            ownEnd = max(ownEnd, end)
+    /// Takes the answer to a handshake or a probe. Returns the record to store, without its ID, if the node has no valid one.
+    ///
+    /// - Parameter lastContact: When the node's address last led to the data that this client has used so far.
+    mutating func observe(
+        _ facts: NodeFacts, isHandshake: Bool, askedAt: Instant, lastContact: Instant, at context: borrowing Context
+    ) -> NodeRecord? {
+        let isNew = !isUnchanged(facts) || (isHandshake && !canShowChange(facts))
+        let before = exchange(&seen, with: facts)
+        if isNew, before != nil { changeSeenAt = context.now }
+        guard context.parameters.quarantines else { return nil }
+
+        guard let (record, age) = facts.validRecord(context.policy) else {
+            let cause = isNew ? facts.causeOfLoss(wasKnown: before != nil) : loss.cause
+            if isNew || refusesWrites { noticeLoss(cause, askedAt: askedAt, at: context.now) }
+            return facts.clock.map {
+                NodeRecord(incarnation: facts.incarnation, id: 0, cause: loss.cause, noticedAt: $0)
+            }
         }
-        // Otherwise another client has noticed the loss first, and the end in its record applies.
+        refusesWrites = false
+        sharedLoss = DataLoss(cause: record.cause, noticedAt: askedAt - age)
+        let noticedAt = context.now - age
+        if isNew, before != nil {
+            // A record from before the last contact cannot be about this loss: the address has moved to a server with an old one.
+            loss = DataLoss(
+                cause: max(record.cause, .lostData), noticedAt: noticedAt < lastContact ? context.now : noticedAt)
+        } else if before?.ownRecord == nil, record.id != proposedID, record.cause != .declaredEmpty {
+            // Another client was first. Its record may have come while this client was proposing one.
+            loss = DataLoss(cause: max(record.cause, loss.cause), noticedAt: max(noticedAt, loss.noticedAt))
+        }
+        return nil
     }
 
-    /// The latest instant at which the incarnation can have begun. Redis subtracts two clocks that count whole seconds, so the
-    /// server may be 1 s younger than it says, and its clock may be fast.
-    private static func latestStart(of facts: NodeFacts, at context: borrowing Context) -> Instant {
-        let uptime = facts.uptime ?? .zero
-        let age = max(min(uptime, Limits.longestUptime) - .seconds(1), .zero)
-        return context.now - max(age - context.policy.drift(of: age), .zero)
-    }
-
-    /// Adds the likely reason, for people.
-    private static func quarantine(
-        of facts: NodeFacts, until end: Instant, length: Nanoseconds, at context: borrowing Context
-    ) -> Quarantine {
-        let start = latestStart(of: facts, at: context)
-        if facts.uptime != nil, start + length > context.now { return Quarantine(.started, since: start, until: end) }
-        return Quarantine(facts.incarnation == nil ? .unidentified : .replaced, since: end - length, until: end)
+    private mutating func noticeLoss(_ cause: NodeRecord.Cause, askedAt: Instant, at now: Instant) {
+        guard cause != .declaredEmpty else { return }
+        loss = DataLoss(cause: cause, noticedAt: now)
+        sharedLoss = DataLoss(cause: cause, noticedAt: askedAt)
     }
 }
 
-extension Rules {
-    /// How long after a loss of data a node grants no new lock. By then every lease that rests on the lost data is over, also one that a
-    /// deposed primary renewed with the last ``Confirmation``.
-    package static func quarantineLength(maximumTTL: Nanoseconds, partsPerMillion: Int64) -> Nanoseconds {
-        let length = maximumTTL + confirmationLifetime(maximumTTL: maximumTTL)
-        return length + drift(of: length, partsPerMillion: partsPerMillion)
+extension NodeFacts {
+    /// The record of this incarnation, and the time since its loss was noticed.
+    ///
+    /// A record from the future is not valid. After a clock was set back, every new process would otherwise wait for it.
+    fileprivate func validRecord(_ policy: Policy) -> (record: NodeRecord, age: Nanoseconds)? {
+        guard let record = ownRecord, let clock, record.noticedAt <= clock + policy.times.reaction else { return nil }
+        return (record, max(clock - record.noticedAt, .zero))
     }
 
-    /// For how long votes count after a new connection has reached the server.
-    package static func confirmationLifetime(maximumTTL: Nanoseconds) -> Nanoseconds {
-        let range = Limits.confirmationLifetime
-        return min(max(maximumTTL / 3, range.lowerBound), range.upperBound)
+    /// Why the node has no valid record.
+    ///
+    /// - Parameter wasKnown: Whether this client has used the node before.
+    fileprivate func causeOfLoss(wasKnown: Bool) -> NodeRecord.Cause {
+        if let record { return NodeRecord(record) == nil ? .restored : .lostData }
+        if wasKnown { return .lostData }
+        return isDurable ? .declaredEmpty : .firstUse
     }
 }
 
 extension Quarantine {
-    /// What a client decides when it meets a server for the first time; nil if the server grants at once.
+    /// What a job waits for when its client meets a server for the first time; after that, the recovery; nil after both.
     package static func atFirstSight(of facts: NodeFacts, at now: Instant, _ parameters: Parameters) -> Quarantine? {
         var memory = NodeMemory()
-        _ = memory.observe(facts, isHandshake: true, at: Context(now: now, policy: Policy(parameters)))
-        return memory.quarantine
+        let context = Context(now: now, policy: Policy(parameters))
+        _ = memory.observe(facts, isHandshake: true, askedAt: now, lastContact: .distantPast, at: context)
+        return [memory.quarantine(for: .job, context.policy), memory.recovery(context.policy)].first { now < $0.until }
     }
 }

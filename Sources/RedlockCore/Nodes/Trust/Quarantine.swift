@@ -1,12 +1,10 @@
 /// The time for which a node that may have lost locks grants no new ones.
 package struct Quarantine: Hashable, Sendable {
     package enum Reason: Hashable, Sendable {
-        /// The server was started at ``Quarantine/since``.
-        case started
-        /// Its data is that of a promoted replica, a restored copy or another machine, or was deleted.
-        case replaced
-        /// It does not say who it is, and had no record.
-        case unidentified
+        /// At ``Quarantine/since`` a client noticed that it may have lost its data.
+        case dataLoss(NodeRecord.Cause)
+        /// The quarantine for that loss is over, but its grant counts only if all nodes grant.
+        case recovering
         /// At ``Quarantine/since`` its wall clock was found to have gained this much on ours, so keys ended early.
         case clockJumped(by: Nanoseconds)
         /// At ``Quarantine/since`` a key of this client was gone this long before its time, while another node had it.

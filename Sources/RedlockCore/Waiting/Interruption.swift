@@ -1,0 +1,42 @@
+/// The time for which a request waits for the nodes, and not for another holder.
+///
+/// A reconnect or a quarantine ends by itself, and soon. To fail every request meanwhile would turn a pause into an outage. The rule:
+/// *while no attempt can win for one of these reasons, the request's wait stands still, for one reconnect and one quarantine in all.*
+/// An interruption that will take longer is an outage, and the wait runs on.
+struct Interruption: Sendable {
+    /// When the last one has ended, or is expected to.
+    private(set) var end = Instant.distantPast
+    /// By how much the request's deadline has been moved.
+    private var total = Nanoseconds.zero
+
+    var hasOccurred: Bool { end != .distantPast }
+
+    /// Takes a new estimate of the end, and moves the deadline by the difference: backwards if the nodes are back early.
+    fileprivate mutating func update(
+        end estimate: Instant, deadline: inout Instant, limit: Nanoseconds, at now: Instant
+    ) {
+        let credited = max(end, now)
+        // Attempts that ran past the deadline count too. Otherwise a slow server would revive a request again and again.
+        let spent = hasOccurred && deadline < now ? total + (now - deadline) : total
+        let newEnd = spent + (estimate - credited) <= limit ? estimate : now
+        guard newEnd != credited else { return }
+        end = newEnd
+        total = spent + (newEnd - credited)
+        deadline = max(deadline, now) + (newEnd - credited)
+    }
+}
+
+extension LockMachine {
+    /// Moves the deadline of an undecided request by the time for which the nodes cannot grant it.
+    mutating func updateInterruption(_ nodes: borrowing Nodes, at context: borrowing Context) {
+        let end = nodes.interruptionEnd(for: request.workload, at: context)
+        let limit = context.policy.longestInterruption(for: request.workload)
+        interruption.update(end: end, deadline: &request.deadline, limit: limit, at: context.now)
+    }
+}
+
+extension Policy {
+    fileprivate func longestInterruption(for workload: Workload) -> Nanoseconds {
+        parameters.reconnectWait + (parameters.quarantines ? times.length(after: .lostData, for: workload) : .zero)
+    }
+}

@@ -1,0 +1,131 @@
+import Testing
+
+@testable import RedlockCore
+
+/// How requests wait for a reconnect and a quarantine, and when they stop doing so.
+struct InterruptionTests {
+    private func play(nodes: Int = 1, script: (Script) -> Void) {
+        QuarantineTests.play(nodes: nodes, { $0.reconnectWait = .seconds(2) }) {
+            $0.run(for: .seconds(1))
+            script($0)
+        }
+    }
+
+    /// Lets time pass while node 0 refuses every dial.
+    private func stayDown(_ script: Script, for time: Nanoseconds) {
+        let end = script.now + time
+        while true {
+            if script.connection(0) != nil { script.disconnect(0, kind: .refused) }
+            guard script.now < end else { return }
+            script.advance(to: min(script.nextDeadline, end))
+        }
+    }
+
+    @Test("Requests without a wait are granted after a restart, whether they came before, during or after it")
+    func restart() {
+        play { script in
+            let inFlight = script.acquire("a")
+            stayDown(script, for: .milliseconds(500))
+            let meanwhile = script.acquire("b")
+            script[server: 0] = Script.Server(name: "next")
+            script.run(for: .seconds(2))
+            let inQuarantine = script.acquire("c")
+            #expect(script.news().isEmpty)
+            script.run(for: .seconds(2))
+            #expect([inFlight, meanwhile, inQuarantine].allSatisfy(script.wasGranted))
+        }
+    }
+
+    @Test("A node that stalls, or has become a replica, is waited for too", arguments: [false, true])
+    func stall(isDemoted: Bool) {
+        play { script in
+            let lock = script.acquire()
+            if isDemoted {
+                script.reply(0, together: [.identity(script.handshake(of: 0)), .failed(.replica, "READONLY")])
+            }
+            script.advance(by: .milliseconds(500))
+            script.run(for: .seconds(1))
+            #expect(script.wasGranted(lock))
+        }
+    }
+
+    @Test("After the reconnect wait, requests fail at once")
+    func longOutage() {
+        play { script in
+            let early = script.acquire("a")
+            stayDown(script, for: .milliseconds(1_999))
+            #expect(script.refusal(of: early) == nil)
+            stayDown(script, for: .milliseconds(1))
+            #expect(script.refusal(of: early)?.reason == .unavailable)
+            #expect(script.refusal(of: script.acquire("b"))?.reason == .unavailable)
+        }
+    }
+
+    @Test("A new process does not wait for a server that refuses it")
+    func neverReached() {
+        QuarantineTests.play({ $0.reconnectWait = .seconds(2) }) { script in
+            let lock = script.acquire()
+            script.disconnect(0, kind: .refused)
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
+        }
+    }
+
+    @Test("The wait for a holder is as long after a quarantine as it was before", arguments: [0, 1_000] as [Int64])
+    func waitStandsStill(milliseconds: Int64) {
+        play { script in
+            let first = script.acquire()
+            let second = script.acquire(wait: .milliseconds(milliseconds))
+            script.replace(0)
+            script.run(for: .milliseconds(2_999 + milliseconds))
+            #expect(script.refusal(of: second) == nil)
+            script.run(for: .milliseconds(1))
+            #expect(script.wasGranted(first) && script.refusal(of: second)?.reason == .heldByAnother)
+        }
+    }
+
+    @Test("A server that restarts again and again keeps a request for one reconnect and one quarantine at most")
+    func limit() {
+        play { script in
+            let lock = script.acquire()
+            for _ in 1...5 {
+                script.replace(0)
+                script.run(for: .seconds(1))
+            }
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
+        }
+    }
+
+    @Test("So does a server that answers each attempt just too late")
+    func slowServer() {
+        play { script in
+            let lock = script.acquire()
+            for _ in 1...14 {
+                script.advance(by: .milliseconds(550))
+                if script.isConfirming(0) { script.answerConfirmation(0) }
+                for command in script.unanswered(0) { script.reply(0, script.execute(command, on: 0)) }
+            }
+            #expect(script.refusal(of: lock)?.reason == .unavailable)
+        }
+    }
+
+    @Test("Cancellation ends the wait, and the client has a quorum meanwhile")
+    func cancellation() {
+        play { script in
+            script.replace(0)
+            let lock = script.acquire()
+            #expect(script.engine.health(at: script.now).hasQuorum)
+            script.cancel(lock)
+            #expect(script.refusal(of: lock)?.reason == .cancelled)
+        }
+    }
+
+    @Test("The quarantine of a minority lengthens no wait")
+    func minority() {
+        play(nodes: 3) { script in
+            script.replace(0)
+            script.acquire()
+            script.run()
+            #expect(script.refusal(of: script.acquire())?.reason == .heldByAnother)
+        }
+    }
+}

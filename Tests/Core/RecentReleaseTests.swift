@@ -1,0 +1,69 @@
+import Testing
+
+@testable import RedlockCore
+
+/// How a release reaches the server that takes over.
+struct RecentReleaseTests {
+    /// Plays a script to a holder, on a primary with one replica.
+    private func play(script: (Script, LockID) -> Void) {
+        QuarantineTests.play({ $0.confirmed = NodeSet(0) }) { stage in
+            stage[server: 0].followingReplicas = 1
+            let lock = stage.acquire(ttl: .seconds(30))
+            stage.run(for: .milliseconds(100))
+            script(stage, lock)
+        }
+    }
+
+    @Test(
+        "A release that the old server confirmed or refused is sent to the new one",
+        arguments: [Answer.released, .failed(.replica, "READONLY"), .failed(.other, "TRYAGAIN")])
+    func repeated(answer: Answer) {
+        play { script, lock in
+            script.release(lock)
+            script.reply(0, answer)
+            #expect(script.hasKey(0))
+            script[server: 0] = Script.Server(name: "replica")
+            script.run(for: .seconds(2))
+            #expect(!script.hasKey(0))
+        }
+    }
+
+    @Test(
+        "A shutdown waits for the failover that a missing replica announces, for 3 s at most", arguments: [false, true])
+    func lingers(failsOver: Bool) {
+        play { script, lock in
+            script[server: 0].followingReplicas = nil
+            script.release(lock)
+            script.reply(0, .released)
+            script.shutdown()
+            script.run(for: .milliseconds(500))
+            #expect(!script.isClosed)
+            if failsOver { script[server: 0] = Script.Server(name: "replica") }
+            script.run(for: .milliseconds(2_500))
+            #expect(script.isClosed && script.hasKey(0) == !failsOver)
+        }
+    }
+
+    @Test("If the replica follows, a shutdown takes one more round trip")
+    func prompt() {
+        play { script, lock in
+            script.release(lock)
+            script.run()
+            script.shutdown()
+            script.run(for: Nanoseconds(1))
+            #expect(script.isClosed)
+        }
+    }
+
+    @Test("Releases are limited in number and in age")
+    func limits() {
+        func kept(of count: Int, apart: Nanoseconds) -> Int {
+            var releases = RecentReleases()
+            let release = NodeSession.Order(Command(.verb(.release()), key: [1], ownerID: .anonymous), .none)
+            for index in 0..<Int64(count) { releases.add(release, at: Instant(nanoseconds: 0) + apart * index) }
+            return Array(AnyIterator { releases.takeOldest() }).count
+        }
+        #expect(kept(of: Limits.recentReleases + 1, apart: .zero) == Limits.recentReleases)
+        #expect(kept(of: 5, apart: Limits.recentReleaseAge) == 2)
+    }
+}
