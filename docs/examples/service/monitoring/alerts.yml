@@ -2,18 +2,18 @@ groups:
   - name: redlock-nodes
     rules:
       - alert: RedlockNoQuorum
-        # No `for`: nobody gets a lock now. After a start of all nodes at once this is normal for 20 s.
+        # No `for`: nobody gets a lock now.
         expr: redlock_doctor_exit_code == 69
         labels: {severity: page}
         annotations: {summary: "Too few lock nodes vote: nobody gets a lock"}
       - alert: RedlockNoSpareNode
-        # With three nodes, add `for: 2m`: each planned restart looks like this for 20 s.
+        # With three nodes, add `for: 2m`: each planned restart looks like this while the node is down.
         expr: redlock_doctor_spare_nodes == 0 and redlock_doctor_exit_code == 1
           and on (instance) count by (instance) (redlock_doctor_node_votes) > 1
         labels: {severity: page}
         annotations: {summary: "No spare lock node: one more failure, and nobody gets a lock"}
       - alert: RedlockNodeHasNoVote
-        # Longer than the quarantine of a node that was restarted.
+        # Longer than a restart takes.
         expr: redlock_doctor_node_votes == 0
         for: 2m
         labels: {severity: ticket}
