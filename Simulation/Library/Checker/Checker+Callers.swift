@@ -156,8 +156,7 @@ extension Checker {
         var connecting = max((clients[client].beganOnClock - deadline).count + options.connectTimeout, 0)
         // Votes wait for a confirmation that is under way, and for another if that one took too long to count.
         if options.toleratesAmnesia, lastFaultAt >= 0 { connecting += 2 * options.connectTimeout }
-        // The wait stands still for one reconnect and one quarantine.
-        connecting += options.connectTimeout + (lastFaultAt >= 0 || !clockRatesAgree ? options.longestQuarantine : 0)
+        connecting += longestInterruption
         // Split votes are repeated after the deadline. Each attempt may wait for capacity, and is followed by a pause.
         // An earlier caller of the same process may be in such a pause already.
         let isQueued = callers.contains {
@@ -213,6 +212,11 @@ extension Checker {
         callers[caller].phase = .idle
     }
 
+    /// The wait of a request stands still for one reconnect and one quarantine.
+    private var longestInterruption: Int64 {
+        options.connectTimeout + (lastFaultAt >= 0 || !clockRatesAgree ? options.longestQuarantine : 0)
+    }
+
     /// Checks at the end that no caller waits for an overdue answer.
     mutating func checkAnswers() {
         let grace =
@@ -220,7 +224,8 @@ extension Checker {
             + SimulationOptions.milliseconds(1_000)
         for caller in callers where clients[caller.client].isRunning {
             switch caller.phase {
-            case .waiting where caller.request.deadline + Nanoseconds(grace) < clientTime(caller.client):
+            case .waiting
+            where caller.request.deadline + Nanoseconds(grace + longestInterruption) < clientTime(caller.client):
                 violate(
                     .answers, "client \(caller.client) waits for an answer long after the deadline of its request")
             case .releasing where now - caller.releaseAsked > grace + longestPause:
