@@ -63,5 +63,4 @@ struct Confirmation: Sendable {
     }
 
     mutating func dropEvidence() { evidenceAt = nil }
-
 }
