@@ -152,13 +152,25 @@ private struct JSONReader {
         case UInt8(ascii: "f"): content.append(0x0c)
         case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"): content.append(byte)
         case UInt8(ascii: "u"):
-            let digits = String(decoding: bytes[position..<min(position + 4, bytes.count)], as: UTF8.self)
-            guard digits.utf8.count == 4, let code = UInt32(digits, radix: 16), let scalar = Unicode.Scalar(code) else {
-                throw error("\\u\(digits) is no character")
+            var units = [try codeUnit()]
+            if UTF16.isLeadSurrogate(units[0]), bytes[position...].starts(with: "\\u".utf8) {
+                position += 2
+                units.append(try codeUnit())
             }
-            position += 4
-            content.append(contentsOf: String(scalar).utf8)
+            guard let text = String(validating: units, as: UTF16.self) else {
+                throw error("half of a surrogate pair is no character")
+            }
+            content += text.utf8
         default: throw error("an unknown escape")
         }
+    }
+
+    private mutating func codeUnit() throws(JSON.ParseError) -> UInt16 {
+        let digits = String(decoding: bytes[position...].prefix(4), as: UTF8.self)
+        guard digits.utf8.count == 4, let unit = UInt16(digits, radix: 16) else {
+            throw error("\\u\(digits) is no character")
+        }
+        position += 4
+        return unit
     }
 }

@@ -62,6 +62,19 @@ extension JSON {
         return text
     }
 
+    /// The ``compact`` form with escapes for all characters that are not ASCII.
+    package var ascii: String {
+        compact.utf16.reduce(into: "") { text, unit in
+            if unit < 0x80 {
+                text.unicodeScalars.append(Unicode.Scalar(UInt8(unit)))
+            } else {
+                text += Self.escape(unit)
+            }
+        }
+    }
+
+    private static func escape(_ unit: UInt16) -> String { "\\u" + ("000" + String(unit, radix: 16)).suffix(4) }
+
     /// The value indented by two spaces. A part that fits on one line stays on one line.
     package var pretty: String {
         var text = ""
@@ -124,10 +137,7 @@ extension JSON {
             case "\t": text += "\\t"
             case _ where !scalar.isPrintable:
                 // The text may be read on a terminal.
-                for unit in UTF16.encode(scalar)! {
-                    let digits = String(unit, radix: 16)
-                    text += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-                }
+                for unit in UTF16.encode(scalar)! { text += escape(unit) }
             default: text.unicodeScalars.append(scalar)
             }
         }
