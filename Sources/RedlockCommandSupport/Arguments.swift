@@ -280,7 +280,7 @@ extension Duration {
     /// milliseconds.
     package var argument: String {
         let unit =
-            Unit.allCases.last { $0 != .days && (self / $0.length).rounded() == self / $0.length } ?? .milliseconds
+            Unit.allCases.last { $0 != .days && attoseconds.isMultiple(of: $0.length.attoseconds) } ?? .milliseconds
         return self == .zero ? "0s" : "\(Int((self / unit.length).rounded()))\(unit.rawValue)"
     }
 }
